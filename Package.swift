@@ -9,6 +9,8 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("InternalImportsByDefault"),
     .enableUpcomingFeature("MemberImportVisibility"),
+    // One compiler process for each target needs half the processor time of one for each batch of files.
+    .unsafeFlags(["-wmo", "-disable-batch-mode", "-num-threads", "2", "-no-emit-module-separately-wmo"], .when(configuration: .debug)),
 ]
 
 /// The pure cores are optimized in debug builds too: the tests run a thousand simulated clusters.
