@@ -9,12 +9,22 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("InternalImportsByDefault"),
     .enableUpcomingFeature("MemberImportVisibility"),
-    // One compiler process for each target needs half the processor time of one for each batch of files.
-    .unsafeFlags(["-wmo", "-disable-batch-mode", "-num-threads", "2", "-no-emit-module-separately-wmo"], .when(configuration: .debug)),
 ]
 
-/// The pure cores are optimized in debug builds too: the tests run a thousand simulated clusters.
-let optimized = strict + [.unsafeFlags(["-O"], .when(configuration: .debug))]
+func inDebugBuilds(_ flags: [String]) -> [SwiftSetting] {
+    [.unsafeFlags(flags, .when(configuration: .debug))]
+}
+
+/// One compiler process for a whole target needs half the processor time of one for each batch of files.
+/// The macros of Swift Testing do not compile in this mode.
+let whole =
+    strict
+    + inDebugBuilds([
+        "-wmo", "-disable-batch-mode", "-num-threads", "2", "-no-emit-module-separately-wmo",
+    ])
+
+/// The pure cores are optimized in debug builds too, because the tests simulate hundreds of clusters.
+let optimized = whole + inDebugBuilds(["-O"])
 
 /// The path of a target. A target without a room is one by itself.
 func path(_ name: String, in room: String?) -> String {
@@ -25,7 +35,7 @@ func path(_ name: String, in room: String?) -> String {
 func module(
     _ name: String, in room: String? = nil, _ dependencies: [Target.Dependency],
     tests: [Target.Dependency] = [], resources: [Resource] = [], testExclude: [String] = [],
-    settings: [SwiftSetting] = strict
+    settings: [SwiftSetting] = whole
 ) -> [Target] {
     [
         .target(
