@@ -48,7 +48,7 @@ struct AppliedLog: Sendable {
     static func command(of entry: LogEntry) -> Command? {
         guard case .command(let bytes) = entry.payload else { return nil }
         do {
-            return try Command(cbor: try CBORValue(decoding: bytes))
+            return try Command(decoding: bytes)
         } catch {
             // Every node decodes the same bytes in the same way. If this node continued, its state would differ from
             // the others.
@@ -79,7 +79,7 @@ struct AppliedLog: Sendable {
     mutating func restore(_ snapshot: Snapshot) {
         let epoch = state.epoch
         do {
-            state = try ReplicatedState(cbor: try CBORValue(decoding: snapshot.state))
+            state = try ReplicatedState(decoding: snapshot.state)
         } catch {
             fatalError("the snapshot of index \(snapshot.index) is no cluster state: \(error)")
         }

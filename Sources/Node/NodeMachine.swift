@@ -12,9 +12,6 @@ import WireProtocol
 
 /// One node.
 public struct NodeMachine: Sendable {
-    /// The newest version of commands that this program understands. Older agents cannot read such commands in the log.
-    public static let understands: UInt64 = 25
-
     public let configuration: NodeConfiguration
     public private(set) var consensus: Raft
     private(set) var agreed: AppliedLog
@@ -252,7 +249,7 @@ public struct NodeMachine: Sendable {
             case .act(let action): actions.append(action)
             case .propose(let action, let subject):
                 let proposal = requests.newProposal(for: .leader(subject))
-                driveConsensus(.propose(Command(action, at: wall).cbor.encoded, proposal))
+                driveConsensus(.propose(Command(action, at: wall).encoded, proposal))
             case .change(let change):
                 driveConsensus(.change(change, requests.newProposal(for: .leader(.participants))))
             case .handOver(let node):
@@ -323,7 +320,7 @@ public struct NodeMachine: Sendable {
         settled(entry.index, entry.term, refusal: refusal, consequence: consequence)
         let length = agreed.index.value - consensus.snapshotIndex.value
         if length >= configuration.logLimit {
-            driveConsensus(.compact(upTo: agreed.index, state: state.cbor.encoded))
+            driveConsensus(.compact(upTo: agreed.index, state: state.encoded))
         }
     }
 

@@ -14,7 +14,7 @@ import Testing
         ("62225c", "\"\\\"\\\\\""), ("62c3bc", "\"ü\""), ("63e6b0b4", "\"水\""),
         ("64f0908591", "\"𐅑\""), ("80", "[]"), ("83010203", "[1, 2, 3]"),
         ("8301820203820405", "[1, [2, 3], [4, 5]]"), ("f4", "false"), ("f5", "true"),
-        ("f6", "null"), ("fb3ff199999999999a", "1.1"),
+        ("f6", "null"),
         (
             "98190102030405060708090a0b0c0d0e0f101112131415161718181819",
             "[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, "
@@ -31,6 +31,7 @@ import Testing
     @Test(arguments: [
         ("a0", "a map"), ("c074323031332d30332d32315432303a30343a30305a", "a tag"),
         ("f90000", "a half float"), ("fa47c35000", "a single float"), ("f7", "undefined"),
+        ("fb3ff199999999999a", "a double"),
         ("f0", "a simple value"), ("9fff", "an array without a length"),
         ("5f42010243030405ff", "bytes in pieces"), ("7f657374726561646d696e67ff", "text in pieces"),
         ("ff", "a break"), ("1c", "a reserved length"), ("", "nothing"), ("18", "half a number"),
@@ -61,9 +62,9 @@ import Testing
         func nested(_ depth: Int) -> [UInt8] {
             [UInt8](repeating: 0x81, count: depth - 1) + [0x80]
         }
-        _ = try CBORValue(decoding: nested(CBORValue.depthLimit))
-        #expect(throws: CBORError.tooDeep(offset: CBORValue.depthLimit)) {
-            try CBORValue(decoding: nested(CBORValue.depthLimit + 1))
+        _ = try CBORValue(decoding: nested(CBORReader.depthLimit))
+        #expect(throws: CBORError.tooDeep(offset: CBORReader.depthLimit)) {
+            try CBORValue(decoding: nested(CBORReader.depthLimit + 1))
         }
         #expect(throws: CBORError.self) { try CBORValue(decoding: nested(1_000_000)) }
     }
@@ -102,8 +103,6 @@ import Testing
                 let place = Int.random(in: 0..<bytes.count, using: &generator)
                 changed[place] = UInt8.random(in: 0...255, using: &generator)
                 if let value = try? CBORValue(decoding: changed) {
-                    // The bytes are compared, not the values, because a damaged double may be a
-                    // NaN.
                     let again = try? CBORValue(decoding: value.encoded).encoded
                     #expect(again == value.encoded, "seed \(seed): \(hexadecimal(changed))")
                 }
@@ -116,7 +115,7 @@ import Testing
     ) -> CBORValue {
         let number = generator.next() >> UInt64.random(in: 0..<64, using: &generator)
         let count = Int.random(in: 0...5, using: &generator)
-        switch Int.random(in: 0..<(depth < 5 ? 10 : 7), using: &generator) {
+        switch Int.random(in: 0..<(depth < 5 ? 9 : 6), using: &generator) {
         case 0: return .unsigned(number)
         case 1: return .negative(number)
         case 2:
@@ -124,68 +123,76 @@ import Testing
         case 3: return .text(String(repeating: "é水🙂", count: count))
         case 4: return .bool(generator.chance(0.5))
         case 5: return .null
-        case 6: return .double(Double.random(in: -1e9...1e9, using: &generator))
         default:
             return .array((0..<count).map { _ in randomItem(depth: depth + 1, using: &generator) })
         }
     }
 }
 
+/// A record whose second version added a field.
+private struct Pair: CBORRecord, Equatable {
+    var name = "a"
+    var added: Int?
+
+    func write(to output: inout CBORWriter) { output.record(name, added) }
+}
+
+extension Pair {
+    init(fields: inout CBORReader) throws(CBORError) {
+        name = try fields.next()
+        if !fields.isAtEnd { added = try fields.next() }
+    }
+}
+
 @Suite struct CBORRecordTests {
-    private func record(_ elements: CBORValue...) throws -> CBORRecord {
-        try CBORRecord(.array(elements), "sample")
+    @Test func `records of older and newer versions are read`() throws {
+        let older = CBORValue.array([.text("a")])
+        let newer = CBORValue.array([.text("a"), .unsigned(7), .array([.null]), .bytes([1])])
+        #expect(
+            try [Pair](decoding: [older, newer, older].encoded) == [Pair(), Pair(added: 7), Pair()])
+        #expect(try Pair(decoding: Pair().encoded) == Pair())
     }
 
-    @Test func `the elements of a record are read in order, and additional ones are ignored`()
-        throws
-    {
-        var sample = try record(
-            .unsigned(7), .text("a"), .bool(true), .null, .bytes([1]), .unsigned(9))
-        #expect(try sample.unsigned() == 7)
-        #expect(try sample.text() == "a")
-        #expect(try sample.bool())
-        #expect(try sample.optional() == nil)
-        #expect(try sample.bytes() == [1])
+    @Test func `the limits hold for ignored fields too`() {
+        let known = bytes("836161f6")
+        #expect(throws: CBORError.self) { try Pair(decoding: known + bytes("62c328")) }
+        let deep = known + [UInt8](repeating: 0x81, count: 100_000) + [0]
+        #expect(throws: CBORError.self) { try Pair(decoding: deep) }
     }
 
     @Test(arguments: [Int64.min, -1, 0, 1, Int64.max])
     func `signed numbers are decoded to the same value`(number: Int64) throws {
-        var sample = try record(CBORValue(number))
-        #expect(try sample.signed() == number)
+        #expect(try Int64(decoding: number.encoded) == number)
     }
 
-    @Test func `signed numbers beyond 64 bits are refused`() throws {
+    @Test func `signed numbers beyond 64 bits are refused`() {
         for value: CBORValue in [.unsigned(1 << 63), .negative(1 << 63), .negative(.max)] {
-            var sample = try record(value)
-            #expect(throws: CBORError.self) { try sample.signed() }
+            #expect(throws: CBORError.self) { try Int64(decoding: value.encoded) }
         }
     }
 
     @Test func `a counter at its maximum is refused, so that it can always be increased`() throws {
-        var sample = try record(.unsigned(1 << 63 - 1), .unsigned(1 << 63), .unsigned(.max))
-        #expect(try sample.counter() == 1 << 63 - 1)
-        #expect(throws: CBORError.self) { try sample.counter() }
-        #expect(throws: CBORError.self) { try sample.counter() }
+        #expect(try UInt64(decoding: Int64.max.encoded) == UInt64(Int64.max))
+        #expect(throws: CBORError.self) { try UInt64(decoding: Bits(1 << 63).encoded) }
+        #expect(try Bits(decoding: Bits(.max).encoded).value == .max)
     }
 
     @Test func `a number that does not fit its type is refused, not truncated`() throws {
-        var sample = try record(.unsigned(65_535), .unsigned(65_536))
-        #expect(try sample.unsigned(as: UInt16.self) == 65_535)
-        #expect(throws: CBORError.self) { try sample.unsigned(as: UInt16.self) }
+        #expect(try UInt16(decoding: Bits(65_535).encoded) == 65_535)
+        #expect(throws: CBORError.self) { try UInt16(decoding: Bits(65_536).encoded) }
+        #expect(throws: CBORError.self) { try Int(decoding: Int64(-1).encoded) }
     }
 
-    @Test func `errors name the expected value, its position and the value found`() throws {
-        #expect(
-            throws: CBORError.unexpected(expected: "sample, an array", found: "3")
-        ) { try CBORRecord(.unsigned(3), "sample") }
-        var sample = try record(.text("no"))
-        #expect(
-            throws: CBORError.unexpected(
-                expected: "an unsigned as element 0 of sample", found: "\"no\"")
-        ) { try sample.unsigned() }
-        #expect(
-            throws: CBORError.unexpected(expected: "element 1 of sample", found: "the end")
-        ) { try sample.next() }
+    @Test(arguments: [
+        ("03", "expected an array at byte 0, found 3"),
+        ("81f5", "expected a text at byte 1, found true"),
+        ("80", "expected String at byte 1, found the end of the array"),
+    ])
+    func `errors name the expected value, its position and the value found`(
+        hex: String, text: String
+    ) {
+        let error = #expect(throws: CBORError.self) { try Pair(decoding: bytes(hex)) }
+        #expect(error?.description == text)
     }
 }
 

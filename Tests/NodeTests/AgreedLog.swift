@@ -73,7 +73,7 @@ struct AgreedLog {
             Member(node: node, state: .alive, incarnation: Incarnation(1), since: .zero)
         }
         return KnownNodes(
-            contacts: contacts, roster: RosterKnowledge(speakers: Set(contacts.names)),
+            contacts: contacts, roster: RosterKnowledge(),
             memberships: Dictionary(uniqueKeysWithValues: members.map { ($0.node, $0) }))
     }
 
@@ -95,7 +95,7 @@ struct AgreedLog {
 
     mutating func agree(_ action: Command.Action) {
         proposals += 1
-        drive(.propose(Command(action, at: wall).cbor.encoded, ProposalID(proposals)))
+        drive(.propose(Command(action, at: wall).encoded, ProposalID(proposals)))
     }
 
     mutating func change(_ change: ParticipantsChange) {

@@ -131,7 +131,7 @@ import WireProtocol
             return text
         }
         #expect(try !told().contains("older version"), "it was of this version")
-        let words = NodeSightings(node: old, shards: [], understands: 21)
+        let words = NodeSightings(node: old, shards: [], newestCommand: 19)
         cluster.simulation.give(
             .frame(WireMessage.sightings(words).frame, from: old), to: leader)
         let text = try told()

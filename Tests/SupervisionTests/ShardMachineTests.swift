@@ -333,7 +333,7 @@ import Testing
         let end = shard.now + ShardDriver.policy.loadLimit * 2
         while shard.now < end, shard.waitForDeadline() {
             #expect(shard.wanted == [.probe(.readiness)])
-            shard.take(.unasked("what it serves is not known yet"))
+            shard.take(.unasked)
             #expect(shard.state == .loading)
         }
         #expect(shard.now >= end)
@@ -372,7 +372,7 @@ import Testing
             .begin, .portsChecked(conflict: nil), .portsChecked(conflict: "taken"),
             .started(processID: 1), .adopted(processID: 2), .exited(.code(1), logTail: ["x"]),
             .stopped(.code(0)), .failed("no"), .probed(.answers), .probed(.starting("s")),
-            .probed(.failing("f")), .unasked("u"), .end, .tick, .tick, .tick,
+            .probed(.failing("f")), .unasked, .end, .tick, .tick, .tick,
         ]
         for _ in 0..<20 {
             var shard = ShardDriver(rank: Int.random(in: 0...1, using: &generator))

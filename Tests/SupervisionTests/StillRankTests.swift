@@ -134,7 +134,8 @@ import Testing
     {
         var group = GroupDriver.serving()
         group.lose(1)
-        #expect(group.decide().why == "the agent of node-2 is out of reach; the engine answers")
+        let answering = group.decide()
+        #expect(answering.why == "the agent of node-2 is out of reach" && answering.serves)
         group.set(0, .ready, why: "has not answered for 25 s: timed out")
         let decision = group.decide()
         #expect(!decision.serves && decision.condition == .degraded && decision.end == nil)

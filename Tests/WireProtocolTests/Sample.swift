@@ -48,8 +48,8 @@ struct Sample: Sendable, CustomTestStringConvertible {
     func read(_ bytes: [UInt8]) throws(CBORError) -> Value {
         switch value {
         case .message: .message(try WireMessage(frame: bytes))
-        case .command: .command(try Command(cbor: try CBORValue(decoding: bytes)))
-        case .state: .state(try ReplicatedState(cbor: try CBORValue(decoding: bytes)))
+        case .command: .command(try Command(decoding: bytes))
+        case .state: .state(try ReplicatedState(decoding: bytes))
         }
     }
 }
@@ -58,8 +58,8 @@ extension Sample.Value {
     var bytes: [UInt8] {
         switch self {
         case .message(let message): message.frame
-        case .command(let command): command.cbor.encoded
-        case .state(let state): state.cbor.encoded
+        case .command(let command): command.encoded
+        case .state(let state): state.encoded
         }
     }
 }

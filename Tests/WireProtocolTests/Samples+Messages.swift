@@ -130,12 +130,12 @@ extension Sample {
                 .installSnapshot(
                     Snapshot(index: LogIndex(500), term: Term(6), state: state[0].bytes))),
             raft("snapshot reply", term: 7, .snapshotReply(matched: LogIndex(500))),
-        ] + laterRaft + disksRaft
+        ] + changesRaft + disksRaft
 
     private static let participants = Participants(
         voters: [node1, node2], learners: [NodeID("节点-3")])
 
-    /// Messages that were added together with the IDs of disks.
+    /// Messages with the IDs of disks.
     private static let disksRaft: [Sample] = [
         Sample(
             "pre-vote granted by a node that remembers a cluster",
@@ -170,8 +170,8 @@ extension Sample {
                     }, commit: LogIndex(42))),
     ]
 
-    /// Messages that were added later: changes of the voters, transfers of leadership, reads and long snapshots.
-    private static let laterRaft: [Sample] = [
+    /// Changes of the voters, transfers of leadership, reads and long snapshots.
+    private static let changesRaft: [Sample] = [
         raft(
             "vote request of a successor", term: 8,
             .voteRequest(lastIndex: LogIndex(42), lastTerm: Term(7), isTransfer: true)),

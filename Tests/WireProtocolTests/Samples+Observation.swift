@@ -93,6 +93,7 @@ extension Sample {
                     ].map { progress in
                         var report = shard(.loading, process: 4711)
                         report.progress = progress
+                        report.hasFailedProbe = true
                         return report
                     }))),
         Sample(

@@ -15,7 +15,7 @@ extension Sample {
             .sightings(NodeSightings(node: NodeID("n"), shards: []))),
         Sample(
             "sightings of a node that tells which commands it reads",
-            .sightings(NodeSightings(node: NodeID("n"), shards: [], understands: 21))),
+            .sightings(NodeSightings(node: NodeID("n"), shards: [], newestCommand: 21))),
         Sample(
             "sightings",
             .sightings(

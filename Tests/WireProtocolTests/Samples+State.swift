@@ -211,7 +211,7 @@ extension Sample {
         Sample("state with a roll-out", rollingOut),
     ]
 
-    /// The number of event kinds in the older vector. A newer vector contains the other kinds.
+    /// The number of event kinds in the first vector. Further vectors contain the other kinds.
     private static let firstKinds = 9
 
     private static func events(_ kinds: ArraySlice<LedgerEvent.Kind>) -> [LedgerEvent] {

@@ -18,14 +18,14 @@ import WireProtocol
             let action = Self.action(about: state, using: &generator)
             let command = Command(
                 action, at: WallTime(millisecondsSinceEpoch: Int64(step) * 1000))
-            let replayed = try Command(cbor: try CBORValue(decoding: command.cbor.encoded))
+            let replayed = try Command(decoding: command.encoded)
             #expect(replayed == command, "seed \(seed), step \(step)")
             state.apply(replayed)
             guard step % 50 == 0 else { continue }
-            let bytes = state.cbor.encoded
-            let restored = try ReplicatedState(cbor: try CBORValue(decoding: bytes))
+            let bytes = state.encoded
+            let restored = try ReplicatedState(decoding: bytes)
             #expect(restored == state, "seed \(seed), step \(step)")
-            #expect(restored.cbor.encoded == bytes, "seed \(seed), step \(step)")
+            #expect(restored.encoded == bytes, "seed \(seed), step \(step)")
             state = restored
         }
         #expect(state.ledger.count > 100, "seed \(seed): too little happened")

@@ -26,6 +26,14 @@ import WireProtocol
         #expect(try sample.read(sample.bytes) == sample.value)
     }
 
+    @Test func `the commands are numbered up to the newest, and each has a sample`() {
+        var numbers: Set<Int> = []
+        for case .command(let command) in Sample.all.map(\.value) {
+            numbers.insert(command.action.number)
+        }
+        #expect(numbers == Set(1...Command.newest))
+    }
+
     @Test func `the names of samples are unique`() {
         #expect(Set(Sample.all.map(\.name)).count == Sample.all.count)
     }
@@ -40,7 +48,7 @@ import WireProtocol
         ) { try WireMessage(frame: frame(.unsigned(2), .unsigned(1), .null)) }
     }
 
-    @Test(arguments: [UInt64(0), 11, .max]) func `a message of an unknown kind is refused`(
+    @Test(arguments: [UInt64(0), 13, .max]) func `a message of an unknown kind is refused`(
         kind: UInt64
     ) {
         #expect(throws: CBORError.self) {
@@ -54,20 +62,15 @@ import WireProtocol
             Issue.record("\(sample.name) is no array")
             return
         }
-        // These samples lack an element of the current version. A newer version would write it before its own elements.
-        if case .state(let state) = sample.value, !state.roster.isAgreed { return }
-        let older = [
-            "serves", "sightings of a node whose shards are well", "sightings",
-        ]
-        guard !older.contains(sample.name) else { return }
         let longer = CBORValue.array(elements + [.text("news"), .array([.null])])
         #expect(try sample.read(longer.encoded) == sample.value)
     }
 
     @Test(arguments: Sample.all) func `every truncated sample causes an error`(sample: Sample) {
-        for length in 0..<sample.bytes.count {
+        let bytes = sample.bytes
+        for length in 0..<bytes.count {
             #expect(throws: CBORError.self, "\(length) bytes") {
-                try sample.read(Array(sample.bytes[..<length]))
+                try sample.read(Array(bytes[..<length]))
             }
         }
     }

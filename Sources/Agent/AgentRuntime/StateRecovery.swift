@@ -74,7 +74,7 @@ public final class StateRecovery {
         let recovered = state.recovered(
             asOnlyVoter: node, on: store.identity.disk,
             of: ClusterNumber(continuing: state.participants?.cluster, random: entropy.next()),
-            commands: commands.map { $0.cbor.encoded })
+            commands: commands.map { $0.encoded })
         let request = PersistRequest(
             token: PersistToken(1),
             entries: recovered.entries.filter { $0.index > lastIndex },

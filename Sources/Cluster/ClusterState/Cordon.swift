@@ -7,6 +7,7 @@ public import Planning
 
 /// The cordon of one node.
 public struct Cordon: Hashable, Sendable {
+    /// Each kind includes the ones before it.
     public enum Kind: String, Hashable, Sendable, CaseIterable {
         /// The node gets no new rank.
         case cordon
@@ -97,9 +98,7 @@ extension ReplicatedState {
 
     mutating func cordon(_ command: Command, _ node: NodeID, _ kind: Cordon.Kind) -> String? {
         if isCordoned(node, asMuchAs: kind) { return nil }
-        cordons.removeAll { $0.node == node }
-        let index = cordons.firstIndex { $0.node > node } ?? cordons.endIndex
-        cordons.insert(Cordon(node: node, kind: kind, since: command.time), at: index)
+        cordons.put(Cordon(node: node, kind: kind, since: command.time), sortedBy: \.node)
         let how = kind == .force ? ", by force" : ""
         note(
             command, kind == .cordon ? .cordoned : .draining, node: node,
@@ -188,13 +187,7 @@ extension ReplicatedState {
 extension Cordon.Kind: Comparable {
     public static func < (left: Self, right: Self) -> Bool { left.order < right.order }
 
-    private var order: Int {
-        switch self {
-        case .cordon: 0
-        case .drain: 1
-        case .force: 2
-        }
-    }
+    private var order: Int { Self.allCases.firstIndex(of: self) ?? 0 }
 
     var told: String {
         switch self {

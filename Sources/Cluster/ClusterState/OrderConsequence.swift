@@ -49,8 +49,7 @@ extension ReplicatedState {
         }
     }
 
-    /// The reply to a roster order that was refused because it changes nothing; nil in all other cases. The replicated
-    /// state still refuses such an order on every node, as older versions do.
+    /// The reply to a roster order that was refused because it changes nothing; nil in all other cases.
     public func repetition(of action: Command.Action) -> String? {
         switch action {
         case .admit(let new) where roster.nodes.contains(new):
@@ -85,19 +84,18 @@ extension ReplicatedState {
     }
 
     /// The running groups that share the group's transfer store and must restart with it.
-    private func sharersText(_ record: GroupRecord) -> String {
+    private func sharersText(_ record: GroupRecord, after lead: String = "; ") -> String {
         let names = sharers(ofStoreIn: record.name)
             .filter { self.record(of: $0).phase == .running }.map(\.name)
         guard !names.isEmpty else { return "" }
-        return "; \(names.joined(separator: ", ")) restart\(names.count == 1 ? "s" : "") too: "
+        return "\(lead)\(names.joined(separator: ", ")) restart\(names.count == 1 ? "s" : "") too: "
             + "\(names.count == 1 ? "it shares" : "they share") its transfer store"
     }
 
     /// Groups that share a transfer store restart together with its owner and do not wait for their turn.
     private var storeText: String {
         guard let owner = plan?.storeOwner else { return "" }
-        let sharers = sharersText(record(of: owner))
-        return sharers.isEmpty ? "" : "; if \(owner) is among them,\(sharers.dropFirst())"
+        return sharersText(record(of: owner), after: "; if \(owner) is among them, ")
     }
 
     /// The outage as an addition to another text; empty if users notice nothing.
@@ -105,18 +103,14 @@ extension ReplicatedState {
         outage(restarting: names).map { "; \($0)" } ?? ""
     }
 
+    /// Connected engines keep working without the store. They restart only when the owner comes back with a new store.
     private func stopText(_ record: GroupRecord) -> String {
         let ends =
             record.phase == .running
             ? "generation \(record.generation) ends" : "no generation of it runs"
         return "\(ends), and none is launched until: glm-agent start \(record.name)"
-            + (outage(stopping: record.name).map { "; \($0)" } ?? "") + laterText(record)
-    }
-
-    /// Connected engines keep working without the store. They restart only when the owner comes back with a new store.
-    private func laterText(_ record: GroupRecord) -> String {
-        let text = sharersText(record)
-        return text.isEmpty ? "" : "; then\(text.dropFirst())"
+            + (outage(stopping: record.name).map { "; \($0)" } ?? "")
+            + sharersText(record, after: "; then ")
     }
 
     private func startText(_ record: GroupRecord) -> String {

@@ -82,29 +82,26 @@ extension ReplicatedState {
         if let stranger = roster.stranger(in: group) {
             return "\(stranger) is no node of the cluster any more"
         }
-        let serial = deploymentSerial
         let owner = group.store == nil ? nil : plan?.storeOwner
-        let store = owner.map { $0 == group.name ? generation : record(of: $0).generation }
-        let refusal = change(group.name) { record in
-            guard generation == record.generation.next else {
-                return "generation \(generation) after generation \(record.generation)"
-            }
-            switch record.phase {
-            case .idle: break
-            case .ended(let cause): record.restarts += cause.kind == .byOperator ? 0 : 1
-            case .running: return "\(group.name) runs already"
-            case .failed: return "\(group.name) has failed for good; an operator must restart it"
-            }
-            record.generation = generation
-            record.phase = .running
-            record.launched = group
-            record.launchedSerial = serial
-            record.launchedAt = command.time
-            record.storeGeneration = store
-            record.servesSince = nil
-            return nil
+        let store = owner.map { $0 == group.name ? generation : self.record(of: $0).generation }
+        var record = record(of: group.name)
+        guard generation == record.generation.next else {
+            return "generation \(generation) after generation \(record.generation)"
         }
-        guard refusal == nil else { return refusal }
+        switch record.phase {
+        case .idle: break
+        case .ended(let cause): record.restarts += cause.kind == .byOperator ? 0 : 1
+        case .running: return "\(group.name) runs already"
+        case .failed: return "\(group.name) has failed for good; an operator must restart it"
+        }
+        record.generation = generation
+        record.phase = .running
+        record.launched = group
+        record.launchedSerial = deploymentSerial
+        record.launchedAt = command.time
+        record.storeGeneration = store
+        record.servesSince = nil
+        groups.put(record, sortedBy: \.name)
         forgetDeployments()
         restartLedger.launched(
             group.name, generation, epoch: epoch, stoppedAt: stoppedAt, at: command.time)
@@ -129,26 +126,23 @@ extension ReplicatedState {
         guard launched == nil || plan?.group(group) == launched else {
             return "\(group) stands otherwise in the plan of epoch \(epoch)"
         }
-        let serial = deploymentSerial
         let store = launched.flatMap { storeGeneration(of: $0, generation) }
-        let refusal = change(group) { record in
-            guard generation > record.generation else {
-                return "generation \(record.generation) of \(group) is known"
-            }
-            record.generation = generation
-            record.formerCluster = cluster ?? record.formerCluster
-            record.phase =
-                launched == nil
-                ? .ended(EndCause(.planChanged, why: "its launch was lost with the disks of nodes"))
-                : .running
-            record.launched = launched
-            record.launchedSerial = serial
-            record.launchedAt = nil
-            record.servesSince = nil
-            record.storeGeneration = store
-            return nil
+        var record = record(of: group)
+        guard generation > record.generation else {
+            return "generation \(record.generation) of \(group) is known"
         }
-        guard refusal == nil else { return refusal }
+        record.generation = generation
+        record.formerCluster = cluster ?? record.formerCluster
+        record.phase =
+            launched == nil
+            ? .ended(EndCause(.planChanged, why: "its launch was lost with the disks of nodes"))
+            : .running
+        record.launched = launched
+        record.launchedSerial = deploymentSerial
+        record.launchedAt = nil
+        record.servesSince = nil
+        record.storeGeneration = store
+        groups.put(record, sortedBy: \.name)
         note(
             command, launched == nil ? .ended : .launched, group: group, generation: generation,
             text: launched == nil
@@ -161,21 +155,15 @@ extension ReplicatedState {
         _ command: Command, _ group: GroupName, _ generation: Generation, _ cause: EndCause,
         isTerminal: Bool, failedAt: WallTime?
     ) -> String? {
-        let refusal = change(group) { record in
-            guard record.generation == generation, record.phase == .running else {
-                return "generation \(generation) of \(group) does not run"
-            }
-            record.failures += cause.isFailure ? 1 : 0
-            switch cause.kind {
-            case .failure, .nodeLost:
-                record.lastFailure = GroupFailure(
-                    generation: generation, cause: cause, time: command.time)
-            case .planChanged, .byOperator, .dependency: break
-            }
-            record.phase = isTerminal ? .failed(cause) : .ended(cause)
-            return nil
+        var record = record(of: group)
+        if let refusal = record.refusal(unlessRunning: generation) { return refusal }
+        record.failures += cause.isFailure ? 1 : 0
+        if !cause.leavesEngineSound {
+            record.lastFailure = GroupFailure(
+                generation: generation, cause: cause, time: command.time)
         }
-        guard refusal == nil else { return refusal }
+        record.phase = isTerminal ? .failed(cause) : .ended(cause)
+        groups.put(record, sortedBy: \.name)
         noteEnd(command, of: group, generation, cause, failedAt: failedAt)
         note(
             command, isTerminal ? .failed : .ended, node: cause.node, group: group,
@@ -189,15 +177,13 @@ extension ReplicatedState {
         _ command: Command, _ group: GroupName, _ generation: Generation,
         _ diagnosis: FailureDiagnosis
     ) -> String? {
-        let refusal = change(group) { record in
-            guard let failure = record.lastFailure, failure.generation == generation,
-                record.generation == generation
-            else { return "generation \(generation) of \(group) is not the last that failed" }
-            guard failure.cause.diagnosis != diagnosis else { return "this is known" }
-            record.lastFailure?.cause.diagnosis = diagnosis
-            return nil
-        }
-        guard refusal == nil else { return refusal }
+        var record = record(of: group)
+        guard let failure = record.lastFailure, failure.generation == generation,
+            record.generation == generation
+        else { return "generation \(generation) of \(group) is not the last that failed" }
+        guard failure.cause.diagnosis != diagnosis else { return "this is known" }
+        record.lastFailure?.cause.diagnosis = diagnosis
+        groups.put(record, sortedBy: \.name)
         restartLedger.diagnosed(group, generation, diagnosis)
         note(
             command, .diagnosed, node: diagnosis.node, group: group, generation: generation,
@@ -234,14 +220,10 @@ extension ReplicatedState {
     private mutating func settle(
         _ command: Command, _ group: GroupName, _ generation: Generation
     ) -> String? {
-        let refusal = change(group) { record in
-            guard record.generation == generation, record.phase == .running else {
-                return "generation \(generation) of \(group) does not run"
-            }
-            record.failures = 0
-            return nil
-        }
-        guard refusal == nil else { return refusal }
+        var record = record(of: group)
+        if let refusal = record.refusal(unlessRunning: generation) { return refusal }
+        record.failures = 0
+        groups.put(record, sortedBy: \.name)
         note(
             command, .settled, group: group, generation: generation,
             text: "\(group) serves steadily; its failures are forgiven")
@@ -251,21 +233,15 @@ extension ReplicatedState {
     private mutating func serves(
         _ command: Command, _ group: GroupName, _ generation: Generation, _ remark: String?
     ) -> String? {
-        var launchedAt: WallTime?
-        let refusal = change(group) { record in
-            guard record.generation == generation, record.phase == .running else {
-                return "generation \(generation) of \(group) does not run"
-            }
-            guard record.servesSince == nil else {
-                return "generation \(generation) of \(group) is known to serve"
-            }
-            record.servesSince = command.time
-            launchedAt = record.launchedAt
-            return nil
+        var record = record(of: group)
+        if let refusal = record.refusal(unlessRunning: generation) { return refusal }
+        guard record.servesSince == nil else {
+            return "generation \(generation) of \(group) is known to serve"
         }
-        guard refusal == nil else { return refusal }
+        record.servesSince = command.time
+        groups.put(record, sortedBy: \.name)
         restartLedger.serves(group, generation, at: command.time)
-        let took = RestartRecord.time(from: launchedAt, to: command.time)?.secondsText
+        let took = RestartRecord.time(from: record.launchedAt, to: command.time)?.secondsText
         note(
             command, .ready, group: group, generation: generation,
             text: "\(group) serves" + (took.map { ", \($0) after its launch" } ?? "")
@@ -337,11 +313,10 @@ extension ReplicatedState {
         }
         guard plan?.group(group) != nil else { return unknown(group) }
         restartLedger.ordered(group)
-        _ = change(group) { record in
-            record.isStoppedByOperator = !isWanted
-            if isWanted { record.revive() }
-            return nil
-        }
+        var record = record(of: group)
+        record.isStoppedByOperator = !isWanted
+        if isWanted { record.revive() }
+        groups.put(record, sortedBy: \.name)
         note(command, kind, group: group, text: "the operator \(kind.rawValue) \(group)")
         return nil
     }
@@ -349,19 +324,17 @@ extension ReplicatedState {
     private mutating func restart(_ command: Command, _ group: GroupName) -> String? {
         guard plan?.group(group) != nil else { return unknown(group) }
         let cause = EndCause(.byOperator, why: "restarted by the operator")
-        let before = record(of: group)
-        if before.phase == .running {
-            noteEnd(command, of: group, before.generation, cause, failedAt: nil)
+        var record = record(of: group)
+        if record.phase == .running {
+            noteEnd(command, of: group, record.generation, cause, failedAt: nil)
         }
         restartLedger.ordered(group)
-        _ = change(group) { record in
-            record.failures = 0
-            record.isStoppedByOperator = false
-            if record.phase != .idle {
-                record.phase = .ended(cause)
-            }
-            return nil
+        record.failures = 0
+        record.isStoppedByOperator = false
+        if record.phase != .idle {
+            record.phase = .ended(cause)
         }
+        groups.put(record, sortedBy: \.name)
         note(command, .restarted, group: group, text: "the operator restarted \(group)")
         return nil
     }
@@ -370,26 +343,7 @@ extension ReplicatedState {
         YAML.unknown("group", group.name, known: (plan?.groups ?? []).map(\.name.name))
     }
 
-    // MARK: - Records
-
-    /// Changes a group's record and keeps the records sorted by name. If `body` returns a refusal, the record stays
-    /// unchanged.
-    private mutating func change(
-        _ group: GroupName, _ body: (inout GroupRecord) -> String?
-    ) -> String? {
-        var record = record(of: group)
-        if let refusal = body(&record) { return refusal }
-        if let index = groups.firstIndex(where: { $0.name >= group }) {
-            if groups[index].name == group {
-                groups[index] = record
-            } else {
-                groups.insert(record, at: index)
-            }
-        } else {
-            groups.append(record)
-        }
-        return nil
-    }
+    // MARK: - Events
 
     mutating func note(
         _ command: Command, _ kind: LedgerEvent.Kind, node: NodeID? = nil,
@@ -410,9 +364,22 @@ extension ReplicatedState {
 }
 
 extension GroupRecord {
+    fileprivate func refusal(unlessRunning expected: Generation) -> String? {
+        generation == expected && phase == .running
+            ? nil : "generation \(expected) of \(name) does not run"
+    }
+
     /// Resets the failure count. A group that was given up may launch again.
     fileprivate mutating func revive() {
         failures = 0
         if case .failed(let cause) = phase { phase = .ended(cause) }
+    }
+}
+
+extension Array {
+    /// Replaces the element with the same key, or inserts the element at its place.
+    mutating func put<Key: Comparable>(_ element: Element, sortedBy key: (Element) -> Key) {
+        removeAll { key($0) == key(element) }
+        insert(element, at: firstIndex { key($0) > key(element) } ?? endIndex)
     }
 }

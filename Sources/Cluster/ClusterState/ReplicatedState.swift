@@ -108,8 +108,7 @@ public struct GroupRecord: Hashable, Sendable {
     /// When the newest generation was launched, and when it first served; nil before that.
     public var launchedAt: WallTime?
     public var servesSince: WallTime?
-    /// The generation of the store's owner when this generation was launched. Nil if the group uses no store, or if an
-    /// older agent made the snapshot.
+    /// The generation of the store's owner when this generation was launched. Nil if the group uses no store.
     public var storeGeneration: Generation?
     /// The other cluster from which this group last took over engines. The generation numbers continue from there.
     public var formerCluster: ClusterNumber?

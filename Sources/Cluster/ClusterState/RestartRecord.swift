@@ -276,16 +276,10 @@ public struct RestartLedger: Hashable, Sendable {
         body(&records[index])
     }
 
-    /// Keeps the tallies sorted by group.
     private mutating func change(_ group: GroupName, _ body: (inout RepairTally) -> Void) {
         var tally = tally(of: group)
         body(&tally)
-        let index = tallies.firstIndex { $0.group >= group } ?? tallies.endIndex
-        if index < tallies.endIndex, tallies[index].group == group {
-            tallies[index] = tally
-        } else {
-            tallies.insert(tally, at: index)
-        }
+        tallies.put(tally, sortedBy: \.group)
     }
 }
 

@@ -134,7 +134,7 @@ extension Raft {
         let present = quorum.voters.filter { $0 == local || isAnswering($0, at: now) }
         let known = present.compactMap { node in disk(of: node).map { (node, $0) } }
         guard let disks = participants.disks else {
-            // An agent of an older version does not name its disk and would not count.
+            // A voter that has not named its disk yet would not count.
             guard known.count == present.count, known.count >= quorum.size else { return nil }
             guard mayForm else { return nil }
             let number = memoryRank.map { _ in ClusterNumber(generator.next()) }

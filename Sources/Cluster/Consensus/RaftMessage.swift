@@ -140,8 +140,7 @@ public struct RaftMessage: Hashable, Sendable {
             round: ReadRound = .zero)
         /// - `matched`: the logs agree up to this index. On refusal it is a hint where to try next.
         /// - `round`: the round of the append.
-        /// - `promise`: how long the sender elects nobody else, from when it first saw that round; zero from an older
-        ///   agent.
+        /// - `promise`: how long the sender elects nobody else, from when it first saw that round.
         case appendReply(
             accepted: Bool, matched: LogIndex, round: ReadRound = .zero, promise: Duration = .zero)
         case installSnapshot(Snapshot)
@@ -156,7 +155,7 @@ public struct RaftMessage: Hashable, Sendable {
 
     public let term: Term
     public let kind: Kind
-    /// The disk that stores the vote or acknowledgement; nil in other messages and from an older agent.
+    /// The disk that stores the vote or acknowledgement; nil in other messages.
     public let stamp: DiskStamp?
     /// The cluster that the sender remembers; nil if none.
     public let cluster: ClusterNumber?

@@ -4,136 +4,75 @@ import Base
 public import CBOR
 public import Diagnosis
 
-extension NodeSightings: WireCodable {
-    public var cbor: CBORValue {
-        .array(
-            [CBORValue(node), .list(shards)] + (understands > 0 ? [.unsigned(understands)] : []))
-    }
+extension NodeSightings: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(node, shards, newestCommand) }
 
-    public init(cbor: CBORValue) throws(CBORError) {
-        var record = try CBORRecord(cbor, "sightings of a node")
-        self.init(
-            node: try record.node(), shards: try record.list(of: ShardSightings.self),
-            understands: record.isAtEnd ? 0 : try record.counter())
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(node: fields.next(), shards: fields.next(), newestCommand: fields.next())
     }
 }
 
-extension ShardSightings: WireCodable {
-    public var cbor: CBORValue { .array([shard.cbor, .list(sightings)]) }
+extension ShardSightings: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(shard, sightings) }
 
-    public init(cbor: CBORValue) throws(CBORError) {
-        var record = try CBORRecord(cbor, "sightings of a shard")
-        self.init(
-            shard: try record.value(as: ShardID.self),
-            sightings: try record.list(of: Sighting.self))
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(shard: fields.next(), sightings: fields.next())
     }
 }
 
-extension Sighting: WireCodable {
-    public var cbor: CBORValue {
-        .array([
-            .text(kind), .text(line), time.cbor, CBORValue(count: worldRank), CBORValue(count: die),
-            CBORValue(accused),
-        ])
+extension Sighting: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        output.record(kind, line, time, worldRank, die, accused)
     }
 
-    public init(cbor: CBORValue) throws(CBORError) {
-        var record = try CBORRecord(cbor, "sighting")
-        self.init(
-            kind: try record.text(), line: try record.text(),
-            time: try record.value(as: TimeSpan.self), worldRank: try record.optionalCount(),
-            die: try record.optionalCount(), accused: try record.optional(as: Accused.self))
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(
+            kind: fields.next(), line: fields.next(), time: fields.next(), worldRank: fields.next(),
+            die: fields.next(), accused: fields.next())
     }
 }
 
-extension TimeSpan: WireCodable {
-    public var cbor: CBORValue { .array([CBORValue(earliest), CBORValue(latest)]) }
+extension TimeSpan: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(earliest, latest) }
 
-    public init(cbor: CBORValue) throws(CBORError) {
-        var record = try CBORRecord(cbor, "span of time")
-        self.init(earliest: try record.signed(), latest: try record.signed())
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(earliest: fields.next(), latest: fields.next())
     }
 }
 
-extension Accused: WireCodable {
-    public var cbor: CBORValue {
-        .array([
-            .array(worldRanks.map { .unsigned(UInt64(max(0, $0))) }), CBORValue(count: nodeRank),
-            CBORValue(address), CBORValue(count: die),
-        ])
+extension Accused: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        output.record(worldRanks, nodeRank, address, die)
     }
 
-    public init(cbor: CBORValue) throws(CBORError) {
-        var record = try CBORRecord(cbor, "accused")
-        self.init(
-            worldRanks: try record.counts(), nodeRank: try record.optionalCount(),
-            address: try record.optional(as: String.self), die: try record.optionalCount())
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(
+            worldRanks: fields.next(), nodeRank: fields.next(), address: fields.next(),
+            die: fields.next())
     }
 }
 
-extension FailureDiagnosis: WireCodable {
-    public var cbor: CBORValue {
-        .array([
-            .text(kind), .unsigned(UInt64(rank.value)), CBORValue(node),
-            CBORValue(count: worldRank), CBORValue(count: die), .text(line), time.cbor,
-            CBORValue(count: accuser?.value),
-            .array(rivals.map { .unsigned(UInt64(max(0, $0.value))) }), .list(echoes),
-        ])
+extension FailureDiagnosis: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        output.record(kind, rank, node, worldRank, die, line, time, accuser, rivals, echoes)
     }
 
-    public init(cbor: CBORValue) throws(CBORError) {
-        var record = try CBORRecord(cbor, "diagnosis")
-        self.init(
-            kind: try record.text(), rank: try record.rank(), node: try record.node(),
-            worldRank: try record.optionalCount(), die: try record.optionalCount(),
-            line: try record.text(), time: try record.value(as: TimeSpan.self),
-            accuser: try record.optionalCount().map { NodeRank($0) },
-            rivals: try record.counts().map { NodeRank($0) },
-            echoes: try record.list(of: Echo.self))
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(
+            kind: fields.next(), rank: fields.next(), node: fields.next(), worldRank: fields.next(),
+            die: fields.next(), line: fields.next(), time: fields.next(), accuser: fields.next(),
+            rivals: fields.next(), echoes: fields.next())
     }
 }
 
-extension FailureDiagnosis.Echo: WireCodable {
-    public var cbor: CBORValue {
-        .array([
-            .unsigned(UInt64(max(0, rank.value))), CBORValue(node), .text(kind), .text(line),
-            CBORValue(milliseconds),
-        ])
+extension FailureDiagnosis.Echo: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        output.record(rank, node, kind, line, milliseconds)
     }
 
-    public init(cbor: CBORValue) throws(CBORError) {
-        var record = try CBORRecord(cbor, "echo")
-        self.init(
-            rank: try record.rank(), node: try record.node(), kind: try record.text(),
-            line: try record.text(), milliseconds: try record.signed())
-    }
-}
-
-extension CBORValue {
-    /// A number from 0 up, or null for nil.
-    fileprivate init(count: Int?) {
-        self = count.map { .unsigned(UInt64(max(0, $0))) } ?? .null
-    }
-}
-
-/// A number from 0 up as a separate wire value, so that it can be optional or an element of a list.
-private struct Count: WireCodable {
-    let value: Int
-
-    var cbor: CBORValue { .unsigned(UInt64(max(0, value))) }
-
-    init(cbor: CBORValue) throws(CBORError) {
-        var record = try CBORRecord(.array([cbor]), "count")
-        value = try record.unsigned(as: Int.self)
-    }
-}
-
-extension CBORRecord {
-    fileprivate mutating func optionalCount() throws(CBORError) -> Int? {
-        try optional(as: Count.self)?.value
-    }
-
-    fileprivate mutating func counts() throws(CBORError) -> [Int] {
-        try list(of: Count.self).map(\.value)
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(
+            rank: fields.next(), node: fields.next(), kind: fields.next(), line: fields.next(),
+            milliseconds: fields.next())
     }
 }

@@ -20,32 +20,27 @@ public enum NodeNote: Hashable, Sendable {
     case text(String)
 }
 
-extension NodeNote: WireCodable {
-    public var cbor: CBORValue {
+extension NodeNote: CBORRecord {
+    public func write(to output: inout CBORWriter) {
         switch self {
-        case .planFailure(let why): .choice(1, .text(why))
-        case .deploymentDifference(let differences): .choice(2, .text(differences))
-        case .nodesDifference(let differences): .choice(3, .text(differences))
-        case .settingsDifference(let differences, let leader):
-            .choice(4, .text(differences), CBORValue(leader))
-        case .builtInRouter: .choice(5)
-        case .text(let text): .choice(6, .text(text))
+        case .planFailure(let why): output.record(1, why)
+        case .deploymentDifference(let text): output.record(2, text)
+        case .nodesDifference(let text): output.record(3, text)
+        case .settingsDifference(let text, let leader): output.record(4, text, leader)
+        case .builtInRouter: output.record(5)
+        case .text(let text): output.record(6, text)
         }
     }
 
-    public init(cbor: CBORValue) throws(CBORError) {
-        var record = try CBORRecord(cbor, "note")
-        let choice = try record.unsigned()
-        switch choice {
-        case 1: self = .planFailure(try record.text())
-        case 2: self = .deploymentDifference(try record.text())
-        case 3: self = .nodesDifference(try record.text())
-        case 4:
-            let differences = try record.text()
-            self = .settingsDifference(differences, from: try record.node())
+    public init(fields: inout CBORReader) throws(CBORError) {
+        switch try fields.choice() {
+        case 1: self = try .planFailure(fields.next())
+        case 2: self = try .deploymentDifference(fields.next())
+        case 3: self = try .nodesDifference(fields.next())
+        case 4: self = try .settingsDifference(fields.next(), from: fields.next())
         case 5: self = .builtInRouter
-        case 6: self = .text(try record.text())
-        default: throw record.unknownChoice(choice, of: "note")
+        case 6: self = try .text(fields.next())
+        default: throw fields.invalid(Self.self)
         }
     }
 }

@@ -33,22 +33,18 @@ public struct ReportChanges: Hashable, Sendable {
     }
 }
 
-extension ReportMark: WireCodable {
-    public var cbor: CBORValue { .array([.unsigned(term.value), .unsigned(number)]) }
+extension ReportMark: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(term, number) }
 
-    public init(cbor: CBORValue) throws(CBORError) {
-        var record = try CBORRecord(cbor, "mark among the reports")
-        self.init(term: Term(try record.counter()), number: try record.counter())
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(term: fields.next(), number: fields.next())
     }
 }
 
-extension ReportChanges: WireCodable {
-    public var cbor: CBORValue { .array([CBORValue(mark), .bool(isWhole), .list(reports)]) }
+extension ReportChanges: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(mark, isWhole, reports) }
 
-    public init(cbor: CBORValue) throws(CBORError) {
-        var record = try CBORRecord(cbor, "changes of the reports")
-        self.init(
-            mark: try record.optional(as: ReportMark.self), isWhole: try record.bool(),
-            reports: try record.list(of: NodeReport.self))
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(mark: fields.next(), isWhole: fields.next(), reports: fields.next())
     }
 }

@@ -27,27 +27,25 @@ public enum Strike: Hashable, Sendable {
     }
 }
 
-extension Strike: WireCodable {
-    public var cbor: CBORValue {
+extension Strike: CBORRecord {
+    public func write(to output: inout CBORWriter) {
         switch self {
-        case .killShard(let shard): .choice(1, shard.cbor)
-        case .freezeShard(let shard): .choice(2, shard.cbor)
-        case .thawShard(let shard): .choice(3, shard.cbor)
-        case .killAgent: .choice(4)
-        case .freezeAgent(let seconds): .choice(5, .unsigned(seconds))
+        case .killShard(let shard): output.record(1, shard)
+        case .freezeShard(let shard): output.record(2, shard)
+        case .thawShard(let shard): output.record(3, shard)
+        case .killAgent: output.record(4)
+        case .freezeAgent(let seconds): output.record(5, seconds)
         }
     }
 
-    public init(cbor: CBORValue) throws(CBORError) {
-        var record = try CBORRecord(cbor, "strike")
-        let choice = try record.unsigned()
-        switch choice {
-        case 1: self = .killShard(try record.value(as: ShardID.self))
-        case 2: self = .freezeShard(try record.value(as: ShardID.self))
-        case 3: self = .thawShard(try record.value(as: ShardID.self))
+    public init(fields: inout CBORReader) throws(CBORError) {
+        switch try fields.choice() {
+        case 1: self = try .killShard(fields.next())
+        case 2: self = try .freezeShard(fields.next())
+        case 3: self = try .thawShard(fields.next())
         case 4: self = .killAgent
-        case 5: self = .freezeAgent(seconds: try record.counter())
-        default: throw record.unknownChoice(choice, of: "strike")
+        case 5: self = try .freezeAgent(seconds: fields.next())
+        default: throw fields.invalid(Self.self)
         }
     }
 }

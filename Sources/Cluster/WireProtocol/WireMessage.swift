@@ -1,4 +1,4 @@
-// The messages between agents, sent over the streams of the transport. One frame is one message: [version, kind, body].
+// The messages between agents, sent over the streams of the transport. One frame is one message: [version, kind, …].
 // The CDDL is Protocols/wire.cddl. The tests also decode its example vectors with an independent decoder.
 
 public import Base
@@ -75,13 +75,13 @@ public struct NodeSightings: Hashable, Sendable {
     public let node: NodeID
     /// Sorted by shard.
     public let shards: [ShardSightings]
-    /// The newest kind of log command that the node can read; 0 if it does not report one.
-    public let understands: UInt64
+    /// The highest number of a command that the node can read.
+    public let newestCommand: Int
 
-    public init(node: NodeID, shards: [ShardSightings], understands: UInt64 = 0) {
+    public init(node: NodeID, shards: [ShardSightings], newestCommand: Int = Command.newest) {
         self.node = node
         self.shards = shards
-        self.understands = understands
+        self.newestCommand = newestCommand
     }
 }
 
@@ -120,8 +120,7 @@ public struct LeaderView: Hashable, Sendable {
     public var reports: [NodeReport]
     /// The number of voters in contact with the leader, itself included.
     public var voters: Int
-    /// The settings from the leader's configuration file, so that other nodes notice differences. Empty from an older
-    /// agent.
+    /// The settings from the leader's configuration file, so that other nodes notice differences.
     public var settings: [FileSetting]
 
     public init(
@@ -168,6 +167,9 @@ public struct GroupSummary: Hashable, Sendable {
         self.why = why
         self.gate = gate
     }
+
+    /// Whether the engine answers although a part of the group is out of reach.
+    public var servesDegraded: Bool { condition == .degraded && serves == true }
 }
 
 /// A request from one node to another.
@@ -255,89 +257,52 @@ public enum Refusal: String, Hashable, Sendable, CaseIterable {
 
 // MARK: - Frames
 
-extension WireMessage {
+extension WireMessage: CBORRecord {
     /// Increases when an older agent can no longer understand a newer one.
     public static let version: UInt64 = 1
 
-    private enum Kind: UInt64 {
-        case swim = 1
-        case raft, report, view, request, answer, sightings, inventory, roster, memory
-        case reportsWanted, reports
-    }
-
     /// The frame with this message.
-    public var frame: [UInt8] {
-        CBORValue.array([.unsigned(Self.version), .unsigned(kind.rawValue), body]).encoded
-    }
+    public var frame: [UInt8] { encoded }
 
-    private var kind: Kind {
-        switch self {
-        case .swim: .swim
-        case .raft: .raft
-        case .report: .report
-        case .view: .view
-        case .request: .request
-        case .answer: .answer
-        case .sightings: .sightings
-        case .inventory: .inventory
-        case .roster: .roster
-        case .memory: .memory
-        case .reportsWanted: .reportsWanted
-        case .reports: .reports
-        }
-    }
-
-    private var body: CBORValue {
-        switch self {
-        case .swim(let message): message.cbor
-        case .raft(let message): message.cbor
-        case .report(let report): report.cbor
-        case .view(let view): view.cbor
-        case .request(let id, let request): .array([.unsigned(id.value), request.cbor])
-        case .answer(let id, let answer): .array([.unsigned(id.value), answer.cbor])
-        case .sightings(let words): words.cbor
-        case .inventory(let told): told.cbor
-        case .roster(let news): news.cbor
-        case .memory(let memory): memory.cbor
-        case .reportsWanted(let mark): .array([CBORValue(mark)])
-        case .reports(let changes): changes.cbor
-        }
-    }
-
-    /// Decodes the message in a frame.
     /// - Throws: ``CBORError`` if the bytes are not a message of this version.
-    public init(frame: [UInt8]) throws(CBORError) {
-        var record = try CBORRecord(try CBORValue(decoding: frame), "frame")
-        let version = try record.unsigned()
+    public init(frame: [UInt8]) throws(CBORError) { try self.init(decoding: frame) }
+
+    public func write(to output: inout CBORWriter) {
+        switch self {
+        case .swim(let message): output.record(Self.version, 1, message)
+        case .raft(let message): output.record(Self.version, 2, message)
+        case .report(let report): output.record(Self.version, 3, report)
+        case .view(let view): output.record(Self.version, 4, view)
+        case .request(let id, let request): output.record(Self.version, 5, id, request)
+        case .answer(let id, let answer): output.record(Self.version, 6, id, answer)
+        case .sightings(let findings): output.record(Self.version, 7, findings)
+        case .inventory(let inventory): output.record(Self.version, 8, inventory)
+        case .roster(let news): output.record(Self.version, 9, news)
+        case .memory(let memory): output.record(Self.version, 10, memory)
+        case .reportsWanted(let mark): output.record(Self.version, 11, mark)
+        case .reports(let changes): output.record(Self.version, 12, changes)
+        }
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        let version: UInt64 = try fields.next()
         guard version == Self.version else {
             throw .unexpected(expected: "version \(Self.version)", found: "version \(version)")
         }
-        let number = try record.unsigned()
-        guard let kind = Kind(rawValue: number) else {
-            throw .unexpected(expected: "a known kind of message", found: String(number))
-        }
-        let body = try record.next()
-        switch kind {
-        case .swim: self = .swim(try SwimMessage(cbor: body))
-        case .raft: self = .raft(try RaftMessage(cbor: body))
-        case .report: self = .report(try NodeReport(cbor: body))
-        case .view: self = .view(try LeaderView(cbor: body))
-        case .request:
-            var pair = try CBORRecord(body, "request")
-            let id = RequestID(try pair.counter())
-            self = .request(id, try PeerRequest(cbor: try pair.next()))
-        case .answer:
-            var pair = try CBORRecord(body, "answer")
-            let id = RequestID(try pair.counter())
-            self = .answer(id, try PeerAnswer(cbor: try pair.next()))
-        case .sightings: self = .sightings(try NodeSightings(cbor: body))
-        case .inventory: self = .inventory(try ToldInventory(cbor: body))
-        case .roster: self = .roster(try RosterNews(cbor: body))
-        case .memory: self = .memory(try Memory(cbor: body))
-        case .reportsWanted:
-            var record = try CBORRecord(body, "question for reports")
-            self = .reportsWanted(after: try record.optional(as: ReportMark.self))
-        case .reports: self = .reports(try ReportChanges(cbor: body))
+        switch try fields.choice() {
+        case 1: self = try .swim(fields.next())
+        case 2: self = try .raft(fields.next())
+        case 3: self = try .report(fields.next())
+        case 4: self = try .view(fields.next())
+        case 5: self = try .request(fields.next(), fields.next())
+        case 6: self = try .answer(fields.next(), fields.next())
+        case 7: self = try .sightings(fields.next())
+        case 8: self = try .inventory(fields.next())
+        case 9: self = try .roster(fields.next())
+        case 10: self = try .memory(fields.next())
+        case 11: self = try .reportsWanted(after: fields.next())
+        case 12: self = try .reports(fields.next())
+        default: throw fields.invalid(Self.self)
         }
     }
 }

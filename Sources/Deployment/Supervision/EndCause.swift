@@ -34,24 +34,19 @@ public struct EndCause: Hashable, Sendable {
 
     /// The end of a group because another group ended.
     public init(endOf owner: GroupName, why: String) {
-        kind = .dependency
-        self.why = why
-        self.owner = owner
-        node = nil
-        rank = nil
-        logTail = []
+        self.init(.dependency, why: why, owner: owner)
     }
 
     public init(
         _ kind: Kind, why: String, node: NodeID? = nil, rank: NodeRank? = nil,
-        logTail: [String] = [], diagnosis: FailureDiagnosis? = nil
+        logTail: [String] = [], diagnosis: FailureDiagnosis? = nil, owner: GroupName? = nil
     ) {
         self.kind = kind
         self.why = why
         self.node = node
         self.rank = rank
         self.logTail = logTail
-        owner = nil
+        self.owner = owner
         self.diagnosis = diagnosis
     }
 

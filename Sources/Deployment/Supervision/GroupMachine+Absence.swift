@@ -19,8 +19,7 @@ extension GroupMachine {
     ) -> GroupDecision {
         let master = view.ranks.first
         let nodes = absent.map(\.node.name).joined(separator: ", ")
-        var answers = GroupDecision(
-            .degraded, why: "the agent of \(nodes) is out of reach; \(GroupDecision.answers)")
+        var answers = GroupDecision(.degraded, why: "the agent of \(nodes) is out of reach")
         answers.serves = true
         if master?.absentSince == nil, master?.report?.state == .ready {
             doubtedSince = nil
@@ -106,7 +105,7 @@ extension GroupMachine {
                     "\(lost.node) does not answer while the engine loads; the group waits for the node",
                 isStuck: silent > limit)
         }
-        lookAgain(at: now + RankView.hostWord)
+        lookAgain(at: now + RankView.hostAnswerLifetime)
         return Wait(
             rank: lost, gate: min(silent, limit), limit: limit,
             why:

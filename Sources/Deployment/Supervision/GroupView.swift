@@ -101,12 +101,12 @@ public struct RankView: Hashable, Sendable {
     }
 
     /// How long an answer of the host is valid. The leader tries to connect every second.
-    static let hostWord = Duration.seconds(5)
+    static let hostAnswerLifetime = Duration.seconds(5)
 
     /// Whether the host of an unreachable node reports that only the agent is gone.
     public func hostAnswers(at now: Instant) -> Bool {
         guard let absentSince, let hostAnsweredAt else { return false }
-        return hostAnsweredAt >= absentSince && now - hostAnsweredAt < Self.hostWord
+        return hostAnsweredAt >= absentSince && now - hostAnsweredAt < Self.hostAnswerLifetime
     }
 
     /// Whether its process ended without an order.
@@ -157,8 +157,6 @@ public struct GroupDecision: Hashable, Sendable {
         case settle
     }
 
-    /// The text for a group whose engine has just answered a probe. It is no longer true when the probes stop.
-    public static let answers = "the engine answers"
     /// The text for a group that needs an operator.
     public static let needsSomebody = "this does not end by itself, an operator must act"
 

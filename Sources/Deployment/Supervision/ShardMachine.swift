@@ -22,7 +22,7 @@ public enum ShardInput: Hashable, Sendable {
     case failed(String)
     case probed(ProbeResult)
     /// The shard could not be probed, because this node does not know yet what it serves.
-    case unasked(String)
+    case unasked
     case schedulers(SchedulerSighting)
     /// The log shows loading progress.
     case progressed(LoadingProgress)
@@ -72,7 +72,7 @@ public struct ShardMachine: Hashable, Sendable {
     /// The last observation. Nil if the schedulers are not observed.
     public private(set) var schedulers: SchedulerSighting?
     private let policy: SupervisionPolicy
-    private var deadline: Instant?
+    public private(set) var nextDeadline: Instant?
     /// When the engine's process started or was adopted.
     private var loadingSince: Instant?
     /// When the agent first read in the log that the engine serves. After a restart of the agent this can be later than
@@ -119,8 +119,6 @@ public struct ShardMachine: Hashable, Sendable {
         }
     }
 
-    public var nextDeadline: Instant? { deadline }
-
     /// The node was suspended for `pause`. This time does not count for any limit.
     public mutating func slept(for pause: Duration) {
         loadingSince = loadingSince.map { $0 + pause }
@@ -135,7 +133,10 @@ public struct ShardMachine: Hashable, Sendable {
         let before = report
         handle(input, at: now, into: &actions)
         if report.state != before.state { report.since = wall }
-        if report.state != .loading { report.progress = nil }
+        if report.state != .loading {
+            report.progress = nil
+            report.hasFailedProbe = false
+        }
         if report != before { actions.append(.changed) }
     }
 
@@ -146,8 +147,8 @@ public struct ShardMachine: Hashable, Sendable {
         case .begin:
             if report.state == .waiting, !isEnding { actions.append(.checkPorts) }
         case .portsChecked(let conflict): portsChecked(conflict, at: now, into: &actions)
-        case .started(let processID): running(processID, at: now, into: &actions)
-        case .adopted(let processID): running(processID, at: now, into: &actions)
+        case .started(let processID): running(processID, at: now)
+        case .adopted(let processID): running(processID, at: now)
         case .lingers(let why): lose(why, at: nil)
         case .exited(let status, let endedAt, let logTail):
             let before = loss.map { ", after it \($0)" } ?? ""
@@ -162,7 +163,7 @@ public struct ShardMachine: Hashable, Sendable {
             }
         case .failed(let reason): gone(.exited, .notStarted(reason), at: nil, why: reason)
         case .probed(let result): probed(result, at: now)
-        case .unasked(let why): unasked(why, at: now)
+        case .unasked: unasked(at: now)
         case .schedulers(let sighting):
             schedulers = sighting
             saw(sighting)
@@ -181,25 +182,24 @@ public struct ShardMachine: Hashable, Sendable {
         guard report.state == .waiting, !isEnding else { return }
         if let conflict {
             report.why = conflict
-            deadline = now + policy.portRetry
+            nextDeadline = now + policy.portRetry
         } else {
             report.state = .starting
             report.why = ""
-            deadline = nil
+            nextDeadline = nil
             actions.append(.launch)
         }
     }
 
-    private mutating func running(
-        _ processID: Int32?, at now: Instant, into actions: inout [ShardAction]
-    ) {
+    private mutating func running(_ processID: Int32?, at now: Instant) {
         guard !isGone else { return }
         report.processID = processID
         loadingSince = now
         guard !isEnding else { return }
         report.state = .loading
+        report.hasFailedProbe = false
         report.why = ""
-        deadline = isMaster ? now : nil
+        nextDeadline = isMaster ? now : nil
     }
 
     /// Records the end of the shard. Later information about the end is ignored.
@@ -214,7 +214,7 @@ public struct ShardMachine: Hashable, Sendable {
         report.why = why
         report.logTail = logTail
         report.processID = nil
-        deadline = nil
+        nextDeadline = nil
     }
 
     /// Handles an observation of the schedulers. A scheduler that ran and ended is permanently lost, because SGLang
@@ -231,14 +231,14 @@ public struct ShardMachine: Hashable, Sendable {
         report.state = .unresponsive
         report.why = why
         report.endedAt = time
-        deadline = nil
+        nextDeadline = nil
     }
 
     private mutating func end(because why: String = "", into actions: inout [ShardAction]) {
         guard !isEnding, !isGone else { return }
         isEnding = true
         ownReason = why
-        deadline = nil
+        nextDeadline = nil
         report.why = why
         if report.state == .waiting {
             report.state = .stopped
@@ -251,15 +251,15 @@ public struct ShardMachine: Hashable, Sendable {
     // MARK: - Probing
 
     private mutating func tick(at now: Instant, into actions: inout [ShardAction]) {
-        guard let due = deadline, due <= now else { return }
-        deadline = nil
+        guard let due = nextDeadline, due <= now else { return }
+        nextDeadline = nil
         switch report.state {
         case .waiting: actions.append(.checkPorts)
         case .loading: probe(.readiness, at: now, into: &actions)
         case .ready where isOverdue(at: now): becomeUnresponsive(at: now)
         case .ready where isProbing:
-            tellFailing(at: now)
-            deadline = nextWord(at: now)
+            reportFailing(at: now)
+            nextDeadline = nextUpdate(at: now)
         case .ready, .unresponsive: probe(.liveness, at: now, into: &actions)
         case .starting, .stopping, .exited, .stopped: break
         }
@@ -271,7 +271,7 @@ public struct ShardMachine: Hashable, Sendable {
         guard !isProbing else { return }
         isProbing = true
         askedAt = now
-        if report.state == .ready { deadline = nextWord(at: now) }
+        if report.state == .ready { nextDeadline = nextUpdate(at: now) }
         actions.append(.probe(kind))
     }
 
@@ -284,18 +284,19 @@ public struct ShardMachine: Hashable, Sendable {
             report.state = .ready
             report.why = ""
             failing = nil
-            deadline = now + policy.livenessInterval
+            nextDeadline = now + policy.livenessInterval
         case (.ready, .idle(let reason)):
             report.why = reason
             failing = nil
             // When workers return, the router serves at once. Probe often, so that this is noticed soon.
-            deadline = now + policy.readinessInterval
+            nextDeadline = now + policy.readinessInterval
         case (.loading, .starting(let reason)), (.loading, .failing(let reason)),
             (.loading, .erring(let reason)), (.loading, .unreachable(let reason)),
             (.loading, .idle(let reason)):
             report.why = reason
+            report.hasFailedProbe = true
             if case .starting = result { warmsUp() }
-            deadline = now + policy.readinessInterval
+            nextDeadline = now + policy.readinessInterval
             if let since = loadingSince, now - since >= policy.loadLimit {
                 report.state = .unresponsive
                 report.why = "does not serve \(policy.loadLimit) after its start: \(reason)"
@@ -316,15 +317,15 @@ public struct ShardMachine: Hashable, Sendable {
             failing = Failing(
                 since: failing?.since ?? askedAt, reason: reason, isError: isError,
                 isConfirmed: failing != nil || took >= policy.unresponsiveAfter)
-            tellFailing(at: now)
+            reportFailing(at: now)
             // Probe again soon, to distinguish a hang from a short problem.
-            deadline = now + policy.readinessInterval
+            nextDeadline = now + policy.readinessInterval
             if isOverdue(at: now) { becomeUnresponsive(at: now) }
         case (.unresponsive, .idle):
             report.state = .ready
             failing = nil
-            deadline = now + policy.readinessInterval
-        case (.unresponsive, _): deadline = now + policy.livenessInterval
+            nextDeadline = now + policy.readinessInterval
+        case (.unresponsive, _): nextDeadline = now + policy.livenessInterval
         case (.waiting, _), (.starting, _), (.stopping, _), (.exited, _), (.stopped, _): break
         }
     }
@@ -332,16 +333,17 @@ public struct ShardMachine: Hashable, Sendable {
     /// Called if the engine could not be probed. After a restart, an agent may adopt an engine but not know for a long
     /// time what it serves, for example without a leader. This time does not count for any limit. Otherwise a serving
     /// engine would be ended.
-    private mutating func unasked(_ why: String, at now: Instant) {
+    private mutating func unasked(at now: Instant) {
         isProbing = false
         guard loss == nil else { return }
         switch report.state {
         case .loading:
-            report.why = why
+            report.why = "what it serves is not known yet"
+            report.hasFailedProbe = false
             loadingSince = now
             saidReadyAt = saidReadyAt.map { _ in now }
-            deadline = now + policy.readinessInterval
-        case .ready, .unresponsive: deadline = now + policy.livenessInterval
+            nextDeadline = now + policy.readinessInterval
+        case .ready, .unresponsive: nextDeadline = now + policy.livenessInterval
         case .waiting, .starting, .stopping, .exited, .stopped: break
         }
     }
@@ -360,13 +362,13 @@ public struct ShardMachine: Hashable, Sendable {
 
     /// When to update the report while a probe is running, because the limit may pass meanwhile. Nil if no probe has
     /// failed.
-    private func nextWord(at now: Instant) -> Instant? {
+    private func nextUpdate(at now: Instant) -> Instant? {
         guard let failing else { return nil }
-        let word = now + policy.livenessInterval
-        return failing.isConfirmed ? min(word, failing.since + policy.unresponsiveAfter) : word
+        let update = now + policy.livenessInterval
+        return failing.isConfirmed ? min(update, failing.since + policy.unresponsiveAfter) : update
     }
 
-    private mutating func tellFailing(at now: Instant) {
+    private mutating func reportFailing(at now: Instant) {
         guard let failing else { return }
         let seconds = (now - failing.since).wholeSeconds
         let how = failing.isError ? "answers with errors" : "has not answered"
@@ -375,8 +377,8 @@ public struct ShardMachine: Hashable, Sendable {
 
     private mutating func becomeUnresponsive(at now: Instant) {
         report.state = .unresponsive
-        tellFailing(at: now)
-        deadline = isProbing ? nil : now + policy.livenessInterval
+        reportFailing(at: now)
+        nextDeadline = isProbing ? nil : now + policy.livenessInterval
     }
 }
 

@@ -123,6 +123,8 @@ public struct ShardReport: Hashable, Sendable {
     public var progress: LoadingProgress?
     /// The cluster that launched the shard, if it is a former cluster whose engines were not adopted.
     public var formerCluster: ClusterNumber?
+    /// Whether the shard loads and its last probe showed that it does not serve yet.
+    public var hasFailedProbe = false
 
     public init(
         shard: ShardID, state: ShardState, processID: Int32?, since: WallTime,
@@ -140,9 +142,6 @@ public struct ShardReport: Hashable, Sendable {
         self.progress = progress
     }
 
-    /// The reason in the report if an agent has adopted an engine but cannot probe it yet.
-    public static let unasked = "what it serves is not known yet"
-
     /// Whether an agent has adopted the engine and has not got any answer from it yet.
-    var isUnasked: Bool { state == .loading && (why.isEmpty || why == Self.unasked) }
+    var isUnasked: Bool { state == .loading && !hasFailedProbe }
 }

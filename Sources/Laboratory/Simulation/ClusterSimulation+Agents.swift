@@ -57,7 +57,8 @@ extension ClusterSimulation {
         node.supervision.stopGrace = .seconds(3)
         node.planGrace = .seconds(8)
         node.isolation = configuration.isolation
-        node.understands = told(by: index)
+        node.newestCommand = told(by: index)
+        node.newestCommonCommand = VersionWatch.alwaysKnown
         node.gatesCommands = configuration.gatesCommands
         node.consensus.appendBytesLimit = configuration.appendBytesLimit
         node.consensus.tailEntriesLimit = configuration.tailEntriesLimit

@@ -7,6 +7,7 @@ import ClusterState
 import Consensus
 import Node
 import Planning
+import WireProtocol
 
 /// What must survive the loss of disks.
 struct MemoryWatch {
@@ -79,7 +80,7 @@ extension ClusterSimulation {
         return members.allSatisfy { index in
             let listed = hosts[index].listed.compactMap { indexOfNode[$0.node] }.sorted()
             return listed == members && !hosts[index].joins
-                && hosts[index].reads == NodeMachine.understands
+                && hosts[index].reads == Command.newest
         }
     }
 

@@ -395,7 +395,7 @@ public struct ClusterSimulation {
     }
 
     private mutating func send(_ bytes: [UInt8], from index: Int, to node: NodeID) {
-        guard let receiver = indexOfNode[node], isKnown(bytes, index, receiver),
+        guard let receiver = indexOfNode[node],
             let (due, stream) = network.arrival(
                 from: index, to: receiver, at: now, using: &generator)
         else { return }

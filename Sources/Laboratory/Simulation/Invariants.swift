@@ -562,8 +562,7 @@ struct Invariants {
 extension LogEntry {
     /// The action of the command in this entry. Nil for a leader's first entry.
     var action: Command.Action? {
-        guard case .command(let bytes) = payload, let value = try? CBORValue(decoding: bytes)
-        else { return nil }
-        return try? Command(cbor: value).action
+        guard case .command(let bytes) = payload else { return nil }
+        return try? Command(decoding: bytes).action
     }
 }

@@ -75,7 +75,7 @@ struct SimulatedHost {
     /// Whether its agent uses another protocol version. It cannot exchange frames with the others.
     var speaksOtherVersion = false
     /// The newest kind of command that its agent can read.
-    var reads = NodeMachine.understands
+    var reads = Command.newest
     /// The error of its clock.
     var clockOffset = Duration.zero
     /// Inputs that arrived while the agent was paused.

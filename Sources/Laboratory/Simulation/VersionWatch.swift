@@ -2,7 +2,6 @@
 // agent of an older version is present. An agent that was absent at that time must be upgraded before it returns.
 
 import Base
-import CBOR
 import ClusterState
 import Consensus
 import Membership
@@ -12,21 +11,22 @@ import WireProtocol
 /// Checks the commands that agents of older versions must read.
 struct VersionWatch {
     /// The log index of the first command of each kind that older agents may not know.
-    private var firstOf: [UInt64: LogIndex] = [:]
+    private var firstOf: [Int: LogIndex] = [:]
 
-    /// All simulated agents can read the kinds up to this number: plans, launches and ends.
-    static let alwaysKnown: UInt64 = 12
+    /// All simulated agents can read the kinds up to this number. The simulator pretends that a later version added
+    /// the others: cordons, and deployments that an operator orders.
+    static let alwaysKnown = 19
 
     /// Records each committed command once, in log order.
     mutating func agreed(_ entry: LogEntry) {
-        guard let kind = entry.commandKind, kind > Self.alwaysKnown, firstOf[kind] == nil else {
+        guard let kind = entry.action?.number, kind > Self.alwaysKnown, firstOf[kind] == nil else {
             return
         }
         firstOf[kind] = entry.index
     }
 
     /// Whether an agent must have applied a command that it cannot read.
-    func endsAgent(reading newest: UInt64, appliedUpTo applied: LogIndex) -> Bool {
+    func endsAgent(reading newest: Int, appliedUpTo applied: LogIndex) -> Bool {
         firstOf.contains { $0.key > newest && $0.value <= applied }
     }
 
@@ -35,8 +35,8 @@ struct VersionWatch {
     func proposed(
         _ entry: LogEntry, by leader: NodeMachine, hosts: [SimulatedHost], index: [NodeID: Int]
     ) -> String? {
-        guard hosts.contains(where: { $0.reads != NodeMachine.understands }),
-            let kind = entry.commandKind
+        guard hosts.contains(where: { $0.reads != Command.newest }),
+            let kind = entry.action?.number
         else { return nil }
         let local = leader.configuration.local
         let unable = leader.members.map(\.node).first { node in
@@ -50,32 +50,13 @@ struct VersionWatch {
     }
 }
 
-extension LogEntry {
-    /// The number of the command's kind in the protocol. Nil if the entry is not a command.
-    fileprivate var commandKind: UInt64? {
-        guard case .command(let bytes) = payload,
-            case .array(let command)? = try? CBORValue(decoding: bytes),
-            case .array(let action)? = command.first, case .unsigned(let kind)? = action.first
-        else { return nil }
-        return kind
-    }
-}
-
 extension ClusterSimulation {
-    /// The newest kind of command that each older version can read. These versions do not know diagnoses, rosters,
-    /// cordons or deployments ordered by an operator.
-    static let olderReaders: [UInt64] = [12, 13, 18, 18, 21, 21]
-    private static let lastWithoutSightings: UInt64 = 12
-    private static let lastWithoutRosters: UInt64 = 13
-    private static let lastSilent: UInt64 = 18
-    private static let sightingsKind: UInt8 = 7
-    private static let rosterKind: UInt8 = 9
+    /// The newest kind of command that each pretended older version can read.
+    static let olderReaders = [VersionWatch.alwaysKnown, 21]
 
-    /// What an agent reports as its newest kind. Older agents report nothing.
-    func told(by index: Int) -> UInt64 {
-        if configuration.plantedBug == .claimsToRead { return NodeMachine.understands }
-        let reads = hosts[index].reads
-        return reads <= Self.lastSilent ? 0 : reads
+    /// What an agent reports as its newest kind.
+    func told(by index: Int) -> Int {
+        configuration.plantedBug == .claimsToRead ? Command.newest : hosts[index].reads
     }
 
     /// Replaces the node's agent by an older version.
@@ -90,9 +71,9 @@ extension ClusterSimulation {
 
     /// An operator installs the newest version.
     mutating func renew(_ index: Int) {
-        guard hosts[index].reads < NodeMachine.understands else { return }
+        guard hosts[index].reads < Command.newest else { return }
         note("\(nodes[index].node) is upgraded")
-        hosts[index].reads = NodeMachine.understands
+        hosts[index].reads = Command.newest
         guard hosts[index].isAgentUp else { return }
         crashAgent(index)
         queue.schedule(.repair(.startAgent(index)), at: now + .milliseconds(100))
@@ -102,24 +83,12 @@ extension ClusterSimulation {
     /// the log that the agent is too old.
     /// - Returns: whether the agent ended.
     mutating func endsUnread(_ index: Int) -> Bool {
-        guard hosts[index].reads < NodeMachine.understands, let machine = machines[index],
+        guard hosts[index].reads < Command.newest, let machine = machines[index],
             invariants.versions.endsAgent(
                 reading: hosts[index].reads, appliedUpTo: machine.appliedIndex)
         else { return false }
         count("agents end at a command that they cannot read")
         renew(index)
         return true
-    }
-
-    /// Whether both agents know the kind of a frame. A receiver drops frames of unknown kinds.
-    func isKnown(_ bytes: [UInt8], _ sender: Int, _ receiver: Int) -> Bool {
-        let reads = min(hosts[sender].reads, hosts[receiver].reads)
-        // The content is [version, kind, …].
-        guard reads < Self.lastSilent, bytes.count > 2 else { return true }
-        return switch bytes[2] {
-        case Self.sightingsKind: reads > Self.lastWithoutSightings
-        case Self.rosterKind: reads > Self.lastWithoutRosters
-        default: true
-        }
     }
 }

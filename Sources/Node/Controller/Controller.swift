@@ -45,8 +45,8 @@ struct Controller: NodePart, Sendable {
     private var relevantReports: UInt64 = 0
     /// The problems that each node found in the logs of its shards.
     private(set) var findings: [NodeID: NodeSightings] = [:]
-    /// The version of the commands that each node understands. The entry of a dead node is kept.
-    private(set) var understood: [NodeID: UInt64] = [:]
+    /// The highest number of a command that each node reads. The entry of a dead node is kept.
+    private(set) var understood: [NodeID: Int] = [:]
     /// The last inventory that each node sent. The entry of a dead node is kept.
     private(set) var inventories: [NodeID: ToldInventory] = [:]
 
@@ -147,7 +147,6 @@ struct Controller: NodePart, Sendable {
         let isCaughtUp: Bool
         let contacts: Contacts
         let memberships: [NodeID: Member]
-        let rosterSpeakers: Set<NodeID>
         let relevantReports: UInt64
         let findings: [NodeID: NodeSightings]
         let machines: [GroupName: GroupMachine]
@@ -160,7 +159,6 @@ struct Controller: NodePart, Sendable {
             isCaughtUp = view.agreed.isCaughtUp
             contacts = view.contacts
             memberships = view.nodes.memberships
-            rosterSpeakers = view.nodes.roster.speakers
             relevantReports = controller.relevantReports
             findings = controller.findings
             machines = controller.machines
@@ -187,7 +185,7 @@ struct Controller: NodePart, Sendable {
         case .sightings(let told):
             guard told.node == sender else { return }
             findings[sender] = told
-            understood[sender] = told.understands
+            understood[sender] = told.newestCommand
         case .inventory(let told): if told.node == sender { inventories[sender] = told }
         default: break
         }
@@ -227,7 +225,8 @@ struct Controller: NodePart, Sendable {
     // MARK: - Steps
 
     mutating func propose(_ action: Command.Action, about subject: Subject) {
-        guard underway.insert(subject).inserted else { return }
+        guard !underway.contains(subject), notUnderstood(action) == nil else { return }
+        underway.insert(subject)
         steps.append(.propose(action, about: subject))
     }
 

@@ -72,8 +72,8 @@ extension Controller {
         }
     }
 
-    /// Amends the diagnosis of the newest generation if more was found after its end. This needs agents that all know
-    /// diagnoses, because an older agent could not read the log entry.
+    /// Amends the diagnosis of the newest generation if more was found after its end. This needs the findings of all
+    /// members, because a missing node may be the cause.
     mutating func amendDiagnosis(of record: GroupRecord) -> Command.Action? {
         guard record.phase != .running, let failure = record.lastFailure,
             failure.generation == record.generation,

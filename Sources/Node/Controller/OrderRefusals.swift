@@ -32,11 +32,12 @@ extension Controller {
 
     /// Why this leader cannot propose an order. Nil if it can.
     func refusal(of action: Command.Action) -> OrderRefusal? {
-        switch action {
+        if let refusal = notUnderstood(action) { return refusal }
+        return switch action {
         case .cordon(let node, let kind):
-            unknown(node) ?? notUnderstood() ?? (kind == .drain ? noSpare(for: node) : nil)
-        case .uncordon(let node): unknown(node) ?? notUnderstood()
-        case .apply(let deployment, _): unreadable(deployment) ?? notUnderstood()
+            unknown(node) ?? (kind == .drain ? noSpare(for: node) : nil)
+        case .uncordon(let node): unknown(node)
+        case .apply(let deployment, _): unreadable(deployment)
         case .restart(let group), .stop(let group?), .start(let group?): unknown(group)
         default: nil
         }
@@ -68,14 +69,17 @@ extension Controller {
             advice: Advice.groups)
     }
 
+    /// The members that are not known to be gone, including those that only other nodes can reach.
+    var liveMembers: [NodeID] {
+        members.map(\.node).filter { view.nodes.memberships[$0]?.state.isGone == false }
+    }
+
     /// Refuses a command that some agent cannot read, because that agent would exit. An absent agent must have this
     /// version when it returns.
-    func notUnderstood() -> OrderRefusal? {
-        let unable = members.map(\.node).filter {
-            // A node that only other nodes can reach reads the log too.
-            view.nodes.memberships[$0]?.state.isGone == false
-                && findings[$0]?.understands ?? 0 < NodeMachine.understands
-        }
+    func notUnderstood(_ action: Command.Action) -> OrderRefusal? {
+        let number = action.number
+        guard number > configuration.newestCommonCommand else { return nil }
+        let unable = liveMembers.filter { findings[$0]?.newestCommand ?? 0 < number }
         guard let first = unable.first else { return nil }
         return OrderRefusal(
             kind: .unavailable,
@@ -128,13 +132,9 @@ extension Controller {
     /// A warning about absent agents whose last known version cannot read this order. Such an agent would exit when it
     /// returns. Empty if there is none.
     func caution(with action: Command.Action) -> String {
-        switch action {
-        case .cordon, .uncordon, .apply: break
-        default: return ""
-        }
         let old = members.map(\.node).filter { node in
             absentSince(node) != nil
-                && understood[node].map { $0 < NodeMachine.understands } ?? false
+                && understood[node].map { $0 < action.number } ?? false
         }
         guard !old.isEmpty else { return "" }
         let names = old.map(\.name).joined(separator: ", ")

@@ -32,19 +32,12 @@ extension Controller {
 
     // MARK: - The first roster
 
-    /// Proposes the first roster from the configuration files. An agent of an earlier version cannot read a roster, so
-    /// every present node must first confirm that it can. The wait for absent nodes is limited.
+    /// Proposes the first roster from the configuration files. The wait for absent nodes is limited.
     private mutating func enrol() {
         let others = configuration.nodes.map(\.node).filter { $0 != local }
-        let present = others.filter { absentSince($0) == nil }
-        let silent = present.filter { !view.nodes.roster.speakers.contains($0) }
-        let isComplete = present.count == others.count
-        guard silent.isEmpty, isComplete || now >= reportTimes.since + configuration.planGrace
-        else {
+        let isComplete = others.allSatisfy { absentSince($0) == nil }
+        guard isComplete || now >= reportTimes.since + configuration.planGrace else {
             participantsDue = now + configuration.reportInterval
-            // Every agent that knows rosters answers this message.
-            let question = WireMessage.roster(RosterNews(serial: 0, nodes: [], fences: [])).frame
-            for node in silent { act(.send(question, to: node)) }
             return
         }
         propose(.enrol(configuration.nodes), about: .roster)

@@ -54,15 +54,14 @@ extension Roster {
     /// The roster on a disk, as if every entry there were committed.
     public init(on disk: DurableState) {
         var state = ReplicatedState()
-        if let snapshot = disk.snapshot, let value = try? CBORValue(decoding: snapshot.state),
-            let restored = try? ReplicatedState(cbor: value)
+        if let snapshot = disk.snapshot,
+            let restored = try? ReplicatedState(decoding: snapshot.state)
         {
             state = restored
         }
         for entry in disk.entries {
             guard case .command(let bytes) = entry.payload,
-                let value = try? CBORValue(decoding: bytes),
-                let command = try? Command(cbor: value), command.action.changesRoster
+                let command = try? Command(decoding: bytes), command.action.changesRoster
             else { continue }
             state.apply(command)
         }

@@ -21,8 +21,6 @@ struct RosterKnowledge: Equatable, Sendable {
     var dismissal: RosterNews?
     /// The last generation of each group that is over, according to other nodes.
     var fences: [GroupName: Generation] = [:]
-    /// The nodes that have sent a roster in this run. They can read commands about rosters.
-    var speakers: Set<NodeID> = []
     /// When each removed node was last told of its removal, because it still sent SWIM messages.
     var remindedAt: [NodeID: Instant] = [:]
 }
@@ -87,14 +85,14 @@ extension Directory {
     }
 
     mutating func tellRoster(to node: NodeID) {
+        guard state.roster.isAgreed else { return }
         send(.roster(rosterNews(forMembers: nodes.contacts.contains(node))), to: [node])
     }
 
-    /// The roster that this node has applied. If there is none yet, the message only shows that this node knows
-    /// rosters. Removed nodes also get the last generation of each group that is over.
+    /// The roster that this node has applied. Removed nodes also get the last generation of each group that is over.
     private func rosterNews(forMembers isForMembers: Bool) -> RosterNews {
         var fences: [RosterNews.Fence] = []
-        if state.roster.isAgreed, !isForMembers {
+        if !isForMembers {
             fences = state.groups.map { record in
                 let isRunning = record.phase == .running
                 return RosterNews.Fence(
@@ -102,8 +100,8 @@ extension Directory {
                     generation: Generation(record.generation.value - (isRunning ? 1 : 0)))
             }
         }
-        let members = state.roster.isAgreed ? nodes.contacts.everyone : []
-        return RosterNews(serial: state.roster.serial, nodes: members, fences: fences)
+        return RosterNews(
+            serial: state.roster.serial, nodes: nodes.contacts.everyone, fences: fences)
     }
 
     /// A removed node that still sends SWIM messages does not know of its removal yet.
@@ -118,13 +116,7 @@ extension Directory {
     // MARK: - Receiving a roster
 
     mutating func heard(_ news: RosterNews, from sender: NodeID) {
-        nodes.roster.speakers.insert(sender)
-        guard news.serial > 0 else {
-            // A leader sends an empty roster to ask whether this node knows rosters.
-            if sender == view.leader?.node { tellRoster(to: sender) }
-            return
-        }
-        guard news.serial >= state.roster.serial else { return }
+        guard news.serial > 0, news.serial >= state.roster.serial else { return }
         if news.nodes.contains(where: { $0.node == local }) {
             heardOfMembers(news)
         } else if !state.roster.contains(local) || news.serial > state.roster.serial {

@@ -39,7 +39,7 @@ extension NodeMachine {
         }
         guard controller?.knowsWhatIsAgreed == true, state.roster.isAgreed else {
             let silent = configuration.nodes.map(\.node).filter {
-                $0 != configuration.local && !directory.nodes.roster.speakers.contains($0)
+                $0 != configuration.local && directory.nodes.memberships[$0]?.state.isGone != false
             }
             let names = silent.map(\.name).joined(separator: ", ")
             return (

@@ -102,7 +102,7 @@ extension NodeMachine {
             perform(controller?.endForgotten(group, seeing: view) ?? [])
         }
         let proposal = requests.newProposal(for: origin)
-        driveConsensus(.propose(command.cbor.encoded, proposal))
+        driveConsensus(.propose(command.encoded, proposal))
     }
 
     private mutating func forward(

@@ -147,11 +147,10 @@ extension StatusReport {
     }
 
     private func told(_ summary: GroupSummary) -> GroupJudgement {
-        // A leader of an older version sends only the condition.
-        let serves = summary.serves ?? (summary.condition == .ready ? true : nil)
-        return GroupJudgement(
-            condition: summary.condition, why: summary.why,
-            standing: ClusterStatus.Standing(serving: serves, nextLaunch: summary.launchAt))
+        GroupJudgement(
+            condition: summary.condition,
+            why: summary.why + (summary.servesDegraded ? "; the engine answers" : ""),
+            standing: ClusterStatus.Standing(serving: summary.serves, nextLaunch: summary.launchAt))
     }
 
     private func unseen(_ record: GroupRecord) -> GroupJudgement {
@@ -188,8 +187,8 @@ extension StatusReport {
                 answers ? "rank 0 is here and answers; no leader looks" : "rank 0 \(own.why)"
         } else if summary.condition == .ready {
             judgement.why = answered
-        } else if let place = judgement.why.firstRange(of: GroupDecision.answers) {
-            judgement.why.replaceSubrange(place, with: answered)
+        } else if summary.servesDegraded {
+            judgement.why = "\(summary.why); \(answered)"
         } else {
             let why = judgement.why.isEmpty ? "" : "\(judgement.why); "
             judgement.why = "\(why)seen \(age) ago, nobody looks now"

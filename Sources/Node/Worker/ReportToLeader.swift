@@ -72,8 +72,8 @@ extension Worker {
     /// When to send the next message to the leader even if nothing changes.
     var reportDeadline: Instant { min(toldReport.due, toldFindings.due) }
 
-    /// The findings of all shards. They are sent even if there are none, because the message also contains the version
-    /// of the commands that this node understands.
+    /// The findings of all shards. They are sent even if there are none, because the message also tells which
+    /// commands this node reads.
     private mutating func currentFindings() -> NodeSightings {
         logFindings = logFindings.filter {
             $0.key.generation >= state.record(of: $0.key.group).generation
@@ -82,7 +82,7 @@ extension Worker {
             node: local,
             shards: logFindings.keys.sorted().map { shard in
                 ShardSightings(shard: shard, sightings: logFindings[shard]?.all ?? [])
-            }, understands: configuration.understands)
+            }, newestCommand: configuration.newestCommand)
     }
 
     /// The report of a shard on this node. Ranks other than 0 are not probed. If their processes are stopped or stuck,

@@ -80,7 +80,7 @@ extension Worker {
         case .stop(let grace): stop(shard, grace: grace)
         case .probe(let kind):
             guard let group = launchedGroup(of: shard) else {
-                drive(shard, .unasked(ShardReport.unasked))
+                drive(shard, .unasked)
                 return
             }
             actions.append(.probe(shard, ProbeTarget(kind, of: group)))

@@ -14,16 +14,13 @@ enum glm_cbor_kind {
     GLM_CBOR_BYTES,
     GLM_CBOR_TEXT,
     GLM_CBOR_ARRAY,
-    GLM_CBOR_MAP,
     GLM_CBOR_BOOL,
     GLM_CBOR_NULL,
-    GLM_CBOR_DOUBLE,
 };
 
 struct glm_cbor_head {
     int kind;
     uint64_t value;      // the integer, the length, or the truth value
-    double number;
     size_t consumed;     // bytes read; 0 where the input is short or malformed
 };
 
@@ -49,7 +46,6 @@ GLM_CBOR_INTEGER_CALLBACKS(negative, GLM_CBOR_NEGATIVE, 64)
         head->value = count;                                                     \
     }
 GLM_CBOR_SIZED_CALLBACK(array, GLM_CBOR_ARRAY)
-GLM_CBOR_SIZED_CALLBACK(map, GLM_CBOR_MAP)
 
 #define GLM_CBOR_STRING_CALLBACK(name, constant)                                 \
     static inline void glm_cbor_on_##name(void *context, cbor_data data, size_t length) { \
@@ -70,16 +66,10 @@ static inline void glm_cbor_on_null(void *context) {
     ((struct glm_cbor_head *)context)->kind = GLM_CBOR_NULL;
 }
 
-static inline void glm_cbor_on_double(void *context, double value) {
-    struct glm_cbor_head *head = (struct glm_cbor_head *)context;
-    head->kind = GLM_CBOR_DOUBLE;
-    head->number = value;
-}
-
 /// The next item of the input; a string comes with its length, and its content are the last bytes consumed;
 /// arrays and maps come with their count.
 static inline struct glm_cbor_head glm_cbor_next(const uint8_t *source, size_t length) {
-    struct glm_cbor_head head = {GLM_CBOR_OTHER, 0, 0, 0};
+    struct glm_cbor_head head = {GLM_CBOR_OTHER, 0, 0};
     struct cbor_callbacks callbacks = cbor_empty_callbacks;
     callbacks.uint8 = glm_cbor_on_unsigned8;
     callbacks.uint16 = glm_cbor_on_unsigned16;
@@ -92,10 +82,8 @@ static inline struct glm_cbor_head glm_cbor_next(const uint8_t *source, size_t l
     callbacks.byte_string = glm_cbor_on_bytes;
     callbacks.string = glm_cbor_on_text;
     callbacks.array_start = glm_cbor_on_array;
-    callbacks.map_start = glm_cbor_on_map;
     callbacks.boolean = glm_cbor_on_bool;
     callbacks.null = glm_cbor_on_null;
-    callbacks.float8 = glm_cbor_on_double;
     struct cbor_decoder_result result = cbor_stream_decode(source, length, &callbacks, &head);
     head.consumed = result.status == CBOR_DECODER_FINISHED ? result.read : 0;
     return head;

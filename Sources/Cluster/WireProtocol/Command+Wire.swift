@@ -1,0 +1,121 @@
+// The encoding of the commands in the replicated log. A new kind of command gets the next number.
+
+import Base
+public import CBOR
+public import ClusterState
+import Diagnosis
+import Planning
+public import Supervision
+
+extension Command {
+    /// The highest number of a command that every released version reads. It never changes.
+    public static let newestOfVersion1 = 22
+    /// The highest number of a command that this version reads.
+    public static let newest = 22
+}
+
+extension Command: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(action, time) }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(fields.next(), at: fields.next())
+    }
+}
+
+extension Command.Action: CBORRecord {
+    /// The number of this kind of command.
+    public var number: Int {
+        guard case .unsigned(let number)? = try? [CBORValue](decoding: encoded).first else {
+            fatalError("the encoding of \(self) does not begin with a number")
+        }
+        return Int(number)
+    }
+
+    public func write(to output: inout CBORWriter) {
+        switch self {
+        case .deploy(let deployment): output.record(1, deployment)
+        case .plan(let plan): output.record(2, plan)
+        case .launch(let group, let generation, let why, let stoppedAt):
+            output.record(3, group, generation, why, stoppedAt)
+        case .end(let group, let generation, let cause, let isTerminal, let failedAt):
+            output.record(4, group, generation, cause, isTerminal, failedAt)
+        case .settle(let group, let generation): output.record(5, group, generation)
+        case .stop(let group): output.record(6, group)
+        case .start(let group): output.record(7, group)
+        case .restart(let group): output.record(8, group)
+        case .elected(let node, let term, let unasked): output.record(9, node, term, unasked)
+        case .joined(let nodes): output.record(10, nodes)
+        case .lost(let nodes): output.record(11, nodes)
+        case .serves(let group, let generation, let note):
+            output.record(12, group, generation, note)
+        case .amend(let group, let generation, let diagnosis):
+            output.record(13, group, generation, diagnosis)
+        case .enrol(let nodes): output.record(14, nodes)
+        case .admit(let node): output.record(15, node)
+        case .dismiss(let node): output.record(16, node)
+        case .seat(let node, let mayVote): output.record(17, node, mayVote)
+        case .recoverAlone(let node): output.record(18, node)
+        case .adopt(let group, let generation, let launched, let cluster):
+            output.record(19, group, generation, launched, cluster)
+        case .cordon(let node, let kind): output.record(20, node, kind)
+        case .uncordon(let node): output.record(21, node)
+        case .apply(let deployment, let atOnce): output.record(22, deployment, atOnce)
+        }
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        switch try fields.choice() {
+        case 1: self = try .deploy(fields.next())
+        case 2: self = try .plan(fields.next())
+        case 3:
+            self = try .launch(
+                fields.next(), fields.next(), why: fields.next(), stoppedAt: fields.next())
+        case 4:
+            self = try .end(
+                fields.next(), fields.next(), fields.next(), isTerminal: fields.next(),
+                failedAt: fields.next())
+        case 5: self = try .settle(fields.next(), fields.next())
+        case 6: self = try .stop(fields.next())
+        case 7: self = try .start(fields.next())
+        case 8: self = try .restart(fields.next())
+        case 9: self = try .elected(fields.next(), term: fields.next(), unasked: fields.next())
+        case 10: self = try .joined(fields.next())
+        case 11: self = try .lost(fields.next())
+        case 12: self = try .serves(fields.next(), fields.next(), note: fields.next())
+        case 13: self = try .amend(fields.next(), fields.next(), fields.next())
+        case 14: self = try .enrol(fields.next())
+        case 15: self = try .admit(fields.next())
+        case 16: self = try .dismiss(fields.next())
+        case 17: self = try .seat(fields.next(), mayVote: fields.next())
+        case 18: self = try .recoverAlone(fields.next())
+        case 19: self = try .adopt(fields.next(), fields.next(), fields.next(), of: fields.next())
+        case 20: self = try .cordon(fields.next(), fields.next())
+        case 21: self = try .uncordon(fields.next())
+        case 22: self = try .apply(fields.next(), atOnce: fields.next())
+        default: throw fields.invalid(Self.self)
+        }
+    }
+}
+
+extension EndCause.Kind: CBORWrapper {}
+extension Cordon.Kind: CBORWrapper {}
+
+extension EndCause: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        output.record(kind, why, node, rank, logTail, diagnosis, owner)
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(
+            fields.next(), why: fields.next(), node: fields.next(), rank: fields.next(),
+            logTail: fields.next(), diagnosis: fields.next(), owner: fields.next())
+    }
+}
+
+extension ConfiguredNode: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(node, address, superPod) }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(node: fields.next(), address: fields.next(), superPod: fields.next())
+    }
+}

@@ -1,0 +1,83 @@
+// The messages about the nodes of the cluster: the newest known roster, and the orders of operators.
+
+public import Base
+public import CBOR
+public import ClusterState
+
+/// The newest roster that a node knows. It decides nothing. A node that receives a newer roster than its own learns its
+/// contacts, or that it was removed from the cluster.
+public struct RosterNews: Hashable, Sendable {
+    /// The serial number of the roster. 0 if no roster is committed or known.
+    public let serial: UInt64
+    /// The nodes of the cluster, including those that are being removed.
+    public let nodes: [ConfiguredNode]
+    /// The generations that have ended. A removed node needs this, because it does not receive the log.
+    public let fences: [Fence]
+
+    /// All generations of the group up to this one have ended.
+    public struct Fence: Hashable, Sendable {
+        public let group: GroupName
+        public let generation: Generation
+
+        public init(group: GroupName, generation: Generation) {
+            self.group = group
+            self.generation = generation
+        }
+    }
+
+    public init(serial: UInt64, nodes: [ConfiguredNode], fences: [Fence]) {
+        self.serial = serial
+        self.nodes = nodes
+        self.fences = fences
+    }
+}
+
+/// An operator's order to change the nodes of the cluster.
+public enum MembersOrder: Hashable, Sendable {
+    case add(ConfiguredNode)
+    /// If forced, the node is removed even if it has a rank of a running group.
+    case remove(NodeID, isForced: Bool)
+    case promote(NodeID)
+    case demote(NodeID)
+    /// The node must become the leader.
+    case lead(NodeID)
+}
+
+extension MembersOrder: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        switch self {
+        case .add(let node): output.record(1, node)
+        case .remove(let node, let isForced): output.record(2, node, isForced)
+        case .promote(let node): output.record(3, node)
+        case .demote(let node): output.record(4, node)
+        case .lead(let node): output.record(5, node)
+        }
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        switch try fields.choice() {
+        case 1: self = try .add(fields.next())
+        case 2: self = try .remove(fields.next(), isForced: fields.next())
+        case 3: self = try .promote(fields.next())
+        case 4: self = try .demote(fields.next())
+        case 5: self = try .lead(fields.next())
+        default: throw fields.invalid(Self.self)
+        }
+    }
+}
+
+extension RosterNews: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(serial, nodes, fences) }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(serial: fields.next(), nodes: fields.next(), fences: fields.next())
+    }
+}
+
+extension RosterNews.Fence: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(group, generation) }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(group: fields.next(), generation: fields.next())
+    }
+}
