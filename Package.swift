@@ -121,9 +121,10 @@ let agent =
     [.target(name: "CSystem", path: path("CSystem", in: "Primitives"))]
     + module("EventLoop", in: "Agent", ["Base", "CLibuv"])
     + module("HTTP", in: "Agent", ["Base", "EventLoop", "CMicrohttpd", "CCurl"])
-    + module("Transport", in: "Agent", ["Base", "EventLoop", "COpenSSL"])
+    + module("Transport", in: "Agent", ["Base", "CBOR", "EventLoop", "COpenSSL"])
     + module(
-        "Storage", in: "Agent", ["Base", "EventLoop", "Consensus"], tests: ["StorageTestHelper"])
+        "Storage", in: "Agent", ["Base", "CBOR", "EventLoop", "Consensus", "WireProtocol"],
+        tests: ["StorageTestHelper"])
     + module(
         "Host", in: "Agent", ["Base", "EventLoop", "CSystem", "Ascend"], tests: ["PretendNode"])
     + module(

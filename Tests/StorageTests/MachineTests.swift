@@ -90,12 +90,18 @@ import Testing
         }
     }
 
-    @Test func `an identity file without a machine comes from an older agent`() throws {
-        let document: JSONValue = ["format": 1, "node": "n1", "cluster": "glm", "id": "00ff"]
-        let bytes = Array(document.sealed.pretty.utf8)
-        let found = try StateIdentity(file: bytes, path: "identity")
-        #expect(found == StateIdentity(node: NodeID("n1"), cluster: "glm", id: "00ff"))
-        #expect(found.machine == 0)
+    @Test func `a directory of a newer format is refused as newer, and is not changed`() throws {
+        try withUsedDirectory { directory, _, _ in
+            let document: JSONValue = ["format": 2]
+            let (path, log) = ("\(directory)/identity", "\(directory)/log")
+            try Files.replace(path, with: Array(document.sealed.pretty.utf8))
+            try Files.replace(log, with: [1, 2, 3])
+            let error = #expect(throws: StorageError.newer(path: path, format: 2)) {
+                _ = try StoreBench(directory)
+            }
+            #expect(error?.description.contains("written by a newer glm-agent") == true)
+            #expect(try Files.read(log) == [1, 2, 3])
+        }
     }
 
     @Test func `an interrupted move to another machine is completed at the next start`() throws {

@@ -2,6 +2,7 @@
 // crash.
 
 import Base
+import CBOR
 import Consensus
 import Testing
 
@@ -36,68 +37,41 @@ import Testing
             ],
             hardState: HardState(term: Term(3), votedFor: NodeID("n1")))
         let bytes = WriteAheadLog.frame(request, sequence: 1)
-        let hex = bytes.map { byte in
-            (byte < 16 ? "0" : "") + String(byte, radix: 16)
-        }.joined()
-        let header = "38000000" + "01000000" + "551c61b4" + "5dbd7d13"
-        let leadership = "03" + "0100000000000000" + "0300000000000000"
-        let command = "04" + "0200000000000000" + "0300000000000000" + "02000000" + "cafe"
-        let vote = "06" + "0300000000000000" + "02000000" + "6e31"
-        #expect(hex == header + leadership + command + vote + "a5")
+        let header = "160000000100000048d243bbbabb5012"
+        let payload = "8503626e31f6f6828301038101830203820242cafe"
+        #expect(hexadecimal(bytes) == header + payload + "a5")
     }
 
-    @Test func `participants are stored as Protocols/storage.md defines`() throws {
-        let participants = try #require(
-            Participants(voters: [NodeID("n1")], learners: [NodeID("n2")]))
-        let request = PersistRequest(
-            token: PersistToken(1),
-            snapshot: Snapshot(
-                index: LogIndex(1), term: Term(3), state: [7], participants: participants),
-            entries: [
-                LogEntry(
-                    index: LogIndex(2), term: Term(3), payload: .participants(participants))
-            ])
-        let names: [UInt8] =
-            [1, 0, 0, 0, 2, 0, 0, 0] + Array("n1".utf8) + [1, 0, 0, 0, 2, 0, 0, 0]
-            + Array("n2".utf8)
-        let term: [UInt8] = [3, 0, 0, 0, 0, 0, 0, 0]
-        let snapshot: [UInt8] = [8, 1, 0, 0, 0, 0, 0, 0, 0] + term + [1, 0, 0, 0, 7] + names
-        let entry: [UInt8] = [7, 2, 0, 0, 0, 0, 0, 0, 0] + term + names
-        #expect(WriteAheadLogRecord.encode(request) == snapshot + entry)
-    }
-
-    @Test func `disk ids are stored as Protocols/storage.md defines`() throws {
+    @Test func `participants are stored with their disks and the number of their cluster`() throws {
         let participants = try #require(
             Participants(
-                voters: [NodeID("n1"), NodeID("n2")], disks: [NodeID("n2"): DiskID(0x0102)],
-                cluster: ClusterNumber(0x0304)))
+                voters: [NodeID("n1"), NodeID("n2")], learners: [NodeID("n3")],
+                disks: [NodeID("n2"): DiskID(8)], cluster: ClusterNumber(9)))
         let request = PersistRequest(
-            token: PersistToken(1),
+            token: PersistToken(0),
             snapshot: Snapshot(
                 index: LogIndex(1), term: Term(3), state: [7], participants: participants),
             entries: [
-                LogEntry(
-                    index: LogIndex(2), term: Term(3), payload: .participants(participants))
+                LogEntry(index: LogIndex(2), term: Term(3), payload: .participants(participants))
             ])
-        let names: [UInt8] =
-            [2, 0, 0, 0, 2, 0, 0, 0] + Array("n1".utf8) + [2, 0, 0, 0] + Array("n2".utf8)
-            + [0, 0, 0, 0]
-        let disks: [UInt8] =
-            [1, 0, 0, 0, 2, 0, 0, 0] + Array("n2".utf8) + [2, 1, 0, 0, 0, 0, 0, 0]
-            + [4, 3, 0, 0, 0, 0, 0, 0]
-        let term: [UInt8] = [3, 0, 0, 0, 0, 0, 0, 0]
-        let snapshot: [UInt8] = [12, 1, 0, 0, 0, 0, 0, 0, 0] + term + [1, 0, 0, 0, 7]
-        let entry: [UInt8] = [11, 2, 0, 0, 0, 0, 0, 0, 0] + term
-        #expect(
-            WriteAheadLogRecord.encode(request)
-                == snapshot + names + disks + entry + names + disks)
+        let bytes = WriteAheadLogRecord(request).encoded
+        let names = #"[["n1", "n2"], ["n3"], [null, 8], 9]"#
+        let expected = "[null, null, [1, 3, h'07', \(names)], null, [[2, 3, [3, \(names)]]]]"
+        #expect(try CBORValue(decoding: bytes).description == expected)
+        #expect(try WriteAheadLogRecord(decoding: bytes).request == request)
     }
 
-    @Test func `participants without a voter are refused`() {
-        let index: [UInt8] = [2, 0, 0, 0, 0, 0, 0, 0]
-        let nobody = [UInt8](repeating: 0, count: 8)
-        let payload = [7] + index + index + nobody
-        #expect(WriteAheadLogRecord.decode(payload[...], token: PersistToken(1)) == nil)
+    @Test func `participants without a voter, or with more disks than voters, are refused`() throws
+    {
+        func read(voters: [CBORValue], disks: [CBORValue]) throws {
+            let participants = CBORValue.array([.array(voters), .array([]), .array(disks), .null])
+            let snapshot = CBORValue.array([.unsigned(1), .unsigned(1), .bytes([]), participants])
+            let record = CBORValue.array([.null, .null, snapshot, .null, .array([])])
+            _ = try WriteAheadLogRecord(decoding: record.encoded)
+        }
+        try read(voters: [.text("n1")], disks: [.null])
+        #expect(throws: CBORError.self) { try read(voters: [], disks: []) }
+        #expect(throws: CBORError.self) { try read(voters: [.text("n1")], disks: [.null, .null]) }
     }
 
     @Test(arguments: 1...20 as ClosedRange<UInt64>)
@@ -180,15 +154,6 @@ import Testing
         }
     }
 
-    @Test func `a log of an older format is refused as outdated, not as damaged`() {
-        let bytes = Array("GLMALOG1".utf8) + Sample(seed: 1, count: 2).bytes.dropFirst(8)
-        let error = #expect(throws: StorageError.outdated(path: "/state/log")) {
-            try WriteAheadLog.recover(bytes, path: "/state/log")
-        }
-        #expect(error?.description.contains("/state/log was written by an older glm-agent") == true)
-        #expect(error?.description.contains("move only this directory away") == true)
-    }
-
     @Test func `zeros after the last record count as an incomplete write`() throws {
         let sample = Sample(seed: 1, count: 5)
         let zeros = [UInt8](repeating: 0, count: 100)
@@ -220,17 +185,16 @@ import Testing
         var generator = SeededGenerator(seed: 5)
         var decoded = 0
         for step in writes(seed: 9, count: 3000) {
-            var payload = WriteAheadLogRecord.encode(step.request)
+            var payload = WriteAheadLogRecord(step.request).encoded
             for _ in 0..<Int.random(in: 0...3, using: &generator) where !payload.isEmpty {
                 let place = Int.random(in: 0..<payload.count, using: &generator)
                 payload[place] = UInt8.random(in: 0...255, using: &generator)
             }
             payload = Array(payload.prefix(Int.random(in: 0...400, using: &generator)))
-            let token = PersistToken(1)
-            if let request = WriteAheadLogRecord.decode(payload[...], token: token) {
+            if let request = try? WriteAheadLogRecord(decoding: payload).request {
                 decoded += 1
-                let again = WriteAheadLogRecord.encode(request)
-                let twice = WriteAheadLogRecord.decode(again[...], token: token)
+                let again = WriteAheadLogRecord(request).encoded
+                let twice = try? WriteAheadLogRecord(decoding: again).request
                 #expect(twice == request)
             }
         }

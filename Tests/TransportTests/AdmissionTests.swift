@@ -9,12 +9,12 @@ extension TransportTests {
         func `an agent with another key or cluster name is refused, and one log line says so`()
             throws
         {
-            for (keys, cluster) in [([try key(2)], "test"), ([try key(1)], "other")] {
+            for (secret, cluster) in [(UInt8(2), "test"), (1, "other")] {
                 let loop = try Loop()
                 let pair = try agents(2, on: loop)
                 let (a, b) = (pair[0], pair[1])
                 try a.start(loop, peers: [b])
-                try b.start(loop, peers: [a], cluster: cluster, keys: keys)
+                try b.start(loop, peers: [a], cluster: cluster, secret: secret)
                 #expect(loop.run(within: patience) { a.failed.count >= 3 && b.failed.count >= 3 })
                 #expect(a.opened.isEmpty && b.opened.isEmpty)
                 #expect(a.failed.allSatisfy { !$0.reason.isAgentGone })
@@ -157,32 +157,6 @@ extension TransportTests {
             #expect(misnamed.lines.contains { $0.contains("expects node b at this address") })
         }
 
-        @Test func `after a change of the cluster key all agents connect again`() throws {
-            let loop = try Loop()
-            let pair = try agents(2, on: loop)
-            let (a, b) = (pair[0], pair[1])
-            let (old, new) = (try key(1), try key(2))
-            try a.start(loop, peers: [b], keys: [old])
-            try b.start(loop, peers: [a], keys: [old])
-            #expect(loop.run(within: patience) { a.isConnected(to: b) && b.isConnected(to: a) })
-            a.transport?.setKeys([new, old])
-            #expect(a.closed.isEmpty)
-            // While only one side knows the new key, they still connect with the old one.
-            let again = Agent(b.node, at: b.endpoint)
-            b.transport = nil
-            try again.start(loop, peers: [a], keys: [old])
-            #expect(loop.run(within: patience) { again.isConnected(to: a) && a.isConnected(to: b) })
-            again.transport?.setKeys([new, old])
-            a.transport?.setKeys([new])
-            again.transport?.setKeys([new])
-            #expect(
-                loop.run(within: patience) {
-                    a.closed.count >= 2 && again.closed.count >= 1 && again.isConnected(to: a)
-                        && a.isConnected(to: again)
-                })
-            #expect(again.closed.allSatisfy { !$0.reason.isAgentGone })
-        }
-
         @Test(arguments: [0, 16, 31, 257])
         func `a key with a wrong length is refused`(length: Int) {
             let error = #expect(throws: TLSError.self) {
@@ -201,7 +175,7 @@ extension TransportTests {
             let loop = try Loop()
             let a = try agents(1, on: loop)[0]
             #expect(throws: TransportError.self) { try a.start(loop, peers: [a]) }
-            #expect(throws: TransportError.self) { try a.start(loop, peers: [], keys: []) }
+            #expect(throws: TransportError.self) { try a.start(loop, peers: [], cluster: "") }
             #expect(throws: TransportError.self) { try a.start(loop, peers: [], cluster: "") }
             try a.start(loop, peers: [])
             let taken = #expect(throws: TransportError.self) {

@@ -1,4 +1,5 @@
 import Base
+import CBOR
 import Testing
 
 @testable import Transport
@@ -35,30 +36,28 @@ extension TransportTests {
 
         private static let hello = Hello(
             cluster: "glm-5.1", node: NodeID("node-ä"), target: NodeID("b"), instance: .max,
-            stream: 2, endedStream: 3)
+            stream: 2, endedStream: 3, machine: 4, startedAt: WallTime(millisecondsSinceEpoch: 5),
+            refusal: Hello.Refusal(isTwin: true, reason: "no"))
 
-        @Test
-        func `a hello message is decoded, and additional bytes of newer versions are ignored`() {
-            let bytes = Self.hello.encode()
-            #expect(Hello(decoding: bytes) == Self.hello)
-            #expect(Hello(decoding: bytes + [1, 2, 3]) == Self.hello)
+        @Test func `a hello is decoded, and additional fields of newer versions are ignored`()
+            throws
+        {
+            let longer = try [CBORValue](decoding: Self.hello.encoded) + [.text("news")]
+            #expect(try Hello(decoding: Self.hello.encoded) == Self.hello)
+            #expect(try Hello(decoding: longer.encoded) == Self.hello)
         }
 
         @Test func `a shortened hello message is refused`() {
-            let bytes = Self.hello.encode()
-            for count in bytes.indices { #expect(Hello(decoding: Array(bytes[..<count])) == nil) }
+            let bytes = Self.hello.encoded
+            for count in bytes.indices {
+                #expect(throws: CBORError.self) { try Hello(decoding: Array(bytes[..<count])) }
+            }
         }
 
-        @Test func `the bytes of a hello message match the documentation`() {
-            let hello = Hello(
-                cluster: "c", node: NodeID("n1"), target: NodeID("n2"), instance: 1, stream: 2,
-                endedStream: 0)
-            #expect(
-                hello.encode() == [
-                    0x47, 0x4C, 0x4D, 0x41, 0, 1,
-                    0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 0,
-                    0, 1, 0x63, 0, 2, 0x6E, 0x31, 0, 2, 0x6E, 0x32,
-                ])
+        @Test func `the fields of a hello message match the documentation`() throws {
+            let expected =
+                #"[1, "glm-5.1", "node-ä", "b", 18446744073709551615, 2, 3, 4, 5, "no", true]"#
+            #expect(try CBORValue(decoding: Self.hello.encoded).description == expected)
         }
 
         /// Exchanges encrypted bytes between two sessions until neither has more to send.
@@ -76,8 +75,8 @@ extension TransportTests {
         @Test func `two sessions with the same key exchange data, and a changed byte ends them`()
             throws
         {
-            let context = try TLSContext(cluster: "c", keys: [try key(5)])
-            let client = try TLSSession(context, .client(try key(5)))
+            let context = try TLSContext(cluster: "c", key: try key(5))
+            let client = try TLSSession(context, .client)
             let server = try TLSSession(context, .server)
             try client.handshake()
             _ = try pump(client, server)
@@ -93,15 +92,9 @@ extension TransportTests {
             #expect(throws: TLSError.self) { try client.open(record) }
         }
 
-        @Test func `a session accepts the second of two keys, but not an unknown key`() throws {
-            let context = try TLSContext(cluster: "c", keys: [try key(5), try key(6)])
-            let server = try TLSSession(context, .server)
-            let client = try TLSSession(context, .client(try key(6)))
-            try client.handshake()
-            _ = try pump(client, server)
-            #expect(server.key == (try key(6)))
-
-            let stranger = try TLSSession(context, .client(try key(7)))
+        @Test func `a session refuses an unknown key`() throws {
+            let context = try TLSContext(cluster: "c", key: try key(5))
+            let stranger = try TLSSession(TLSContext(cluster: "c", key: key(7)), .client)
             try stranger.handshake()
             let refusing = try TLSSession(context, .server)
             #expect(throws: TLSError.self) { try refusing.open(stranger.takeOutput()) }

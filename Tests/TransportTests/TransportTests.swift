@@ -34,11 +34,11 @@ final class Agent {
     }
 
     func start(
-        _ loop: Loop, peers: [Agent], cluster: String = "test", keys: [ClusterKey]? = nil,
+        _ loop: Loop, peers: [Agent], cluster: String = "test", secret: UInt8 = 1,
         adjust: (inout TransportConfiguration) -> Void = { _ in }
     ) throws {
         var configuration = TransportConfiguration(
-            node: node, cluster: cluster, keys: try keys ?? [key(1)], listen: endpoint,
+            node: node, cluster: cluster, key: try key(secret), listen: endpoint,
             peers: Dictionary(uniqueKeysWithValues: peers.map { ($0.node, $0.endpoint) }))
         configuration.redial = Backoff(initial: .milliseconds(20), limit: .milliseconds(100))
         adjust(&configuration)

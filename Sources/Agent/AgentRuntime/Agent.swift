@@ -213,7 +213,7 @@ public final class Agent: ControlSource {
         do {
             var settings = TransportConfiguration(
                 node: own.node, cluster: configuration.cluster,
-                keys: [try ClusterKey(configuration.secret)],
+                key: try ClusterKey(configuration.secret),
                 listen: Endpoint(host: own.address, port: configuration.peerPort),
                 peers: endpoints(of: machine.contacts))
             settings.machine = MachineNumber.ofBoot(HostRoot(configuration.hostRoot))

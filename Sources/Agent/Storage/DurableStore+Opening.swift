@@ -33,20 +33,21 @@ extension DurableStore {
             if Files.exists(log), try readLog(log).state != .empty {
                 throw .missing(path: path)
             }
-            try io { () throws(UVError) in
-                try Files.replace(
-                    log, with: WriteAheadLog.file(holding: .empty), permissions: 0o600)
-            }
+            _ = try writeLog(log, holding: .empty)
             try write(expected, to: directory)
             return expected
         }
-        let bytes = try io { () throws(UVError) in try Files.read(path, limitBytes: 64 * 1024) }
-        let found = try StateIdentity(file: bytes, path: path)
+        let found = try readIdentity(path)
         guard found.node == node, found.cluster == cluster else {
             throw .foreign(directory: directory, found: found, expected: expected)
         }
         guard Files.exists(log) else { throw .missing(path: log) }
         return found
+    }
+
+    private static func readIdentity(_ path: String) throws(StorageError) -> StateIdentity {
+        let bytes = try io { () throws(UVError) in try Files.read(path, limitBytes: 64 * 1024) }
+        return try StateIdentity(file: bytes, path: path)
     }
 
     static func writeLog(
@@ -74,8 +75,7 @@ extension DurableStore {
         let lock = held.isInPlace ? held : try lockDirectory(directory)
         let path = "\(directory)/identity"
         if Files.exists(path) {
-            let bytes = try io { () throws(UVError) in try Files.read(path, limitBytes: 64 * 1024) }
-            guard try StateIdentity(file: bytes, path: path) == identity else {
+            guard try readIdentity(path) == identity else {
                 throw .replaced(directory: directory)
             }
         }
@@ -85,7 +85,7 @@ extension DurableStore {
     }
 
     /// The message about a directory that was made on another machine.
-    static func strangeness(
+    static func copyWarning(
         of directory: String, _ made: StateIdentity, _ now: StateIdentity
     ) -> String {
         "\(directory) was made on another machine. It is a copy, or its disk was moved here, or /etc/machine-id of "

@@ -69,7 +69,7 @@ public final class DurableStore {
         let identity = made.on(machine)
         if identity != made {
             try write(identity, to: directory)
-            if identity.id != made.id { repairs.append(strangeness(of: directory, made, identity)) }
+            if identity.id != made.id { repairs.append(copyWarning(of: directory, made, identity)) }
         }
         let log = try writeLog(path, holding: state)
         let store = DurableStore(

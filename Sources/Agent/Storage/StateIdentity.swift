@@ -4,7 +4,6 @@
 
 public import Base
 public import Consensus
-import EventLoop
 
 /// The owner of a state directory. The file `identity` stores it as JSON.
 public struct StateIdentity: Hashable, Sendable {
@@ -17,13 +16,6 @@ public struct StateIdentity: Hashable, Sendable {
 
     /// The `id` in the form that consensus uses.
     public var disk: DiskID? { UInt64(id, radix: 16).map { DiskID($0) } }
-
-    public init(node: NodeID, cluster: String, id: String, machine: UInt64 = 0) {
-        self.node = node
-        self.cluster = cluster
-        self.id = id
-        self.machine = machine
-    }
 
     /// The identity of a new directory.
     static func new(node: NodeID, cluster: String, machine: UInt64) -> StateIdentity {
@@ -39,13 +31,30 @@ public struct StateIdentity: Hashable, Sendable {
         }
         return .new(node: node, cluster: cluster, machine: machine)
     }
+}
+
+extension StateIdentity {
+    /// The format of the whole directory. Increase it with every change that an older agent would misread.
+    private static let format = 1
+
+    /// The part of the file that every version can read.
+    private struct Header: Decodable {
+        let format: Int
+    }
+
+    private struct Document: Codable {
+        let format: Int
+        let node: NodeID
+        let cluster: String
+        let id: String
+        let machine: String
+    }
 
     var file: [UInt8] {
-        let document: JSONValue = [
-            "format": 1, "node": .string(node.name), "cluster": .string(cluster),
-            "id": .string(id), "machine": .string(machine.sixteenDigits),
-        ]
-        return Array(document.sealed.pretty.utf8)
+        let document = Document(
+            format: Self.format, node: node, cluster: cluster, id: id,
+            machine: machine.sixteenDigits)
+        return Array(document.json.sealed.pretty.utf8)
     }
 
     init(file bytes: [UInt8], path: String) throws(StorageError) {
@@ -58,14 +67,15 @@ public struct StateIdentity: Hashable, Sendable {
         guard document.isIntact else {
             throw .damaged(path: path, offset: 0, reason: "its checksum does not match")
         }
-        guard document["format"]?.integerValue == 1, let node = document["node"]?.stringValue,
-            let cluster = document["cluster"]?.stringValue, let id = document["id"]?.stringValue
+        if let format = try? Header(json: document).format, format > Self.format {
+            throw .newer(path: path, format: format)
+        }
+        guard let found = try? Document(json: document), found.format == Self.format,
+            let machine = UInt64(found.machine, radix: 16)
         else {
             throw .damaged(
                 path: path, offset: 0, reason: "it is not the identity of a state directory")
         }
-        // Identities from older agents have no machine.
-        let machine = document["machine"]?.stringValue.flatMap { UInt64($0, radix: 16) } ?? 0
-        self.init(node: NodeID(node), cluster: cluster, id: id, machine: machine)
+        self.init(node: found.node, cluster: found.cluster, id: found.id, machine: machine)
     }
 }

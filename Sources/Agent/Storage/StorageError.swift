@@ -13,8 +13,8 @@ public enum StorageError: Error, Hashable, Sendable, CustomStringConvertible {
     case replaced(directory: String)
     /// The checksum of acknowledged data does not match.
     case damaged(path: String, offset: Int, reason: String)
-    /// The log has a format that only older agents read.
-    case outdated(path: String)
+    /// A newer version has changed the format of the directory.
+    case newer(path: String, format: Int)
     /// A required file is missing.
     case missing(path: String)
     /// The system refused a read or a write.
@@ -39,14 +39,15 @@ public enum StorageError: Error, Hashable, Sendable, CustomStringConvertible {
                 + "agent ends, and uses the new directory after its restart; its engines continue to run"
         case .damaged(let path, let offset, let reason):
             "\(path) is damaged at byte \(offset): \(reason). \(Self.replacementAdvice)"
-        case .outdated(let path):
-            "\(path) was written by an older glm-agent, in a format that this version cannot read. Install "
-                + "the older version again. Or, if the other voters have a leader (`glm-agent status` on any "
+        case .newer(let path, let format):
+            "\(path) was written by a newer glm-agent, in format \(format), which this version cannot read. Install "
+                + "the newer version again. Or, if the other voters have a leader (`glm-agent status` on any "
                 + "of them), \(Self.moveAdvice)"
         case .missing(let path):
             "\(path) is missing from a state directory that was in use. \(Self.replacementAdvice)"
         case .failed(let error):
-            "the state directory cannot be used: \(error). \(Self.advice(on: error))"
+            "the state directory cannot be used: \(error). \(Self.cure(of: error)). This agent does not "
+                + "take part in the cluster until it can write again; its engines continue to run"
         case .hung(let directory, let time):
             "a write to the state directory \(directory) has not ended for \(time.wholeSeconds): the disk "
                 + "hangs. See `dmesg`; repair or replace the disk, or move the directory to another disk. "
@@ -57,12 +58,6 @@ public enum StorageError: Error, Hashable, Sendable, CustomStringConvertible {
             "an earlier write to the state directory \(directory) failed, so nothing more is "
                 + "written. Free space or repair the disk, then restart the agent"
         }
-    }
-
-    private static func advice(on error: UVError) -> String {
-        cure(of: error)
-            + ". This agent does not take part in the cluster until it can write again; "
-            + "its engines continue to run"
     }
 
     /// What the operator must do after this write error.

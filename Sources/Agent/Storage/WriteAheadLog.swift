@@ -11,13 +11,12 @@
 // lead to two leaders in one term.
 
 import Base
+import CBOR
 import Consensus
 
 /// The layout of the records in the write-ahead log.
 enum WriteAheadLog {
-    static let magic = Array("GLMALOG2".utf8)
-    /// The magic of logs whose records have no end byte.
-    private static let olderMagic = Array("GLMALOG1".utf8)
+    static let magic = Array("GLMALOG1".utf8)
     static let headerByteCount = 16
     /// The last byte of every record. No single flipped bit makes it zero.
     static let end: UInt8 = 0xA5
@@ -33,13 +32,13 @@ enum WriteAheadLog {
 
     /// Encodes one record.
     static func frame(_ request: PersistRequest, sequence: UInt32) -> [UInt8] {
-        let body = WriteAheadLogRecord.encode(request) + [end]
-        var bytes: [UInt8] = []
-        bytes.append(littleEndian: UInt32(body.count))
-        bytes.append(littleEndian: sequence)
-        bytes.append(littleEndian: CRC32C.checksum(body))
-        bytes.append(littleEndian: CRC32C.checksum(bytes))
-        return bytes + body
+        let body = WriteAheadLogRecord(request).encoded + [end]
+        let header = [UInt32(body.count), sequence, CRC32C.checksum(body)].flatMap(littleEndian)
+        return header + littleEndian(CRC32C.checksum(header)) + body
+    }
+
+    private static func littleEndian(_ number: UInt32) -> [UInt8] {
+        withUnsafeBytes(of: number.littleEndian) { Array($0) }
     }
 
     /// A whole log file with the state as its only record. A log begins like this, and again after each snapshot.
@@ -51,28 +50,25 @@ enum WriteAheadLog {
     }
 
     /// Reads a log file up to its end or to an incomplete last write.
-    /// - Throws: ``StorageError/damaged(path:offset:reason:)`` if acknowledged data is damaged;
-    ///   ``StorageError/outdated(path:)`` if the log has an older format.
+    /// - Throws: ``StorageError/damaged(path:offset:reason:)`` if acknowledged data is damaged.
     static func recover(
         _ bytes: [UInt8], path: String
     ) throws(StorageError) -> Recovery {
-        if bytes.starts(with: olderMagic) { throw .outdated(path: path) }
         guard bytes.starts(with: magic) else {
             throw .damaged(path: path, offset: 0, reason: "it does not have the header of a log")
         }
         var recovery = Recovery(state: .empty, recordCount: 0, validByteCount: magic.count)
         while let body = try nextBody(in: bytes, after: recovery, path: path) {
             let offset = recovery.validByteCount
-            let token = PersistToken(UInt64(recovery.recordCount))
-            guard body.last == end,
-                let request = WriteAheadLogRecord.decode(body.dropLast(), token: token)
-            else {
+            let request: PersistRequest
+            do {
+                request = try WriteAheadLogRecord(decoding: Array(body.dropLast())).request
+            } catch {
                 throw .damaged(
-                    path: path, offset: offset,
-                    reason: "the record has parts that this version does not know")
+                    path: path, offset: offset, reason: "the record cannot be read: \(error)")
             }
             let isWhole =
-                recovery.state.applyIfFitting(request)
+                body.last == end && recovery.state.applyIfFitting(request)
                 && recovery.state.hardState.term >= recovery.state.lastTerm
             guard isWhole else {
                 throw .damaged(
@@ -93,10 +89,11 @@ enum WriteAheadLog {
     ) throws(StorageError) -> ArraySlice<UInt8>? {
         let offset = recovery.validByteCount
         let rest = bytes[offset...]
-        var cursor = ByteCursor(rest)
-        guard let length = cursor.number(UInt32.self), let sequence = cursor.number(UInt32.self),
-            let bodyCRC = cursor.number(UInt32.self), let headerCRC = cursor.number(UInt32.self)
-        else { return nil }
+        guard rest.count >= headerByteCount else { return nil }
+        func number(_ index: Int) -> UInt32 {
+            rest.dropFirst(4 * index).prefix(4).reversed().reduce(0) { $0 << 8 | UInt32($1) }
+        }
+        let (length, sequence, bodyCRC, headerCRC) = (number(0), number(1), number(2), number(3))
         guard headerCRC == CRC32C.checksum(rest.prefix(headerByteCount - 4)) else {
             // The length is unknown, but the record must end after its header.
             if isUnwritten(rest.dropFirst(headerByteCount)) { return nil }
@@ -109,7 +106,8 @@ enum WriteAheadLog {
                 path: path, offset: offset,
                 reason: "record \(sequence) is in the place of record \(recovery.recordCount)")
         }
-        guard let body = cursor.bytes(Int(length)) else { return nil }
+        let body = rest.dropFirst(headerByteCount).prefix(Int(length))
+        guard body.count == length else { return nil }
         guard bodyCRC == CRC32C.checksum(body) else {
             if isUnwritten(bytes[max(body.startIndex, body.endIndex - 1)...]) { return nil }
             throw .damaged(

@@ -1,6 +1,7 @@
 // The secret key of a cluster. All its agents have the same key. An agent with another key cannot connect, and only
 // learns that the connection was closed.
 
+import CBOR
 import COpenSSL
 
 /// Why TLS could not start or continue.
@@ -26,7 +27,7 @@ public struct ClusterKey: Hashable, Sendable, CustomStringConvertible {
     public static let lengthBytes = 32...256
 
     let bytes: [UInt8]
-    /// Identifies the key without revealing it, so that two keys can be valid during a rotation. It is the first 16
+    /// Identifies the key without revealing it. It is the first 16
     /// hexadecimal digits of the SHA-256 of a label and the key.
     public let fingerprint: String
 
@@ -42,9 +43,7 @@ public struct ClusterKey: Hashable, Sendable, CustomStringConvertible {
         let labelled = Array("glm-agent key fingerprint".utf8) + bytes
         var digest = [UInt8](repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
         SHA256(labelled, labelled.count, &digest)
-        fingerprint = digest.prefix(8)
-            .map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }
-            .joined()
+        fingerprint = hexadecimal(Array(digest.prefix(8)))
     }
 
     /// The fingerprint, never the secret.

@@ -11,11 +11,7 @@ enum Frame {
     static let headerBytes = 4
 
     static func encode(_ payload: [UInt8]) -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(headerBytes + payload.count)
-        bytes.append(bigEndian: UInt32(payload.count))
-        bytes += payload
-        return bytes
+        withUnsafeBytes(of: UInt32(payload.count).bigEndian) { Array($0) } + payload
     }
 }
 
@@ -41,53 +37,15 @@ struct FrameDecoder {
     /// The payload of the next complete frame; nil if it is not complete yet.
     /// - Throws: ``OversizedFrame`` as soon as the header has arrived.
     mutating func next() throws(OversizedFrame) -> [UInt8]? {
-        var reader = ByteCursor(buffer[consumed...])
-        guard let length = reader.unsigned(UInt32.self).map(Int.init) else { return nil }
+        let rest = buffer[consumed...]
+        guard rest.count >= Frame.headerBytes else { return nil }
+        let length: Int = rest.prefix(Frame.headerBytes).reduce(0) { $0 << 8 | Int($1) }
         guard length <= limitBytes else {
             throw OversizedFrame(claimedBytes: length, limitBytes: limitBytes)
         }
-        guard let payload = reader.bytes(length) else { return nil }
+        let payload = rest.dropFirst(Frame.headerBytes).prefix(length)
+        guard payload.count == length else { return nil }
         consumed += Frame.headerBytes + length
         return Array(payload)
-    }
-}
-
-/// Reads bytes from the front. Every read returns nil if too few bytes are left.
-struct ByteCursor {
-    private var rest: ArraySlice<UInt8>
-
-    init(_ bytes: ArraySlice<UInt8>) {
-        rest = bytes
-    }
-
-    mutating func bytes(_ count: Int) -> ArraySlice<UInt8>? {
-        guard rest.count >= count else { return nil }
-        defer { rest = rest.dropFirst(count) }
-        return rest.prefix(count)
-    }
-
-    mutating func unsigned<Value: FixedWidthInteger & UnsignedInteger>(
-        _ type: Value.Type
-    ) -> Value? {
-        bytes(Value.bitWidth / 8)?.reduce(0) { $0 << 8 | Value($1) }
-    }
-
-    /// A UTF-8 string after its length in two bytes.
-    mutating func text() -> String? {
-        guard let length = unsigned(UInt16.self), let utf8 = bytes(Int(length)) else { return nil }
-        return String(validating: utf8, as: UTF8.self)
-    }
-}
-
-extension [UInt8] {
-    mutating func append(bigEndian value: some FixedWidthInteger & UnsignedInteger) {
-        for shift in stride(from: value.bitWidth - 8, through: 0, by: -8) {
-            append(UInt8(truncatingIfNeeded: value >> shift))
-        }
-    }
-
-    mutating func append(text: String) {
-        append(bigEndian: UInt16(text.utf8.count))
-        self += text.utf8
     }
 }

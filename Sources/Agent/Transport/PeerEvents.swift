@@ -55,9 +55,7 @@ public enum PeerEvent: Sendable {
 public struct TransportConfiguration: Sendable {
     public var node: NodeID
     public var cluster: String
-    /// The first key is used for dialling, and all are accepted. During a rotation these are the new key and the old
-    /// one.
-    public var keys: [ClusterKey]
+    public var key: ClusterKey
     /// The address to listen on. Outgoing connections use the same host, unless it is the wildcard address.
     public var listen: Endpoint
     /// All other agents of the cluster.
@@ -90,12 +88,12 @@ public struct TransportConfiguration: Sendable {
     public var halfOpenLimit = 128
 
     public init(
-        node: NodeID, cluster: String, keys: [ClusterKey], listen: Endpoint,
+        node: NodeID, cluster: String, key: ClusterKey, listen: Endpoint,
         peers: [NodeID: Endpoint]
     ) {
         self.node = node
         self.cluster = cluster
-        self.keys = keys
+        self.key = key
         self.listen = listen
         self.peers = peers
     }
@@ -119,7 +117,6 @@ public enum TransportError: Error, Hashable, Sendable, CustomStringConvertible {
 /// Counters since the start.
 public struct TransportStatistics: Hashable, Sendable {
     public var framesSent: UInt64 = 0
-    public var framesReceived: UInt64 = 0
     /// Payload bytes, without framing and encryption.
     public var bytesSent: UInt64 = 0
     public var bytesReceived: UInt64 = 0
@@ -129,16 +126,6 @@ public struct TransportStatistics: Hashable, Sendable {
     public var oversizedFrames: UInt64 = 0
     /// Incoming connections that were refused or failed before a hello was accepted.
     public var handshakesRejected: UInt64 = 0
-    public var dials: UInt64 = 0
-    public var dialsFailed: UInt64 = 0
-    public var streamsOpened: UInt64 = 0
     /// Streams that were replaced by another stream to the same peer, because both agents had dialled.
     public var streamsSuperseded: UInt64 = 0
-
-    /// Adds the counters of a link.
-    mutating func add(_ link: TransportStatistics) {
-        dials += link.dials
-        dialsFailed += link.dialsFailed
-        streamsSuperseded += link.streamsSuperseded
-    }
 }

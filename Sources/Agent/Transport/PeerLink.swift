@@ -21,21 +21,6 @@ enum LinkEvent {
     case twin(String)
 }
 
-/// What a link needs from the transport to dial.
-struct Dialler {
-    let loop: Loop
-    let local: NodeID
-    let localHost: String?
-    let instance: UInt64
-    let cluster: String
-    let origin: Hello.Origin
-    let twinLimit: Duration
-    let context: TLSContext
-    let limits: PeerStream.Limits
-    let redial: Backoff
-    let onOversized: () -> Void
-}
-
 /// The connection to one configured peer.
 final class PeerLink {
     let node: NodeID
@@ -45,7 +30,7 @@ final class PeerLink {
     /// The stream that carries the traffic.
     private(set) var current: PeerStream?
 
-    private let dialler: Dialler
+    private let local: LocalEnd
     private var generator: SeededGenerator
     private let onEvent: (LinkEvent) -> Void
     private var dial: PeerStream?
@@ -53,8 +38,6 @@ final class PeerLink {
     private var retiring: [ObjectIdentifier: PeerStream] = [:]
     private var retry: LoopTimer?
     private var failuresInARow = 0
-    /// The index of the key for the next dial. It changes after a failed handshake.
-    private var keyIndex = 0
     /// The number of consecutive dials that the peer's host accepted but ended before TLS was established.
     private var unansweredDials = 0
     /// Whether the peer certainly has another key. A peer that is killed during a connection looks the same once, but
@@ -65,19 +48,16 @@ final class PeerLink {
     /// for the current dial.
     private var unreported: (reason: PeerCloseReason, instance: UInt64)?
 
-    /// This link's part of the transport's counters.
-    private(set) var counters = TransportStatistics()
-
     init(
-        _ node: NodeID, at endpoint: Endpoint, _ dialler: Dialler, seed: UInt64,
+        _ node: NodeID, at endpoint: Endpoint, _ local: LocalEnd, seed: UInt64,
         onEvent: @escaping (LinkEvent) -> Void
     ) {
         self.node = node
         self.endpoint = endpoint
-        self.dialler = dialler
+        self.local = local
         self.onEvent = onEvent
         generator = SeededGenerator(seed: seed)
-        retry = LoopTimer(dialler.loop) { [weak self] in self?.dialNow() }
+        retry = LoopTimer(local.loop) { [weak self] in self?.dialNow() }
     }
 
     // MARK: - Dialling
@@ -85,18 +65,10 @@ final class PeerLink {
     /// Dials if there is neither a stream nor a dial.
     func dialNow() {
         guard isDialled, current == nil, dial == nil else { return }
-        counters.dials += 1
-        dialBegan = dialler.loop.now
-        let keys = dialler.context.keys
-        let key = keys[keyIndex % keys.count]
-        let name = generator.next()
+        dialBegan = local.loop.now
         do throws(TransportError) {
-            let stream = try PeerStream(
-                dialler.loop, dialling: endpoint, from: dialler.localHost, dialler.context,
-                key: key, hello: hello(naming: name), limits: dialler.limits
-            ) { [weak self] in self?.dialled($0) }
-            stream.onOversized = dialler.onOversized
-            dial = stream
+            dial = try PeerStream(local, dialling: endpoint, hello: hello(naming: generator.next()))
+            dial?.onEvent = { [weak self] in self?.dialled($0) }
         } catch {
             dialFailed(.lost(because: error.description))
         }
@@ -104,12 +76,7 @@ final class PeerLink {
 
     /// This agent's hello for that stream.
     func hello(naming stream: UInt64, refusal: Hello.Refusal? = nil) -> Hello {
-        var hello = Hello(
-            cluster: dialler.cluster, node: dialler.local, target: node,
-            instance: dialler.instance, stream: stream, endedStream: endedStream)
-        hello.origin = dialler.origin
-        hello.refusal = refusal
-        return hello
+        local.hello(to: node, stream: stream, ended: endedStream, refusal: refusal)
     }
 
     private func dialled(_ event: PeerStreamEvent) {
@@ -139,7 +106,7 @@ final class PeerLink {
     private func objection(to hello: Hello) -> String? {
         if hello.version != Hello.currentVersion {
             "it uses version \(hello.version) of the protocol, not \(Hello.currentVersion)"
-        } else if hello.cluster != dialler.cluster {
+        } else if hello.cluster != local.configuration.cluster {
             "it belongs to cluster \(hello.cluster)"
         } else if hello.node != node {
             "\(endpoint) answers as node \(hello.node); correct the node list"
@@ -151,13 +118,8 @@ final class PeerLink {
     private func dialFailed(_ reason: PeerCloseReason) {
         // If the peer's own stream is in use, the failed dial does not matter.
         guard current == nil else { return }
-        counters.dialsFailed += 1
         failuresInARow += 1
         unansweredDials = reason == .secretRefused ? unansweredDials + 1 : 0
-        switch reason {
-        case .agentGone, .refused, .twin: break
-        case .secretRefused, .lost: keyIndex += 1
-        }
         dialLater()
         report()
         let isProven = reason != .secretRefused || isSecretRefused
@@ -172,7 +134,8 @@ final class PeerLink {
     /// Schedules the next dial. The pause counts from the start of the last dial. After a dial that timed out, the next
     /// one starts at once, so that a healed network is noticed soon.
     private func dialLater() {
-        let pause = dialler.redial.delay(attempt: min(failuresInARow, 16), using: &generator)
+        let pause = local.configuration.redial.delay(
+            attempt: min(failuresInARow, 16), using: &generator)
         retry?.arm(at: dialBegan + pause)
     }
 
@@ -198,7 +161,7 @@ final class PeerLink {
             if isSuccessor { unreported = nil } else { report() }
             return use(stream, answer: answer, silently: isSuccessor)
         }
-        if hello.isTwin(of: held), current.isHeard(within: dialler.twinLimit) {
+        if hello.isTwin(of: held), current.isHeard(within: local.configuration.twinLimit) {
             meetTwin(stream, hello, answer: answer, of: current, held)
         } else if held.instance != hello.instance {
             replace(current, because: .agentGone(because: "the agent was restarted"))
@@ -214,7 +177,7 @@ final class PeerLink {
         } else {
             listen(to: stream)
             stream.open(answering: nil)
-            stream.readOn()
+            stream.deliverFrames()
             retire(stream)
         }
     }
@@ -238,7 +201,7 @@ final class PeerLink {
             "two agents run as \(node): the one that started later, at \(stream.address), is rejected"
         onEvent(.twin("\(text); \(advice)"))
         let reason =
-            "\(dialler.local) is connected to an agent of node \(node) at \(current.address) that was "
+            "\(local.configuration.node) is connected to an agent of node \(node) at \(current.address) that was "
             + "started earlier"
         stream.refuse(
             answering: self.hello(
@@ -253,11 +216,11 @@ final class PeerLink {
         listen(to: stream)
         stream.open(answering: answer)
         if !isSilent { onEvent(.opened) }
-        stream.readOn()
+        stream.deliverFrames()
     }
 
     private func isPreferred(dialledByPeer: Bool) -> Bool {
-        dialledByPeer == (node < dialler.local)
+        dialledByPeer == (node < local.configuration.node)
     }
 
     private func replace(_ old: PeerStream, because reason: PeerCloseReason) {
@@ -268,7 +231,7 @@ final class PeerLink {
     }
 
     private func retire(_ stream: PeerStream) {
-        counters.streamsSuperseded += 1
+        local.statistics.streamsSuperseded += 1
         stream.retire()
         if stream.state != .ended { retiring[ObjectIdentifier(stream)] = stream }
     }
@@ -291,7 +254,7 @@ final class PeerLink {
         else { return }
         current = nil
         endedStream = stream.name
-        if let opened = stream.openedAt, dialler.loop.now - opened > .seconds(1) {
+        if let opened = stream.openedAt, local.loop.now - opened > .seconds(1) {
             failuresInARow = 0
         } else {
             failuresInARow += 1
@@ -310,16 +273,6 @@ final class PeerLink {
     /// Sends on the current stream. Returns false if there is none or its queue is full.
     func send(_ payload: [UInt8]) -> Bool {
         current?.send(payload) ?? false
-    }
-
-    /// Closes the stream if its key is no longer valid, and dials again.
-    func keysChanged() {
-        keyIndex = 0
-        guard let current, let key = current.key, !dialler.context.keys.contains(key) else {
-            return
-        }
-        replace(current, because: .lost(because: "its key is no longer valid"))
-        dialLater()
     }
 
     /// Closes all streams: with a close message, or abruptly like a process that ends.

@@ -7,6 +7,7 @@
 // and which of two streams to keep.
 
 import Base
+import CBOR
 import EventLoop
 
 /// The events of a stream. `ended` is the last one. It does not come if the owner ends the stream.
@@ -26,14 +27,8 @@ final class PeerStream {
         case ended
     }
 
-    struct Limits {
-        let frameBytes: Int
-        let queueBytes: Int
-        let dial: Duration
-        let handshake: Duration
-        let unacknowledged: Duration
-        let retirement = Duration.seconds(1)
-    }
+    /// How long a stream may take to end in order.
+    private static let retirementLimit = Duration.seconds(1)
 
     private(set) var state: State
     /// The id of the stream. Both ends know it after the hellos.
@@ -44,11 +39,8 @@ final class PeerStream {
     private(set) var openedAt: Instant?
     /// The address of the other end of the TCP connection.
     let address: Endpoint
-    /// Called when the peer announces a frame that is too long.
-    var onOversized: () -> Void = {}
 
-    private let loop: Loop
-    private let limits: Limits
+    private let local: LocalEnd
     private let session: TLSSession
     private var connection: StreamConnection?
     private var decoder = FrameDecoder(limitBytes: Hello.limitBytes)
@@ -60,22 +52,17 @@ final class PeerStream {
 
     /// Dials, and sends the hello once TLS is established.
     /// - Throws: an error if the system or OpenSSL has no resources left.
-    init(
-        _ loop: Loop, dialling endpoint: Endpoint, from localHost: String?,
-        _ context: TLSContext, key: ClusterKey, hello: Hello, limits: Limits,
-        onEvent: @escaping (PeerStreamEvent) -> Void
-    ) throws(TransportError) {
-        self.loop = loop
-        self.limits = limits
-        self.onEvent = onEvent
+    init(_ local: LocalEnd, dialling endpoint: Endpoint, hello: Hello) throws(TransportError) {
+        self.local = local
         state = .connecting
         address = endpoint
         name = hello.stream
         ownHello = hello
-        session = try Self.session(context, .client(key))
+        session = try local.session(.client)
         do throws(UVError) {
             connection = try StreamConnection.connect(
-                loop, to: .tcp(endpoint), from: localHost, within: limits.dial
+                loop, to: .tcp(endpoint), from: configuration.sourceHost,
+                within: configuration.dialLimit
             ) { [weak self] in self?.handle($0) }
         } catch {
             throw .system(error)
@@ -84,33 +71,18 @@ final class PeerStream {
 
     /// Takes over an accepted connection.
     /// - Throws: an error if OpenSSL has no resources left.
-    init(
-        _ loop: Loop, accepted connection: StreamConnection, _ context: TLSContext,
-        limits: Limits, onEvent: @escaping (PeerStreamEvent) -> Void
-    ) throws(TransportError) {
-        self.loop = loop
-        self.limits = limits
-        self.onEvent = onEvent
+    init(_ local: LocalEnd, accepted connection: StreamConnection) throws(TransportError) {
+        self.local = local
         state = .securing
         address = connection.peerEndpoint ?? Endpoint(host: "?", port: 0)
-        session = try Self.session(context, .server)
+        session = try local.session(.server)
         self.connection = connection
         prepare()
         connection.start { [weak self] in self?.handle($0) }
     }
 
-    private static func session(
-        _ context: TLSContext, _ side: TLSSession.Side
-    ) throws(TransportError) -> TLSSession {
-        do throws(TLSError) {
-            return try TLSSession(context, side)
-        } catch {
-            throw .tls(error)
-        }
-    }
-
-    /// The key that secures the stream, once it is known.
-    var key: ClusterKey? { session.key }
+    private var loop: Loop { local.loop }
+    private var configuration: TransportConfiguration { local.configuration }
     /// Whether the peer may already consider this stream to be open.
     var hasSaidHello: Bool { state == .open || state == .retiring || state == .awaitingHello }
 
@@ -118,19 +90,14 @@ final class PeerStream {
 
     /// Accepts the peer. For an accepted connection, `hello` is the reply, with the id that the dialling agent chose. A
     /// dialled one has sent its hello already. From here on frames can be sent. Received frames are delivered after
-    /// ``readOn()``.
+    /// ``deliverFrames()``.
     func open(answering hello: Hello?) {
         invariant(state == .greeted, "a stream was opened in state \(state)")
         state = .open
         openedAt = loop.now
         deadline = nil
-        decoder.limitBytes = limits.frameBytes
-        if let hello { transmit(Frame.encode(hello.encode())) }
-    }
-
-    /// Delivers the frames that have arrived after the hello.
-    func readOn() {
-        deliverFrames()
+        decoder.limitBytes = configuration.frameLimitBytes
+        if let hello { transmit(Frame.encode(hello.encoded)) }
     }
 
     /// Sends a frame.
@@ -138,7 +105,9 @@ final class PeerStream {
     func send(_ payload: [UInt8]) -> Bool {
         guard state == .open, let connection else { return false }
         let queued = connection.queuedBytes
-        guard queued == 0 || queued + payload.count <= limits.queueBytes else { return false }
+        guard queued == 0 || queued + payload.count <= configuration.queueLimitBytes else {
+            return false
+        }
         transmit(Frame.encode(payload))
         return true
     }
@@ -150,14 +119,14 @@ final class PeerStream {
         session.sayGoodbye()
         flush()
         connection?.finishWriting()
-        deadline = loop.after(limits.retirement) { [weak self] in
+        deadline = loop.after(Self.retirementLimit) { [weak self] in
             self?.end(.lost(because: "not ended by the peer in time"))
         }
     }
 
     /// Tells a peer why it is refused, and closes the stream.
     func refuse(answering hello: Hello) {
-        if state == .greeted, remote?.origin != nil { transmit(Frame.encode(hello.encode())) }
+        if state == .greeted { transmit(Frame.encode(hello.encoded)) }
         close()
     }
 
@@ -196,8 +165,8 @@ final class PeerStream {
         // `send()` limits the queue. A TLS record that was encrypted must be sent.
         connection.writeLimitBytes = .max
         connection.allowsHalfClose = true
-        connection.limitUnacknowledged(to: limits.unacknowledged)
-        deadline = loop.after(limits.handshake) { [weak self] in
+        connection.limitUnacknowledged(to: configuration.unacknowledgedLimit)
+        deadline = loop.after(configuration.handshakeLimit) { [weak self] in
             self?.end(.lost(because: "no complete handshake in time"))
         }
     }
@@ -228,12 +197,13 @@ final class PeerStream {
         flush()
         if state == .securing, session.isOpen {
             state = .awaitingHello
-            if let ownHello { transmit(Frame.encode(ownHello.encode())) }
+            if let ownHello { transmit(Frame.encode(ownHello.encoded)) }
         }
         return true
     }
 
-    private func deliverFrames() {
+    /// Delivers the complete frames that have arrived.
+    func deliverFrames() {
         do throws(OversizedFrame) {
             while state == .awaitingHello || state == .open || state == .retiring,
                 let payload = try decoder.next()
@@ -241,7 +211,7 @@ final class PeerStream {
                 deliver(payload)
             }
         } catch {
-            onOversized()
+            local.statistics.oversizedFrames += 1
             let what = "a frame of \(error.claimedBytes) bytes, over \(error.limitBytes)"
             end(.lost(because: what), sayingGoodbye: true)
         }
@@ -252,7 +222,7 @@ final class PeerStream {
             onEvent?(.frame(payload))
             return
         }
-        guard let hello = Hello(decoding: payload) else {
+        guard let hello = try? Hello(decoding: payload) else {
             return end(.lost(because: "the first frame is not a hello"), sayingGoodbye: true)
         }
         state = .greeted
@@ -268,7 +238,7 @@ final class PeerStream {
         case (.open, .endOfStream): .agentGone(because: "ended without a goodbye")
         // After a partition, the host of a running peer may reset a stream that only the peer had closed. Such a stream
         // has been silent for long. If the stream was active a moment ago, the reset means that the process ended.
-        case (.open, .reset) where loop.now - lastHeard < limits.unacknowledged / 2:
+        case (.open, .reset) where loop.now - lastHeard < configuration.unacknowledgedLimit / 2:
             .agentGone(because: close.description)
         case (.securing, .endOfStream) where ownHello != nil: .secretRefused
         case (.securing, .reset) where ownHello != nil: .secretRefused
@@ -310,7 +280,7 @@ final class PeerStream {
         if sayingGoodbye, session.isOpen {
             session.sayGoodbye()
             _ = connection?.write(session.takeOutput())
-            connection?.closeWhenWritten(within: limits.retirement)
+            connection?.closeWhenWritten(within: Self.retirementLimit)
         } else {
             connection?.close()
         }

@@ -9,27 +9,20 @@ public import EventLoop
 /// The transport dials every peer as long as it is configured. Dropping the transport closes it.
 public final class PeerTransport {
     /// The address that it listens on. If port 0 was requested, it has the port that the system chose.
-    public let listening: Endpoint
+    public private(set) var listening: Endpoint
 
-    private let loop: Loop
-    private let configuration: TransportConfiguration
     private let onEvent: (PeerEvent) -> Void
-    private let dialler: Dialler
-    private let context: TLSContext
-    private var generator: SeededGenerator
+    private let local: LocalEnd
     private var listener: StreamListener?
     private var links: [NodeID: PeerLink] = [:]
     /// Incoming streams that have not sent a hello, the oldest first.
     private var halfOpen: [PeerStream] = []
-    private var counters: Counters
     private var limiter = LogLimiter()
     /// When two agents with this peer's name were last seen.
     private var twinsSeen: [NodeID: Instant] = [:]
 
-    /// Counters that the streams change too.
-    private final class Counters {
-        var values = TransportStatistics()
-    }
+    private var loop: Loop { local.loop }
+    private var configuration: TransportConfiguration { local.configuration }
 
     /// Starts to listen and to dial. Events come from the loop, never from within this call.
     /// - Parameters:
@@ -41,38 +34,15 @@ public final class PeerTransport {
         _ loop: Loop, _ configuration: TransportConfiguration,
         onEvent: @escaping (PeerEvent) -> Void
     ) throws(TransportError) {
-        try configuration.validate()
-        self.loop = loop
-        self.configuration = configuration
+        local = try LocalEnd(loop, configuration)
         self.onEvent = onEvent
-        var entropy = SystemRandomNumberGenerator()
-        generator = SeededGenerator(seed: entropy.next())
-        let counters = Counters()
-        self.counters = counters
-        do throws(TLSError) {
-            context = try TLSContext(cluster: configuration.cluster, keys: configuration.keys)
-        } catch {
-            throw .tls(error)
-        }
-        dialler = Dialler(
-            loop: loop, local: configuration.node, localHost: configuration.sourceHost,
-            instance: generator.next(), cluster: configuration.cluster,
-            origin: Hello.Origin(
-                machine: configuration.machine, startedAt: configuration.startedAt),
-            twinLimit: configuration.twinLimit, context: context,
-            limits: configuration.streamLimits, redial: configuration.redial,
-            onOversized: { counters.values.oversizedFrames += 1 })
-        let arrivals = Arrivals()
+        listening = configuration.listen
         do throws(UVError) {
-            let listener = try StreamListener(loop, on: configuration.listen) {
-                arrivals.onConnection?($0)
-            }
-            self.listener = listener
-            listening = listener.endpoint ?? configuration.listen
+            listener = try StreamListener(loop, on: listening) { [weak self] in self?.accept($0) }
         } catch {
             throw .system(error)
         }
-        arrivals.onConnection = { [weak self] in self?.accept($0) }
+        listening = listener?.endpoint ?? listening
         try setPeers(configuration.peers)
     }
 
@@ -90,11 +60,11 @@ public final class PeerTransport {
         guard payload.count <= configuration.frameLimitBytes,
             links[node]?.send(payload) == true
         else {
-            counters.values.framesDropped += 1
+            local.statistics.framesDropped += 1
             return false
         }
-        counters.values.framesSent += 1
-        counters.values.bytesSent += UInt64(payload.count)
+        local.statistics.framesSent += 1
+        local.statistics.bytesSent += UInt64(payload.count)
         return true
     }
 
@@ -114,11 +84,7 @@ public final class PeerTransport {
     }
 
     /// Counters since the start.
-    public var statistics: TransportStatistics {
-        var values = counters.values
-        for link in links.values { values.add(link.counters) }
-        return values
-    }
+    public var statistics: TransportStatistics { local.statistics }
 
     /// Replaces the list of peers. Unchanged peers keep their streams. The stream of a removed peer is closed and
     /// reported. Peers that are only in `accepting` may connect but are not dialled.
@@ -131,12 +97,11 @@ public final class PeerTransport {
         where wanted[node] != link.endpoint {
             links[node] = nil
             let wasOpen = link.current != nil
-            counters.values.add(link.counters)
             link.close(sayingGoodbye: true)
             if wasOpen { onEvent(.closed(node, .lost(because: "removed from the node list"))) }
         }
         for (node, endpoint) in wanted.sorted(by: { $0.key < $1.key }) where links[node] == nil {
-            let link = PeerLink(node, at: endpoint, dialler, seed: generator.next()) {
+            let link = PeerLink(node, at: endpoint, local, seed: .random(in: 0 ... .max)) {
                 [weak self] in self?.handle($0, of: node)
             }
             links[node] = link
@@ -145,13 +110,6 @@ public final class PeerTransport {
             link.isDialled = peers[node] != nil
             if link.isDialled { loop.soon { [weak link] in link?.dialNow() } }
         }
-    }
-
-    /// Replaces the keys. Streams whose key is no longer valid are closed and dialled again.
-    public func setKeys(_ keys: [ClusterKey]) {
-        invariant(!keys.isEmpty, "a cluster without a key")
-        context.keys = keys
-        for (_, link) in links.sorted(by: { $0.key < $1.key }) { link.keysChanged() }
     }
 
     /// Closes everything at once, without close messages. The peers conclude that this agent is gone, which is correct,
@@ -167,11 +125,9 @@ public final class PeerTransport {
     private func handle(_ event: LinkEvent, of node: NodeID) {
         switch event {
         case .opened:
-            counters.values.streamsOpened += 1
             onEvent(.opened(node))
         case .frame(let payload):
-            counters.values.framesReceived += 1
-            counters.values.bytesReceived += UInt64(payload.count)
+            local.statistics.bytesReceived += UInt64(payload.count)
             onEvent(.frame(payload, from: node))
         case .closed(let reason):
             onEvent(.log(.warning, "stream to \(node) \(reason)"))
@@ -194,16 +150,11 @@ public final class PeerTransport {
         if halfOpen.count >= configuration.halfOpenLimit, let oldest = halfOpen.first {
             reject(oldest, "too many connections without a hello")
         }
-        let arrival = Arrival()
         do throws(TransportError) {
-            let stream = try PeerStream(
-                loop, accepted: connection, context, limits: configuration.streamLimits
-            ) { [weak self] event in
-                guard let stream = arrival.stream else { return }
-                self?.handle(event, ofArrival: stream)
+            let stream = try PeerStream(local, accepted: connection)
+            stream.onEvent = { [weak self, weak stream] event in
+                if let stream { self?.handle(event, ofArrival: stream) }
             }
-            arrival.stream = stream
-            stream.onOversized = dialler.onOversized
             halfOpen.append(stream)
         } catch {
             log(.warning, "cannot accept a connection: \(error)", about: "listener")
@@ -224,18 +175,16 @@ public final class PeerTransport {
     }
 
     private func reject(_ stream: PeerStream, _ why: String, answering hello: Hello? = nil) {
-        counters.values.handshakesRejected += 1
+        local.statistics.handshakesRejected += 1
         halfOpen.removeAll { $0 === stream }
         log(
             .warning, "rejected a connection from \(stream.address): \(why)",
             about: stream.address.host)
         guard let hello else { return stream.close() }
-        var answer = Hello(
-            cluster: configuration.cluster, node: configuration.node, target: hello.node,
-            instance: 0, stream: hello.stream, endedStream: 0)
-        answer.origin = dialler.origin
-        answer.refusal = Hello.Refusal(isTwin: false, reason: why)
-        stream.refuse(answering: answer)
+        let refusal = Hello.Refusal(isTwin: false, reason: why)
+        stream.refuse(
+            answering: local.hello(to: hello.node, stream: hello.stream, ended: 0, refusal: refusal)
+        )
     }
 
     /// Why a peer that knows the key must be refused; nil if it may connect.
@@ -270,13 +219,3 @@ public final class PeerTransport {
 }
 
 @available(*, unavailable) extension PeerTransport: Sendable {}
-
-/// Receives connections from the listener. The transport sets the callback once it is complete.
-private final class Arrivals {
-    var onConnection: ((StreamConnection) -> Void)?
-}
-
-/// Lets a stream's callback refer to the stream without a reference cycle.
-private final class Arrival {
-    weak var stream: PeerStream?
-}

@@ -7,22 +7,23 @@
 import Base
 import COpenSSL
 
-/// The common state of all sessions of a cluster. The keys can be replaced. Existing sessions keep theirs.
+/// The common state of all sessions of a cluster.
 final class TLSContext {
-    let cluster: String
-    /// The first key is used for dialling. All are accepted.
-    var keys: [ClusterKey]
+    fileprivate let key: ClusterKey
+    /// The name of the key. The bytes stay at the same address so that OpenSSL can copy them.
+    fileprivate let identity: UnsafeMutableBufferPointer<UInt8>
     fileprivate let raw: OpaquePointer
 
     /// - Throws: ``TLSError`` if OpenSSL does not support TLS 1.3 with this cipher.
-    init(cluster: String, keys: [ClusterKey]) throws(TLSError) {
-        invariant(!keys.isEmpty, "a cluster without a key")
-        self.cluster = cluster
-        self.keys = keys
+    init(cluster: String, key: ClusterKey) throws(TLSError) {
         guard let raw = SSL_CTX_new(TLS_method()) else {
             throw TLSError(openSSL: "create a TLS context")
         }
         self.raw = raw
+        self.key = key
+        let name = key.identity(cluster: cluster)
+        identity = .allocate(capacity: name.count)
+        _ = identity.initialize(from: name)
         guard copenssl_require_tls13(raw) == 1,
             SSL_CTX_set_ciphersuites(raw, "TLS_AES_256_GCM_SHA384") == 1,
             SSL_CTX_set_num_tickets(raw, 0) == 1
@@ -30,7 +31,7 @@ final class TLSContext {
         copenssl_disable_session_cache(raw)
         copenssl_release_idle_buffers(raw)
         SSL_CTX_set_psk_use_session_callback(raw) { ssl, _, identity, length, session in
-            guard let offered = TLSSession.of(ssl)?.offer else { return 0 }
+            guard let offered = TLSSession.of(ssl)?.context else { return 0 }
             identity?.pointee = UnsafePointer(offered.identity.baseAddress)
             length?.pointee = offered.identity.count
             session?.pointee = pskSession(ssl, key: offered.key)
@@ -47,6 +48,7 @@ final class TLSContext {
 
     deinit {
         SSL_CTX_free(raw)
+        identity.deallocate()
     }
 }
 
@@ -71,28 +73,19 @@ private func pskSession(_ ssl: OpaquePointer?, key: ClusterKey) -> OpaquePointer
 /// One end of a TLS connection.
 final class TLSSession {
     enum Side {
-        /// The client offers this key.
-        case client(ClusterKey)
-        case server
-    }
-
-    /// The key that the client offers. The bytes stay at the same address so that OpenSSL can copy them.
-    fileprivate struct Offer {
-        let key: ClusterKey
-        let identity: UnsafeMutableBufferPointer<UInt8>
+        case client, server
     }
 
     /// The handshake is complete, and both ends have proved that they know the key.
     private(set) var isOpen = false
     /// The peer has sent a close_notify alert, so it ended the session on purpose. A dead process cannot send one.
     private(set) var peerSaidGoodbye = false
-    /// The key of the session. The client offers it, and the server selects it.
-    private(set) var key: ClusterKey?
-    fileprivate let offer: Offer?
+    /// This side has offered or accepted the cluster key.
+    private var usesKey = false
     /// The client has offered a key that this side does not have.
     private var wasOfferedUnknownKey = false
 
-    private let context: TLSContext
+    fileprivate let context: TLSContext
     private let ssl: OpaquePointer
     private let incoming: OpaquePointer
     private let outgoing: OpaquePointer
@@ -108,17 +101,12 @@ final class TLSSession {
         self.outgoing = outgoing
         SSL_set_bio(ssl, incoming, outgoing)  // takes both over
         switch side {
-        case .client(let key):
-            let identity = key.identity(cluster: context.cluster)
-            let copy = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: identity.count)
-            _ = copy.initialize(from: identity)
-            offer = Offer(key: key, identity: copy)
-            self.key = key
+        case .client:
+            usesKey = true
             // Every certificate is rejected, as there is no certificate authority.
             SSL_set_verify(ssl, SSL_VERIFY_PEER, nil)
             SSL_set_connect_state(ssl)
         case .server:
-            offer = nil
             SSL_set_accept_state(ssl)
         }
         SSL_set_ex_data(ssl, 0, Unmanaged.passUnretained(self).toOpaque())
@@ -126,7 +114,6 @@ final class TLSSession {
 
     deinit {
         SSL_free(ssl)
-        offer?.identity.deallocate()
     }
 
     /// Continues the handshake. On the client, the first call produces the first message.
@@ -147,7 +134,7 @@ final class TLSSession {
             }
             return
         }
-        guard SSL_session_reused(ssl) == 1, key != nil else {
+        guard SSL_session_reused(ssl) == 1, usesKey else {
             throw TLSError("TLS handshake: the peer has not proved that it knows the cluster key")
         }
         isOpen = true
@@ -207,9 +194,9 @@ final class TLSSession {
     }
 
     fileprivate func acceptKey(named identity: [UInt8]) -> ClusterKey? {
-        key = context.keys.first { $0.identity(cluster: context.cluster) == identity }
-        wasOfferedUnknownKey = key == nil
-        return key
+        usesKey = identity.elementsEqual(context.identity)
+        wasOfferedUnknownKey = !usesKey
+        return usesKey ? context.key : nil
     }
 
     fileprivate static func of(_ ssl: OpaquePointer?) -> TLSSession? {

@@ -1,4 +1,4 @@
-// Validation of the transport's configuration, and the values derived from it.
+// Validation of the transport's configuration, and what all streams of a transport share.
 
 import Base
 import EventLoop
@@ -11,7 +11,6 @@ extension TransportConfiguration {
                 throw .configuration("a \(what) name has 1 to 255 bytes, not \(name.utf8.count)")
             }
         }
-        guard !keys.isEmpty else { throw .configuration("the cluster has no key") }
     }
 
     /// The peers with their addresses in the system's standard form.
@@ -36,11 +35,40 @@ extension TransportConfiguration {
     var sourceHost: String? {
         ["0.0.0.0", "::"].contains(listen.host) ? nil : listen.host
     }
+}
 
-    var streamLimits: PeerStream.Limits {
-        PeerStream.Limits(
-            frameBytes: frameLimitBytes, queueBytes: queueLimitBytes, dial: dialLimit,
-            handshake: handshakeLimit, unacknowledged: unacknowledgedLimit)
+/// This agent's end of all its streams.
+final class LocalEnd {
+    let loop: Loop
+    let configuration: TransportConfiguration
+    let tls: TLSContext
+    var statistics = TransportStatistics()
+    private let instance = UInt64.random(in: 1 ... .max)
+
+    init(_ loop: Loop, _ configuration: TransportConfiguration) throws(TransportError) {
+        try configuration.validate()
+        self.loop = loop
+        self.configuration = configuration
+        do throws(TLSError) {
+            tls = try TLSContext(cluster: configuration.cluster, key: configuration.key)
+        } catch {
+            throw .tls(error)
+        }
+    }
+
+    func session(_ side: TLSSession.Side) throws(TransportError) -> TLSSession {
+        do throws(TLSError) {
+            return try TLSSession(tls, side)
+        } catch {
+            throw .tls(error)
+        }
+    }
+
+    func hello(to node: NodeID, stream: UInt64, ended: UInt64, refusal: Hello.Refusal?) -> Hello {
+        Hello(
+            cluster: configuration.cluster, node: configuration.node, target: node,
+            instance: instance, stream: stream, endedStream: ended, machine: configuration.machine,
+            startedAt: configuration.startedAt, refusal: refusal)
     }
 }
 

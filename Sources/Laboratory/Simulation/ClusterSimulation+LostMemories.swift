@@ -73,7 +73,7 @@ extension ClusterSimulation {
         checkOrders()
     }
 
-    /// Whether all files list all nodes of the cluster and all agents can read the adoption of engines. Without data,
+    /// Whether all files list all nodes of the cluster and all agents have the newest version. Without data,
     /// an agent knows the other nodes only from its file.
     private var areFilesComplete: Bool {
         let members = memberIndices

@@ -32,7 +32,7 @@ extension Controller {
             launchAt: decision.launchAt.map { wall.second(of: $0, at: now) })
         callOperator(decision, for: name)
         examine(state.plan?.group(name), isLaunchNear: decision.isLaunchNear)
-        if let adoption = forgotten?.proposal, liveMembers.allSatisfy({ findings[$0] != nil }) {
+        if let adoption = forgotten?.proposal, hasHeardLiveMembers {
             return propose(adoption, about: .group(name))
         }
         let record = state.record(of: name)

@@ -168,7 +168,7 @@ extension Controller {
     /// An operator stops a group, or all groups. Ends their forgotten generations too.
     mutating func endForgotten(_ group: GroupName?, seeing view: NodeView) -> [Step] {
         self.view = view
-        guard notUnderstood() == nil else { return [] }
+        guard hasHeardLiveMembers else { return [] }
         for name in forgottenGroups where group == nil || group == name {
             guard let forgotten = forgottenGeneration(of: name) else { continue }
             propose(

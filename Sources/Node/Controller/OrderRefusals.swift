@@ -70,9 +70,12 @@ extension Controller {
     }
 
     /// The members that are not known to be gone, including those that only other nodes can reach.
-    var liveMembers: [NodeID] {
+    private var liveMembers: [NodeID] {
         members.map(\.node).filter { view.nodes.memberships[$0]?.state.isGone == false }
     }
+
+    /// Whether each of these members has contacted this leader.
+    var hasHeardLiveMembers: Bool { liveMembers.allSatisfy { findings[$0] != nil } }
 
     /// Refuses a command that some agent cannot read, because that agent would exit. An absent agent must have this
     /// version when it returns.

@@ -3,6 +3,7 @@
 import Base
 import ClusterState
 import Consensus
+import Membership
 import WireProtocol
 import YAML
 
