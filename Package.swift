@@ -9,6 +9,7 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("InternalImportsByDefault"),
     .enableUpcomingFeature("MemberImportVisibility"),
+    .unsafeFlags(["-index-ignore-system-modules"], .when(configuration: .debug)),
 ]
 
 func inDebugBuilds(_ flags: [String]) -> [SwiftSetting] {
@@ -77,7 +78,7 @@ let primitives =
 
 // What a node with NPUs is, and what the logs of its engines say.
 let ascend =
-    module("Ascend", in: "Ascend", ["Base"], testExclude: ["Fixtures"], settings: optimized)
+    module("Ascend", in: "Ascend", ["Base"], testExclude: ["Fixtures"])
     + module(
         "Diagnosis", in: "Ascend", ["Base", "YAML"], resources: [.embedInCode("faults.yaml")],
         settings: optimized)
@@ -91,7 +92,7 @@ let deployment =
         "Planning", in: "Deployment", ["Base", "Ascend", "Profiles"], testExclude: ["Published"],
         settings: optimized)
     + module(
-        "Doctor", in: "Deployment", ["Base", "YAML", "Ascend", "Profiles"], settings: optimized)
+        "Doctor", in: "Deployment", ["Base", "YAML", "Ascend", "Profiles"])
     + module("Supervision", in: "Deployment", ["Base", "Diagnosis"], settings: optimized)
 
 // Who is there, who leads, and what is agreed.

@@ -26,7 +26,8 @@ public struct NodeConfiguration: Sendable {
     let deploymentDigest: UInt64
     public var supervision = SupervisionPolicy()
     public var membership = SwimConfiguration.standard
-    public var consensus = RaftConfiguration()
+    /// Heartbeats are most of the work of an idle agent. Four of them fit into the shortest election timeout.
+    public var consensus = RaftConfiguration(heartbeatInterval: .milliseconds(250))
     /// How long a new leader waits for absent nodes that the plan needs. After this time it plans without them.
     public var planGrace: Duration = .seconds(30)
     /// How often a node sends its report, and a leader its view, even if nothing changed.

@@ -37,7 +37,7 @@ extension NodeMachine {
 
     /// How far the clock of another node is ahead of this one's. Nil if the clocks were not compared.
     public func clockAhead(of node: NodeID, at now: Instant) -> Duration? {
-        view.clocks.ahead(of: node, at: now).map { .microseconds($0.middle) }
+        directory.clocks.ahead(of: node, at: now).map { .microseconds($0.middle) }
     }
 
     /// The shards that the plan assigns to this node, by group, in the plan's order. Empty before the first plan. The

@@ -30,6 +30,8 @@ public struct NodeMachine: Sendable {
     var requests: Requests
     /// The reports of other nodes that this node has requested while another node leads.
     var reader = ReportReader()
+    /// When the worker or the controller needs a tick.
+    private var partsDeadline: Instant?
     private var generator: SeededGenerator
     /// This machine has asked the agent to start a new one, and does nothing more.
     private var isOver = false
@@ -81,17 +83,35 @@ public struct NodeMachine: Sendable {
         if pause >= .zero { slept(for: pause, until: now) }
         self.now = now
         self.wall = wall
-        let forDirectory = handle(input)
-        launches.update(state, sglang: worker.sglang)
-        let view = consultDirectory(about: forDirectory)
-        settleAwaited()
-        // The worker runs before the controller, so that a leader decides with the newest report of its own node.
-        for message in worker.step(input, seeing: view, into: &self.actions) { tellLeader(message) }
-        perform(controller?.step(input, seeing: view) ?? [])
-        if let shown = controller?.shownView { (leaderView, leaderViewAt) = (shown, now) }
+        switch handle(input) {
+        case .routine: if !isViewCurrent { stepParts(input, directory: nil) }
+        case .other(let forDirectory): stepParts(input, directory: forDirectory)
+        }
         actions += self.actions
         self.actions.removeAll(keepingCapacity: true)
         return nextDeadline
+    }
+
+    private mutating func stepParts(_ input: NodeInput, directory forDirectory: Directory.Input?) {
+        launches.update(agreed.state, sglang: worker.sglang)
+        let view = consultDirectory(about: forDirectory)
+        settleAwaited()
+        // The worker runs before the controller, so that a leader decides with the newest report of its own node.
+        for message in worker.step(input, seeing: view, into: &actions) { tellLeader(message) }
+        partsDeadline = worker.nextDeadline
+        guard let steps = controller?.step(input, seeing: view) else { return }
+        perform(steps)
+        if let shown = controller?.shownView { (leaderView, leaderViewAt) = (shown, now) }
+        partsDeadline = earlier(partsDeadline, controller?.nextDeadline)
+    }
+
+    /// Whether the parts have seen the current state of Raft and SWIM. Most heartbeats and probes change neither. A
+    /// node without a cluster always asks its parts, because they decide by the time whether it may begin one.
+    private var isViewCurrent: Bool {
+        let seen = directory.view
+        return directory.changes.isEmpty && seen.agreed.index == agreed.index
+            && seen.agreed.isCaughtUp == agreed.isCaughtUp && seen.memory == consensus.memory
+            && seen.memory.cluster != nil && (seen.leader?.term ?? consensus.term) == consensus.term
     }
 
     /// While this node was suspended, it received no messages. This time does not count against other nodes.
@@ -104,11 +124,9 @@ public struct NodeMachine: Sendable {
 
     /// When the next tick is due.
     private var nextDeadline: Instant? {
-        [
-            directory.nextDeadline, isSilent ? nil : consensus.nextDeadline, requests.nextDeadline,
-            worker.nextDeadline, reader.deadline,
-            controller?.knowsWhatIsAgreed == true ? controller?.nextDeadline : nil,
-        ].compactMap { $0 }.min()
+        let protocols = earlier(directory.nextDeadline, isSilent ? nil : consensus.nextDeadline)
+        let operators = earlier(requests.nextDeadline, reader.deadline)
+        return earlier(partsDeadline, earlier(protocols, operators))
     }
 
     /// Whether this node asks for no votes, because others reported that it was removed. There are two exceptions. A
@@ -124,22 +142,37 @@ public struct NodeMachine: Sendable {
     var view: NodeView { view(at: now, wall: wall) }
 
     func view(at now: Instant, wall: WallTime) -> NodeView {
-        NodeView(
+        let isLeader = consensus.role == .leader
+        return NodeView(
             configuration: configuration, agreed: agreed, consensus: consensus,
-            nodes: directory.nodes, clocks: directory.clocks, controller: controller,
-            readReports: reader.reports, leaderView: leaderView, leaderViewAt: leaderViewAt,
+            nodes: directory.nodes, streams: directory.streams,
+            clocks: isLeader ? directory.clocks : ClockComparison(),
+            reportTimes: isLeader ? controller?.reportTimes : nil,
+            reports: (isLeader ? controller?.reports.all : nil) ?? reader.reports,
+            leaderView: leaderView, leaderViewAt: leaderViewAt,
             launches: launches, at: now, wall: wall)
     }
 
     // MARK: - Inputs
 
+    /// What the parts need to know about an input.
+    private enum Routed {
+        /// A message of Raft or SWIM. It concerns the parts only if it has changed what they read.
+        case routine
+        case other(forDirectory: Directory.Input?)
+
+        static func membership(_ input: SwimInput) -> Routed { .other(forDirectory: .membership(input)) }
+    }
+
     /// Handles input for Raft, for the leader or for an operator. The worker and the controller select their own input.
-    /// - Returns: the input for the directory.
-    private mutating func handle(_ input: NodeInput) -> Directory.Input? {
+    private mutating func handle(_ input: NodeInput) -> Routed {
         switch input {
         case .frame(let bytes, let sender): return receive(bytes, from: sender)
         case .tick:
             if !isSilent { driveConsensus(.tick) }
+            if consensus.role == .leader {
+                driveMembership(.heartbeat(unanswered: consensus.silentFollowers(at: now)))
+            }
             expireRequests()
             answerReaders()
             return .membership(.tick)
@@ -157,10 +190,10 @@ public struct NodeMachine: Sendable {
             .masterProbed, .groupExamined:
             break
         }
-        return nil
+        return .other(forDirectory: nil)
     }
 
-    private mutating func receive(_ bytes: [UInt8], from sender: NodeID) -> Directory.Input? {
+    private mutating func receive(_ bytes: [UInt8], from sender: NodeID) -> Routed {
         let message: WireMessage
         do {
             message = try WireMessage(frame: bytes)
@@ -171,13 +204,18 @@ public struct NodeMachine: Sendable {
                     .log(.warning, "dropped a frame of \(sender), and will drop others: \(error)"))
             }
             badFrames[sender, default: 0] += 1
-            return nil
+            return .routine
         }
         switch message {
-        case .swim(let message): return .membership(.received(message, from: sender))
-        case .roster(let news): return .roster(news, from: sender)
-        case .memory(let memory): return .memory(memory, from: sender)
-        case .raft(let message): driveConsensus(.received(message, from: sender))
+        case .swim(let message):
+            driveMembership(.received(message, from: sender))
+            return .routine
+        case .raft(let message):
+            driveConsensus(.received(message, from: sender))
+            if sender == consensus.leader { driveMembership(.heartbeat(unanswered: [])) }
+            return .routine
+        case .roster(let news): return .other(forDirectory: .roster(news, from: sender))
+        case .memory(let memory): return .other(forDirectory: .memory(memory, from: sender))
         case .report, .sightings, .inventory: controller?.hear(message, from: sender, at: now)
         case .view(let view):
             guard sender == consensus.leader else { break }
@@ -188,7 +226,11 @@ public struct NodeMachine: Sendable {
         case .reportsWanted(let mark): tellReports(after: mark, to: sender)
         case .reports(let changes): heardReports(changes, from: sender)
         }
-        return nil
+        return .other(forDirectory: nil)
+    }
+
+    private mutating func driveMembership(_ input: SwimInput) {
+        directory.hear(input, at: now, wall: wall, into: &actions)
     }
 
     // MARK: - Between the parts
@@ -209,10 +251,10 @@ public struct NodeMachine: Sendable {
             }
         }
         consensus.memoryRank = directory.memoryRank
-        if consensus.participants.cluster == nil {
+        if consensus.participants.cluster == nil, consensus.quorum.contains(configuration.local) {
             // A node that arrives late may remember a cluster. Before the first plan or order, this cluster can give
             // way to it without loss.
-            consensus.mayForm = directory.unasked.isEmpty || !state.isUntouched
+            consensus.mayForm = directory.hasAskedAll || !state.isUntouched
         }
         if let reason = directory.reasonToBeginAnew { beginAnew(reason) }
         // Most inputs change nothing in the directory.

@@ -28,6 +28,7 @@ final class NodeView: Sendable {
     /// The leader, which may be this node. Nil if no leader is known.
     let leader: LeaderContact?
     let nodes: KnownNodes
+    /// The clocks of the other nodes. Empty if another node leads, because only the controller reads them here.
     let clocks: ClockComparison
     /// When each node last reported to this leader. Nil if another node leads.
     let reportTimes: ReportTimes?
@@ -41,8 +42,8 @@ final class NodeView: Sendable {
 
     init(
         configuration: NodeConfiguration, agreed: AppliedLog, consensus: Raft, nodes: KnownNodes,
-        clocks: ClockComparison = ClockComparison(), controller: Controller? = nil,
-        readReports: [NodeID: NodeReport] = [:],
+        streams: [NodeID: UInt64] = [:], clocks: ClockComparison = ClockComparison(),
+        reportTimes: ReportTimes? = nil, reports: [NodeID: NodeReport] = [:],
         leaderView: LeaderView = LeaderView(groups: [], reports: [], voters: 0),
         leaderViewAt: Instant? = nil, launches: LaunchComparison? = nil, at now: Instant,
         wall: WallTime
@@ -61,13 +62,13 @@ final class NodeView: Sendable {
             ? consensus.contactedVoters(at: now) : consensus.participants.voters
         leader = consensus.leader.map {
             LeaderContact(
-                node: $0, term: consensus.term, streams: nodes.streams[$0] ?? 0,
+                node: $0, term: consensus.term, streams: streams[$0] ?? 0,
                 rosterSerial: agreed.state.roster.serial)
         }
         self.nodes = nodes
         self.clocks = clocks
-        reportTimes = controller?.reportTimes
-        reports = controller?.reports.all ?? readReports
+        self.reportTimes = reportTimes
+        self.reports = reports
         self.leaderView = leaderView
         self.leaderViewAt = leaderViewAt
         self.launches = launches ?? LaunchComparison(interface: configuration.interface)
@@ -132,9 +133,16 @@ extension NodeView {
         reportTimes == nil ? leaderView.reports.first { $0.node == node } : reports[node]
     }
 
+    /// A report without its applied index, unless the leader may wait for that index.
+    func relevantPart(of report: NodeReport) -> NodeReport {
+        var report = report
+        if !isAwaited(report.node) { report.applied = .zero }
+        return report
+    }
+
     /// Whether the leader may wait until a node has applied the log. This is so if the node holds a rank or was
     /// removed.
-    func isAwaited(_ node: NodeID) -> Bool {
+    private func isAwaited(_ node: NodeID) -> Bool {
         let state = agreed.state
         return state.groups.contains { $0.launched?.rank(of: node) != nil }
             || state.roster.isAgreed && !contacts.isMember(node)

@@ -61,7 +61,8 @@ struct AgreedLog {
     func view(nodes: KnownNodes? = nil, controller: Controller? = nil) -> NodeView {
         NodeView(
             configuration: configuration, agreed: applied, consensus: consensus,
-            nodes: nodes ?? present, controller: controller, at: now, wall: wall)
+            nodes: nodes ?? present, reportTimes: controller?.reportTimes,
+ reports: controller?.reports.all ?? [:], at: now, wall: wall)
     }
 
     /// All nodes in the file are present.

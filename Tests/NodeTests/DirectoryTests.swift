@@ -45,6 +45,21 @@ import WireProtocol
         #expect(!directory.nodes.isDismissed)
     }
 
+    /// The added node may not know the leader, and then accepts no stream from it.
+    @Test mutating func `a node that does not lead sends the roster to an added node`() throws {
+        var actions: [NodeAction] = []
+        log.agree(.enrol(log.configuration.nodes))
+        _ = directory.step(nil, seeing: log.viewOfFollower, into: &actions)
+        actions = []
+        log.agree(.admit(ConfiguredNode(node: NodeID("node-9"), address: "10.0.0.9")))
+        _ = directory.step(nil, seeing: log.viewOfFollower, into: &actions)
+        var receivers: [String] = []
+        for case .send(let frame, let node) in actions {
+            if case .roster = try WireMessage(frame: frame) { receivers.append(node.name) }
+        }
+        #expect(receivers == ["node-9"])
+    }
+
     @Test mutating func `a node that is missing in a newer roster leaves the cluster`() {
         _ = dials(after: roster(["node-2", "node-3"], serial: 5))
         #expect(directory.nodes.isDismissed)

@@ -28,7 +28,10 @@ extension Quorum {
     func reached<Value: Comparable>(
         _ value: (NodeID) -> Value, remembering: (NodeID) -> Bool, otherwise nothing: Value
     ) -> Value {
-        let known = voters.filter(remembering).map(value).sorted(by: >)
+        var known: [Value] = []
+        known.reserveCapacity(voters.count)
+        for voter in voters where remembering(voter) { known.append(value(voter)) }
+        known.sort(by: >)
         guard known.count >= rememberingSize else { return nothing }
         let majority = known.count == voters.count ? known[size - 1] : reachedByMajority(value)
         return min(majority, known[rememberingSize - 1])

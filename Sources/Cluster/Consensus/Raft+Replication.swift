@@ -89,7 +89,7 @@ extension Raft {
         progress[sender]?.heard(round, at: now)
         if accepted {
             progress[sender]?.accepted(matched)
-            advanceCommitIndex(at: now)
+            if commitIndex < log.lastIndex { advanceCommitIndex(at: now) }
         } else {
             compare(refusedAt: matched, of: sender, at: now)
             progress[sender]?.refused(hint: matched)

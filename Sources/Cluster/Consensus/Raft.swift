@@ -182,8 +182,7 @@ extension Raft {
 
     /// When a ``RaftInput/tick`` is needed next.
     public var nextDeadline: Instant? {
-        guard role == .leader else { return electionDeadline }
-        return quorumDeadline.map { min($0, heartbeatDue) } ?? heartbeatDue
+        role == .leader ? earlier(quorumDeadline, heartbeatDue) : electionDeadline
     }
 
     /// Whether a majority supports a known leader. A leader steps down without a majority, and a follower must know its
@@ -211,6 +210,12 @@ extension Raft {
             case .preCandidate, .candidate: votes[voter] != nil
             }
         }
+    }
+
+    /// The nodes that have not answered this leader's last heartbeat, sorted by name.
+    public func silentFollowers(at now: Instant) -> [NodeID] {
+        let limit = now + configuration.heartbeatInterval * -3 / 2
+        return progress.compactMap { $1.heardAt < limit && $0 != local ? $0 : nil }.sorted()
     }
 
     /// The voters that refused this node their vote, sorted by name.

@@ -28,7 +28,8 @@ public struct VoterPolicy: Hashable, Sendable {
         leaving: Set<NodeID> = [], healthy: Set<NodeID>, leader: NodeID
     ) -> ParticipantsChange? {
         let kept = leaving.union(configured).union(learning)
-        if let newcomer = (configured + learning).first(where: { !participants.contains($0) }) {
+        let known = Set(participants.all)
+        if let newcomer = (configured + learning).first(where: { !known.contains($0) }) {
             return .addLearner(newcomer)
         }
         let wanted = wantedVoters(

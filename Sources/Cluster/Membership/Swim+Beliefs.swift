@@ -115,6 +115,7 @@ extension Swim {
         if update.state == .suspect { health.worsen(at: turn.now) }
         queue.enqueue(localUpdate)
         hasUrgentNews = true
+        probeAfterAccusation(&turn)
     }
 
     // MARK: Transitions
@@ -145,7 +146,7 @@ extension Swim {
 
     /// The member is alive at this incarnation. This is gossiped only if the incarnation is higher than before.
     mutating func revive(_ position: Int, incarnation: Incarnation, _ turn: inout Turn) {
-        // In a large cluster a member that starts is not told of: it meets everybody itself.
+        // In a large cluster nobody gossips about a member that starts, because it contacts every node itself.
         let isNews =
             incarnation > peers[position].member.incarnation
             && (peers[position].isKnown || !isLarge)
@@ -204,6 +205,7 @@ extension Swim {
         guard state != old else { return }
         peers[position].member.state = state
         peers[position].member.since = turn.now
+        alertUntil = turn.now + configuration.alertPeriod
         turn.actions.append(.changed(peers[position].member, from: old))
         if state == .alive, wasGone { hasUrgentNews = true }
         guard wasGone != peers[position].isGone else { return }

@@ -10,6 +10,10 @@ extension Swim {
 
     /// Probes the next members in the fixed order and skips those that are gone.
     mutating func probeRound(_ turn: inout Turn) {
+        lastProbeRound = turn.now
+        nextProbe = turn.now + configuration.probeInterval
+        // Both rounds share one tick.
+        nextRecontact = turn.now
         var started = 0
         for _ in probeOrder where started < configuration.probesPerInterval {
             let position = probeOrder[probePosition]
@@ -20,9 +24,34 @@ extension Swim {
         }
     }
 
+    /// Postpones the next probe round, and probes the members that have missed a heartbeat. If the heartbeats end, the
+    /// round comes one interval after the last one.
+    mutating func heartbeat(unanswered: [NodeID], _ turn: inout Turn) {
+        guard !hasLeft else { return }
+        for position in unanswered.compactMap({ positions[$0] })
+        where !peers[position].isGone && !peers[position].needsAttention {
+            startProbe(position, isUrgent: false, &turn)
+        }
+        guard turn.now >= alertUntil, turn.now < lastProbeRound + configuration.quietProbeInterval
+        else { return }
+        nextProbe = turn.now + configuration.probeInterval
+    }
+
+    /// Another node suspects this one. If only its outgoing messages are lost, this node still receives heartbeats and
+    /// has not noticed anything. So it sends the probes now that it has postponed.
+    mutating func probeAfterAccusation(_ turn: inout Turn) {
+        let wasQuiet =
+            turn.now >= alertUntil && nextProbe > lastProbeRound + configuration.probeInterval
+        alertUntil = turn.now + configuration.alertPeriod
+        guard wasQuiet else { return }
+        let members = sample(configuration.alarmFanOut) { !$0.isGone && !$0.needsAttention }
+        for position in members { startProbe(position, isUrgent: true, &turn) }
+    }
+
     /// Pings some of the gone members, as long as they are configured. The ping carries what this node believes about
     /// them, and the reply carries their refutation. No timer runs for these pings.
     mutating func recontactRound(_ turn: inout Turn) {
+        nextRecontact = turn.now + configuration.probeInterval
         guard liveCount < peers.count else { return }
         var contacted = 0
         for _ in peers.indices where contacted < configuration.recontactFanOut {

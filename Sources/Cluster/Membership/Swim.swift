@@ -43,9 +43,13 @@ public struct Swim: Sendable {
     var hasUrgentNews = false
 
     var nextProbe: Instant
+    var lastProbeRound: Instant
+    /// Until this time, heartbeats postpone no probe round.
+    var alertUntil: Instant
+    var nextRecontact: Instant
     var nextGossip: Instant
     var nextPushPull: Instant
-    /// When this node began to exchange everything with a member last.
+    /// When this node last began a push-pull.
     var lastPushPull: Instant?
     /// When `tick` is due; nil if no timer runs.
     public private(set) var nextDeadline: Instant?
@@ -79,6 +83,7 @@ public struct Swim: Sendable {
         // Random offsets keep nodes that start together from probing at the same moments.
         nextProbe = now + random.duration(in: .zero...configuration.probeInterval)
         nextPushPull = now + random.duration(in: .zero...configuration.pushPullInterval)
+        (lastProbeRound, alertUntil, nextRecontact) = (now, now, nextProbe)
         nextGossip = now
         nextDeadline = others.isEmpty ? nil : min(nextProbe, nextPushPull)
     }
@@ -99,7 +104,7 @@ public struct Swim: Sendable {
     public func state(of node: NodeID) -> MemberState? { member(node)?.state }
 
     var memberCount: Int { peers.count + 1 }
-    /// What each member sees for itself is not told by all to all.
+    /// In a large cluster, members do not gossip what every member sees itself.
     var isLarge: Bool { memberCount > configuration.everyoneChecksLimit }
     var hasLeft: Bool { local.state == .left }
 
@@ -120,6 +125,7 @@ public struct Swim: Sendable {
         case .streamOpened(let node): streamOpened(node, &turn)
         case .agentGone(let node): agentGone(node, &turn)
         case .streamLost(let node): streamLost(node, &turn)
+        case .heartbeat(let unanswered): heartbeat(unanswered: unanswered, &turn)
         case .describe(let metadata): describe(metadata)
         case .configure(let nodes): configure(nodes, &turn)
         case .leave: leave(&turn)
@@ -136,12 +142,9 @@ public struct Swim: Sendable {
         for position in attention.sorted() {
             expire(position, &turn)
         }
-        if !hasLeft, turn.now >= nextProbe {
-            nextProbe = turn.now + configuration.probeInterval
-            forgiveLateness(&turn)
-            probeRound(&turn)
-            recontactRound(&turn)
-        }
+        forgiveLateness(&turn)
+        if !hasLeft, turn.now >= nextProbe { probeRound(&turn) }
+        if !hasLeft, turn.now >= nextRecontact { recontactRound(&turn) }
         if !queue.isEmpty, turn.now >= nextGossip {
             gossipRound(fanOut: configuration.gossipFanOut, &turn)
         }
@@ -196,19 +199,18 @@ public struct Swim: Sendable {
 
     private func earliestDeadline() -> Instant? {
         guard !peers.isEmpty else { return nil }
-        var deadlines: [Instant] = hasLeft ? [] : [nextProbe, nextPushPull]
-        if !queue.isEmpty { deadlines.append(nextGossip) }
-        deadlines += relays.map(\.deadline)
+        var next = hasLeft ? nil : min(nextProbe, nextPushPull)
+        if !hasLeft, liveCount < peers.count { next = earlier(next, nextRecontact) }
+        if !queue.isEmpty { next = earlier(next, nextGossip) }
+        for relay in relays { next = earlier(next, relay.deadline) }
         for position in attention {
             let peer = peers[position]
-            if let probe = peer.probe { deadlines.append(probe.relaysAt ?? probe.deadline) }
-            if let suspicion = peer.suspicion { deadlines.append(deadline(of: suspicion)) }
-            if let recheckAt = peer.recheckAt { deadlines.append(recheckAt) }
-            if let goneAt = peer.goneAt {
-                deadlines.append(goneAt + configuration.goneConfirmation)
-            }
+            next = earlier(next, peer.probe.map { $0.relaysAt ?? $0.deadline })
+            next = earlier(next, peer.suspicion.map(deadline))
+            next = earlier(next, peer.recheckAt)
+            next = earlier(next, peer.goneAt.map { $0 + configuration.goneConfirmation })
         }
-        return deadlines.min()
+        return next
     }
 
     /// The deadline of a suspicion. It depends on the current number of live members.
@@ -252,10 +254,15 @@ public struct Swim: Sendable {
 
     /// Up to `count` random peers that qualify.
     mutating func sample(_ count: Int, where qualifies: (Peer) -> Bool) -> [Int] {
-        var candidates = peers.indices.filter { qualifies(peers[$0]) }
-        guard candidates.count > count else { return candidates }
-        candidates.shuffle(using: &random)
-        return Array(candidates.prefix(count))
+        // A shuffle that ends early, because a large cluster needs only a few of its members.
+        var candidates = Array(peers.indices)
+        var chosen: [Int] = []
+        while chosen.count < count, let index = candidates.indices.randomElement(using: &random) {
+            candidates.swapAt(index, candidates.count - 1)
+            let position = candidates.removeLast()
+            if qualifies(peers[position]) { chosen.append(position) }
+        }
+        return chosen
     }
 
     /// Updates `isIsolated` after a peer came or went, and emits an action if it changed.

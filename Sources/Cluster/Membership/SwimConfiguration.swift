@@ -11,6 +11,11 @@ public struct SwimConfiguration: Hashable, Sendable {
 
     /// The time between probe rounds. It is half of memberlist's second, as streams are cheap and clusters are small.
     public var probeInterval: Duration = .milliseconds(500)
+    /// The time between probe rounds while a leader checks all members by heartbeats. These rounds compare the clocks
+    /// and find broken streams between followers.
+    public var quietProbeInterval: Duration = .seconds(10)
+    /// How long probe rounds keep their full rate after a member has changed its state, or after this node was accused.
+    public var alertPeriod: Duration = .seconds(1)
     /// The number of members probed per round. With 16 members, each node probes each other one in every third round,
     /// so the bounds do not depend on chance.
     public var probesPerInterval = 5
@@ -71,8 +76,7 @@ public struct SwimConfiguration: Hashable, Sendable {
     public var updatesPerMessage = 32
     /// How often an update is sent, per doubling of the cluster size.
     public var retransmitFactor = 3
-    /// Between exchanges of everything with someone, to repair what gossip lost. It grows with the cluster, and so the
-    /// exchanges cost the same in any size.
+    /// The time between push-pulls, which repair what gossip lost. It grows with the cluster.
     public var pushPullInterval: Duration = .seconds(10)
 
     // MARK: This node's own health
@@ -99,7 +103,7 @@ extension SwimConfiguration {
         1 + Double(max(0, doublings(of: memberCount - 1) - 4)) / 3
     }
 
-    /// Whoever exchanges everything sends the more, the more members there are, and does so the less often.
+    /// A push-pull is longer in a larger cluster. It is sent less often there, so that its cost stays the same.
     func pushPullInterval(memberCount: Int) -> Duration {
         pushPullInterval * max(1, memberCount / everyoneChecksLimit)
     }

@@ -15,6 +15,10 @@ public enum SwimInput: Hashable, Sendable {
     case agentGone(NodeID)
     /// A stream ended or a connection attempt failed without such evidence, for example by a timeout.
     case streamLost(NodeID)
+    /// A leader checks all members by heartbeats, so this node needs fewer probes. A follower gives this input for
+    /// each heartbeat that it receives. The leader gives it for each one that it sends, with the members that have not
+    /// answered the last one.
+    case heartbeat(unanswered: [NodeID])
     /// This node's metadata changed.
     case describe(MemberMetadata)
     /// The new list of other members. What is known about existing members is kept.

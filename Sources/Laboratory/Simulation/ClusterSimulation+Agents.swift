@@ -34,7 +34,7 @@ extension ClusterSimulation {
             give(.shard(shard, .exited(.unknown, logTail: [])), to: index)
         }
         give(.tick, to: index)
-        for pair in network.pairs where pair.contains(index) { scheduleDial(pair) }
+        for pair in network.pairs(of: index) { scheduleDial(pair) }
         disturbanceChanged()
     }
 
@@ -89,7 +89,7 @@ extension ClusterSimulation {
         for other in nodes.indices where other != index {
             network[.init(index, other)].lastWords = [nil, nil]
         }
-        for pair in network.pairs where pair.contains(index) && network[pair].isOpen {
+        for pair in network.pairs(of: index) where network[pair].isOpen {
             let peer = pair.peer(of: index)
             network[pair].isOpen = false
             if hosts[index].isHostUp, !network[pair].isCut {

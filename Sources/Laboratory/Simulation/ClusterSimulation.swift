@@ -85,14 +85,14 @@ public struct ClusterSimulation {
         case frame([UInt8], from: Int, to: Int, stream: UInt64)
         case wake(Int, life: UInt64)
         case flushed(Int, life: UInt64, PersistToken)
-        case input(Int, life: UInt64, NodeInput)
+        indirect case input(Int, life: UInt64, NodeInput)
         case examined(Int, life: UInt64, GroupName, round: UInt64, [GateFinding])
         case dial(SimulatedNetwork.Pair)
         case drop(SimulatedNetwork.Pair, stream: UInt64)
         case engineStarted(Int, ShardID)
         case engineEnds(Int, ShardID, ExitStatus)
         case engineStopped(Int, ShardID)
-        case fault(Fault)
+        indirect case fault(Fault)
         case crash(Int, life: UInt64, restartsAfter: Duration)
         case beginsAnew(Int, life: UInt64)
         case hastyQuestion(Int)
@@ -233,7 +233,7 @@ public struct ClusterSimulation {
             guard network.delivers(from: sender, to: receiver, stream: stream) else { return }
             give(.frame(bytes, from: nodes[sender].node), to: receiver)
         case .wake(let index, let life):
-            guard hosts[index].life == life, armed[index] == now else { return }
+            guard hosts[index].life == life, let due = armed[index], due <= now else { return }
             armed[index] = nil
             give(.tick, to: index)
         case .flushed(let index, let life, let token):
@@ -314,11 +314,10 @@ public struct ClusterSimulation {
     }
 
     private mutating func arm(_ index: Int, _ deadline: Instant?) {
-        guard let deadline else { return }
+        guard let deadline, armed[index] != deadline else { return }
+        armed[index] = deadline
         // A timer may fire late but never early.
         let due = max(deadline, now) + .microseconds(Int64(steps % 500))
-        if let current = armed[index], current <= due, current > now { return }
-        armed[index] = due
         queue.schedule(.wake(index, life: hosts[index].life), at: due)
     }
 
@@ -383,12 +382,12 @@ public struct ClusterSimulation {
         case .findSGLang(let shard, _): findSGLang(shard, on: index)
         case .examine(let asker, _): later(.found(asker, .document("{}")), index)
         case .answer(let id, let answer):
-            note("\(nodes[index].node): request \(id.value) is answered: \(answer)")
+            if keepsTranscript { note("\(nodes[index].node): request \(id.value) is answered: \(answer)") }
             answers[id] = answer
             invariants.answered(id, answer)
         case .log(_, let text): note("\(nodes[index].node): \(text)")
         case .ledger(let event, let isNews):
-            guard isNews else { return }
+            guard isNews, keepsTranscript else { return }
             let group = event.group?.name ?? ""
             note("\(nodes[index].node): applied \(event.kind) \(group) \(event.text)")
         }

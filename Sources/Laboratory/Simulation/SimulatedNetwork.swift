@@ -8,14 +8,14 @@ struct SimulatedNetwork {
     /// The connection between two nodes, in both directions.
     struct Link {
         /// Whether all frames are dropped, by direction. 0 is the direction from the lower to the higher index.
-        var cut = [false, false]
+        var cut: [2 of Bool] = [false, false]
         /// Counts the streams of this pair. Frames of an older stream never arrive.
         var stream: UInt64 = 0
         var isOpen = false
         /// The arrival time of the last frame in transit, by direction.
-        var lastArrival: [Instant] = [.zero, .zero]
+        var lastArrival: [2 of Instant] = [.zero, .zero]
         /// A closed stream whose frames in transit still arrive, by direction.
-        var lastWords: [UInt64?] = [nil, nil]
+        var lastWords: [2 of UInt64?] = [nil, nil]
 
         var isCut: Bool { cut[0] || cut[1] }
     }
@@ -63,6 +63,9 @@ struct SimulatedNetwork {
             for high in low + 1..<max(low + 1, nodeCount) { pairs.append(Pair(low, high)) }
         }
     }
+
+    /// The pairs of one node with each other node.
+    func pairs(of node: Int) -> [Pair] { (0..<nodeCount).filter { $0 != node }.map { Pair($0, node) } }
 
     subscript(pair: Pair) -> Link {
         get { table[pair.low * nodeCount + pair.high] }

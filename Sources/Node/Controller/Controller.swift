@@ -41,8 +41,8 @@ struct Controller: NodePart, Sendable {
     var unasked: [NodeID] = []
     private(set) var reportTimes: ReportTimes
     private(set) var reports: ReportTable
-    /// Counts the reports that may change a decision.
-    private var relevantReports: UInt64 = 0
+    /// The parts of the reports on which decisions depend.
+    private var relevantReports: [NodeID: NodeReport] = [:]
     /// The problems that each node found in the logs of its shards.
     private(set) var findings: [NodeID: NodeSightings] = [:]
     /// The highest number of a command that each node reads. The entry of a dead node is kept.
@@ -137,8 +137,12 @@ struct Controller: NodePart, Sendable {
 
     /// When to decide again even if nothing happened.
     var nextDeadline: Instant? {
-        ([viewDue, planAgainAt, participantsDue] + machines.values.map(\.nextDeadline)
-            + amendments.values.map(\.due) + gates.values.map(\.due)).compactMap { $0 }.min()
+        guard knowsWhatIsAgreed else { return nil }
+        var next = earlier(viewDue, earlier(planAgainAt, participantsDue))
+        for machine in machines.values { next = earlier(next, machine.nextDeadline) }
+        for amendment in amendments.values { next = earlier(next, amendment.due) }
+        for gate in gates.values { next = earlier(next, gate.due) }
+        return next
     }
 
     /// Everything that the next step depends on, except the time. Most inputs change none of it.
@@ -147,7 +151,7 @@ struct Controller: NodePart, Sendable {
         let isCaughtUp: Bool
         let contacts: Contacts
         let memberships: [NodeID: Member]
-        let relevantReports: UInt64
+        let relevantReports: [NodeID: NodeReport]
         let findings: [NodeID: NodeSightings]
         let machines: [GroupName: GroupMachine]
         let gates: [GroupName: LaunchGate]
@@ -174,16 +178,13 @@ struct Controller: NodePart, Sendable {
         switch message {
         case .report(let report):
             guard report.node == sender, view.contacts.contains(sender) else { return }
-            let last = reports[sender]
-            if report.isNews(after: last)
-                || report.applied != last?.applied && view.isAwaited(sender)
-            {
-                relevantReports += 1
-            }
+            // An unchanged table shares its storage with the basis, so the two are compared at once.
+            let relevant = view.relevantPart(of: report)
+            if relevantReports[sender] != relevant { relevantReports[sender] = relevant }
             reports[sender] = report
             reportTimes.heardAt[sender] = now
         case .sightings(let told):
-            guard told.node == sender else { return }
+            guard told.node == sender, findings[sender] != told else { return }
             findings[sender] = told
             understood[sender] = told.newestCommand
         case .inventory(let told): if told.node == sender { inventories[sender] = told }
@@ -197,7 +198,7 @@ struct Controller: NodePart, Sendable {
     /// Discards the reports of a node, because they may be long out of date.
     mutating func forgetReports(of node: NodeID) {
         reports[node] = nil
-        relevantReports += 1
+        relevantReports[node] = nil
         findings[node] = nil
     }
 
@@ -288,13 +289,5 @@ struct Controller: NodePart, Sendable {
             return record.launched?.ranks.first?.node
         }
         return masters.uniqued.compactMap { reports[$0] }
-    }
-}
-
-extension NodeReport {
-    /// Whether anything except the applied index differs from the last report.
-    fileprivate func isNews(after other: NodeReport?) -> Bool {
-        shards != other?.shards || notes != other?.notes
-            || deploymentDigest != other?.deploymentDigest
     }
 }

@@ -63,7 +63,8 @@ extension Controller {
 
     /// The removed nodes that still participate in the log.
     private var leaving: [NodeID] {
-        view.participants.all.filter { !state.roster.contains($0) }
+        let members = Set(state.roster.entries.map(\.node.node))
+        return view.participants.all.filter { !members.contains($0) }
     }
 
     /// Whether a removed node may leave the log. No running group may need it. If it is present, it must also have

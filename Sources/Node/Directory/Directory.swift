@@ -17,8 +17,6 @@ struct KnownNodes: Equatable, Sendable {
     var memberships: [NodeID: Member] = [:]
     /// When the host of each node last reported that its agent is gone, or when that agent last connected.
     var agentGoneReports: [NodeID: Instant] = [:]
-    /// How many streams each node has had with this one.
-    var streams: [NodeID: UInt64] = [:]
 
     /// Whether other nodes reported that this node was removed. It then starts nothing. It still asks for votes while
     /// it is a voter in its own log.
@@ -38,11 +36,19 @@ struct Directory: NodePart, Sendable {
     typealias Change = (member: Member, before: MemberState)
 
     var view: NodeView
+    /// The time of the current input. The view may be older.
+    private(set) var now: Instant
+    private(set) var wall: WallTime
     var actions: [NodeAction] = []
-    private var changes: [Change] = []
+    /// The changes that no step has returned yet.
+    private(set) var changes: [Change] = []
 
     private(set) var membership: Swim
     var nodes: KnownNodes
+    /// The names of all contacts except this node.
+    var otherNames: [NodeID]
+    /// How many streams each node has had with this one.
+    private(set) var streams: [NodeID: UInt64] = [:]
     private(set) var clocks = ClockComparison()
 
     /// The data from which the contacts were last computed.
@@ -78,6 +84,8 @@ struct Directory: NodePart, Sendable {
             configuration: configuration.membership, local: configuration.local,
             incarnation: incarnation, peers: contacts.everyone.map(\.node), seed: seed, at: now)
         nodes = KnownNodes(contacts: contacts, roster: RosterKnowledge(onDisk: disk))
+        otherNames = contacts.everyone.map(\.node).filter { $0 != configuration.local }
+        (self.now, self.wall) = (now, wall)
         view = NodeView(
             configuration: configuration, agreed: agreed, consensus: consensus, nodes: nodes,
             at: now, wall: wall)
@@ -90,7 +98,7 @@ struct Directory: NodePart, Sendable {
     mutating func step(
         _ input: Input?, seeing view: NodeView, into actions: inout [NodeAction]
     ) -> [Change] {
-        self.view = view
+        (self.view, now, wall) = (view, view.now, view.wall)
         switch input {
         case .membership(let input): handle(input)
         case .roster(let news, let sender): heard(news, from: sender)
@@ -106,13 +114,23 @@ struct Directory: NodePart, Sendable {
         return changes
     }
 
+    /// Handles a SWIM message or a heartbeat. These inputs need no new view.
+    mutating func hear(
+        _ input: SwimInput, at now: Instant, wall: WallTime, into actions: inout [NodeAction]
+    ) {
+        (self.now, self.wall) = (now, wall)
+        handle(input)
+        actions += self.actions
+        self.actions.removeAll(keepingCapacity: true)
+    }
+
     /// This node was suspended for `pause`. This time does not count against other nodes.
     mutating func slept(for pause: Duration) {
         nodes.agentGoneReports = nodes.agentGoneReports.mapValues { $0 + pause }
     }
 
     var nextDeadline: Instant? {
-        [nodes.isDismissed ? nil : membership.nextDeadline, memoryDeadline].compactMap { $0 }.min()
+        earlier(nodes.isDismissed ? nil : membership.nextDeadline, memoryDeadline)
     }
 
     // MARK: - Membership
@@ -129,19 +147,19 @@ struct Directory: NodePart, Sendable {
             tellMemory(to: node)
             // The agent is present, even if SWIM has not declared it alive again yet.
             nodes.agentGoneReports[node] = now
-            nodes.streams[node, default: 0] += 1
+            streams[node, default: 0] += 1
         case .agentGone(let node):
             nodes.agentGoneReports[node] = now
             memories.lost(node)
         case .streamLost(let node): memories.lost(node)
-        case .tick, .received, .describe, .configure, .leave: break
+        case .tick, .received, .heartbeat, .describe, .configure, .leave: break
         }
     }
 
     mutating func drive(_ input: SwimInput) {
         switch input {
         case .configure, .describe, .leave: break
-        case .tick, .received, .streamOpened, .agentGone, .streamLost:
+        case .tick, .received, .heartbeat, .streamOpened, .agentGone, .streamLost:
             if nodes.isDismissed { return }
         }
         var effects: [SwimAction] = []
@@ -198,7 +216,7 @@ struct Directory: NodePart, Sendable {
     mutating func send(_ message: WireMessage, to nodes: [NodeID]) {
         guard !nodes.isEmpty else { return }
         let frame = message.frame
-        actions += nodes.map { .send(frame, to: $0) }
+        for node in nodes { actions.append(.send(frame, to: node)) }
     }
 
     // MARK: - Clocks

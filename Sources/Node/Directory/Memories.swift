@@ -15,7 +15,7 @@ extension Directory {
         if isRepeated || memory.differs(from: toldMemory) {
             toldMemory = memory
             memoryDue = now + configuration.reportInterval
-            send(.memory(memory), to: others.map(\.node))
+            send(.memory(memory), to: otherNames)
         }
         rank(memory)
         giveWay()
@@ -28,7 +28,7 @@ extension Directory {
             return
         }
         memoryRank = memories.rank(
-            memory, of: local, among: view.participants, others: others.map(\.node), at: now)
+            memory, of: local, among: view.participants, others: otherNames, at: now)
     }
 
     /// A node without a leader repeats its message. Nodes that have a leader answer it.
@@ -42,7 +42,9 @@ extension Directory {
     }
 
     /// The nodes that have not sent their memory.
-    var unasked: [NodeID] { memories.silent(of: others.map(\.node)) }
+    var unasked: [NodeID] { memories.silent(of: otherNames) }
+
+    var hasAskedAll: Bool { memories.isComplete(of: otherNames) }
 
     /// Gives up this node's memory if a different cluster continues.
     private mutating func giveWay() {

@@ -28,8 +28,10 @@ struct RosterKnowledge: Equatable, Sendable {
 extension Directory {
     /// The data from which the contacts are computed.
     struct Sources: Equatable, Sendable {
-        let serials: [UInt64]
-        let participants: [Participants]
+        let serial: UInt64
+        let serialOnDisk: UInt64?
+        let participants: Participants
+        let agreedParticipants: Participants
         let news: RosterNews?
         /// The term in which this node leads. Nil if another node leads.
         let leads: Term?
@@ -52,8 +54,9 @@ extension Directory {
         if view.agreed.isCaughtUp { nodes.roster.onDisk = nil }
         forgetOldNews()
         let current = Sources(
-            serials: [state.roster.serial, nodes.roster.onDisk?.serial ?? 0],
-            participants: [view.participants, view.agreedParticipants], news: nodes.roster.news,
+            serial: state.roster.serial, serialOnDisk: nodes.roster.onDisk?.serial,
+            participants: view.participants, agreedParticipants: view.agreedParticipants,
+            news: nodes.roster.news,
             leads: view.leader.flatMap { $0.node == local ? $0.term : nil })
         guard current != sources else { return }
         let isFirst = sources == nil
@@ -61,14 +64,17 @@ extension Directory {
         let before = nodes.contacts
         nodes.contacts = Contacts(
             file: configuration.nodes, roster: ownRoster, news: nodes.roster.news,
-            participants: current.participants)
+            participants: [current.participants, current.agreedParticipants])
         if nodes.contacts != before || isFirst {
-            drive(.configure(nodes.contacts.everyone.map(\.node)))
+            otherNames = others.map(\.node)
+            drive(.configure(otherNames))
             actions.append(.connect(to: others, accepting: departed))
         }
-        // Only participants receive the log, so the leader sends the roster to all other nodes. Every other node sends
-        // the roster only on new streams.
-        if state.roster.isAgreed, current.leads != nil { tellRosterToAll() }
+        guard state.roster.isAgreed else { return }
+        // Only participants receive the log, so the leader sends the roster to all nodes.
+        guard current.leads == nil else { return tellRosterToAll() }
+        // An added node accepts no stream from a leader that its file does not name, until it has the roster.
+        for node in otherNames where !before.contains(node) { tellRoster(to: node) }
     }
 
     /// The nodes that this node connects to and accepts streams from.
@@ -80,7 +86,7 @@ extension Directory {
     // MARK: - Sending the roster
 
     private mutating func tellRosterToAll() {
-        send(.roster(rosterNews(forMembers: true)), to: others.map(\.node))
+        send(.roster(rosterNews(forMembers: true)), to: otherNames)
         send(.roster(rosterNews(forMembers: false)), to: departed.map(\.node))
     }
 

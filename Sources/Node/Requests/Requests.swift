@@ -47,7 +47,7 @@ struct Requests: Sendable {
     }
 
     var nextDeadline: Instant? {
-        (forwarded.values.map(\.deadline) + localDeadlines.values).min()
+        earlier(forwarded.values.lazy.map { $0.deadline }.min(), localDeadlines.values.min())
     }
 
     mutating func newProposal(for origin: Origin) -> ProposalID {

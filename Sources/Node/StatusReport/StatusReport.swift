@@ -176,7 +176,7 @@ struct StatusReport: NodePart {
     var clockNotes: [String] {
         members.map(\.node).compactMap { node in
             guard node != local, absentSince(node) == nil,
-                let ahead = view.clocks.ahead(of: node, at: now), ahead.isSane,
+                let ahead = directory.clocks.ahead(of: node, at: now), ahead.isSane,
                 ahead.earliest > Self.clockTolerance || ahead.latest < -Self.clockTolerance
             else { return nil }
             let tenths = abs(ahead.middle) / 100_000

@@ -52,10 +52,7 @@ extension Worker {
         }
         lookForUnwatched()
         let report = currentReport
-        var compared = report
-        // The applied index matters only while the leader waits for it.
-        if !view.isAwaited(local) { compared.applied = .zero }
-        if toldReport.isNews(compared, to: view.leader, at: now) {
+        if toldReport.isNews(view.relevantPart(of: report), to: view.leader, at: now) {
             messages.append(.report(report))
         }
         return messages

@@ -43,7 +43,7 @@ struct Worker: NodePart, Sendable {
     var inventory: ToldInventory?
 
     var toldReport: Told<NodeReport>
-    var toldFindings = Told<NodeSightings>(interval: .seconds(5))
+    var toldFindings = Told<NodeSightings>(interval: .seconds(4))
     var toldInventory = Told<ToldInventory>(interval: nil)
     /// The earliest time to send the next inventory.
     var inventoryDue = Instant.zero
@@ -103,10 +103,10 @@ struct Worker: NodePart, Sendable {
 
     /// When the next step is due even if nothing happens.
     var nextDeadline: Instant? {
-        let deadlines =
-            [reportDeadline, quorumLossDeadline, router?.machine.nextDeadline]
-            + shards.values.map(\.nextDeadline) + stopLimits.values.filter { $0 > now }
-        return deadlines.compactMap { $0 }.min()
+        var next = earlier(reportDeadline, earlier(quorumLossDeadline, router?.machine.nextDeadline))
+        for shard in shards.values { next = earlier(next, shard.nextDeadline) }
+        for limit in stopLimits.values where limit > now { next = earlier(next, limit) }
+        return next
     }
 
     /// Everything that the shards and the messages to the leader depend on, except the time. Most steps change none of

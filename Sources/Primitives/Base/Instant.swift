@@ -26,10 +26,18 @@ public struct Instant: Hashable, Comparable, Sendable {
     }
 }
 
+/// The earlier of two deadlines. Nil means that there is no deadline.
+public func earlier(_ one: Instant?, _ other: Instant?) -> Instant? {
+    guard let one, let other else { return one ?? other }
+    return min(one, other)
+}
+
 extension Duration {
     /// The duration in nanoseconds, limited to 292 years. Durations also come from other nodes and from configuration
     /// files, so they may be too long for 64 bits.
     public var nanoseconds: Int64 {
+        // A division of 128 bits is slow, and durations below nine seconds do not need it.
+        if let short = Int64(exactly: self.attoseconds) { return short / 1_000_000_000 }
         let limit: Int64 = 9_223_372_036
         let (seconds, attoseconds) = components
         let whole = min(max(seconds, -limit), limit) * 1_000_000_000
