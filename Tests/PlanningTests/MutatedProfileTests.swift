@@ -15,7 +15,7 @@ import Testing
     ]
 
     @Test(arguments: UInt64(1)...150)
-    func `a damaged profile is either refused or usable`(seed: UInt64) {
+    func `a damaged profile is either refused or usable`(seed: UInt64) throws {
         var random = SeededGenerator(seed: seed)
         let name = ProfileCatalog.names[
             Int.random(in: 0..<ProfileCatalog.names.count, using: &random)]
@@ -32,7 +32,7 @@ import Testing
         let result = Planner.plan(
             profile: damaged, candidates: nodes(count), previous: nil, epoch: Epoch(1))
         guard case .success(let plan) = result else { return }
-        let rendered = RenderedPlan(
+        let rendered = try RenderedPlan(
             profile: damaged, modelPath: "/w", plan: plan, interface: { _ in "eth0" })
         #expect(!rendered.scripts.isEmpty, "seed \(seed)")
     }

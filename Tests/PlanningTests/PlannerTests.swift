@@ -365,3 +365,14 @@ func failure(_ profile: Profile, _ candidates: [Candidate], after previous: Plan
         #expect(failure(many, two).hasPrefix("prefill-0 needs 2 free nodes in one super pod"))
     }
 }
+
+@Suite struct LargePlanTests {
+    @Test func `two hundred groups are placed on a thousand nodes in super pods`() throws {
+        let plan = try Planner.plan(
+            profile: shape(prefill: (120, 4), decode: (80, 4)),
+            candidates: nodes(1000, pods: (0..<1000).map { "pod\($0 / 48)" }), previous: nil,
+            epoch: Epoch(1)
+        ).get()
+        #expect(plan.groups.count == 201 && plan.spares.count == 200)
+    }
+}

@@ -7,7 +7,7 @@ import Testing
     private func rendered(_ name: String) throws -> RenderedPlan {
         let profile = try ProfileCatalog.profile(named: name)
         let count = profile.groupShapes.map(\.nodes).reduce(0, +)
-        return RenderedPlan(
+        return try RenderedPlan(
             profile: profile, modelPath: "/weights", plan: try plan(profile, nodes(count + 1)),
             interface: { "eth-\($0)" })
     }

@@ -13,7 +13,7 @@ import Testing
         let profile = try ProfileCatalog.profile(named: name)
         let fixture = try PublishedFixture(profile.name)
         let plan = try fixture.plan(profile)
-        let rendered = RenderedPlan(
+        let rendered = try RenderedPlan(
             profile: profile, modelPath: fixture.model, plan: plan, interface: { _ in "eth9" })
         #expect(rendered.scripts.map(\.node) == fixture.candidates.map(\.node))
         let bench = try ScriptBench()
@@ -33,7 +33,7 @@ import Testing
         let profile = try ProfileCatalog.profile(named: ProfileCatalog.names[0])
         let fixture = try PublishedFixture(profile.name)
         let plan = try fixture.plan(profile)
-        let rendered = RenderedPlan(
+        let rendered = try RenderedPlan(
             profile: profile, modelPath: fixture.model, plan: plan, interface: { _ in "eth9" })
         let bench = try ScriptBench()
         defer { bench.remove() }
@@ -55,7 +55,7 @@ import Testing
         let profile = try ProfileCatalog.profile(named: ProfileCatalog.names[0])
         let fixture = try PublishedFixture(profile.name)
         let plan = try fixture.plan(profile)
-        let rendered = RenderedPlan(
+        let rendered = try RenderedPlan(
             profile: profile, modelPath: fixture.model, plan: plan, interface: { _ in "eth9" })
         let spec = LaunchSpec.make(
             profile: profile, modelPath: fixture.model, plan: plan, group: GroupName("prefill-0"),
@@ -69,7 +69,7 @@ import Testing
     @Test func `a script can skip the host settings, and refuses an unknown group`() throws {
         let profile = try ProfileCatalog.profile(named: ProfileCatalog.names[2])
         let fixture = try PublishedFixture(profile.name)
-        let rendered = RenderedPlan(
+        let rendered = try RenderedPlan(
             profile: profile, modelPath: fixture.model, plan: try fixture.plan(profile),
             interface: { _ in "eth9" })
         let bench = try ScriptBench()
@@ -89,7 +89,7 @@ import Testing
         profile.roles[0].environment.append(NamedValue("ODD", word))
         let fixture = try PublishedFixture(base.name)
         let plan = try fixture.plan(profile)
-        let rendered = RenderedPlan(
+        let rendered = try RenderedPlan(
             profile: profile, modelPath: fixture.model, plan: plan, interface: { _ in "eth9" })
         let spec = LaunchSpec.make(
             profile: profile, modelPath: fixture.model, plan: plan, group: GroupName("prefill-0"),

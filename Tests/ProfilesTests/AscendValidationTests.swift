@@ -53,22 +53,17 @@ import YAML
     ) throws {
         let profile = try ProfileCatalog.profile(named: name)
         for role in profile.roles {
-            let hccl = profile.hccl(of: role)
-            let own = hccl.variables.filter { $0.value.contains("{address}") }
+            let own = profile.environment(of: role).filter {
+                $0.name.hasPrefix("HCCL_") && $0.value.contains("{address}")
+            }
             #expect(own.map(\.name) == ["HCCL_IF_IP"])
-            #expect(hccl.connectTimeout == .seconds(120))
-            #expect(hccl.execTimeout == .seconds(1836))
-            #expect(hccl.hostPorts == [60000...60031])
-            #expect(hccl.bufferMegabytes >= 200)
         }
+        #expect(profile.groupShapes.allSatisfy { $0.hcclPorts == [60000...60031] })
     }
 
-    @Test func `HCCL settings are read as typed values`() throws {
+    @Test func `the ports of HCCL are read from the environment`() throws {
         let profile = try changed(
             "HCCL_OP_EXPANSION_MODE: AIV, HCCL_HOST_SOCKET_PORT_RANGE: \"61000-61031,62000\"")
-        let hccl = profile.hccl(of: profile.roles[0])
-        #expect(hccl.expansionMode == .aiVector)
-        #expect(hccl.execTimeout == .seconds(1091))
-        #expect(hccl.hostPorts == [61000...61031, 62000...62000])
+        #expect(profile.groupShapes[0].hcclPorts == [61000...61031, 62000...62000])
     }
 }

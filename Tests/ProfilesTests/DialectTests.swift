@@ -117,6 +117,6 @@ import Testing
         "--stream-output", "--torchao-config",
     ])
     func `the translation table has a row for every removed argument`(flag: String) {
-        #expect(DialectTable.arguments.contains { $0.names.contains(flag) })
+        #expect(DialectTable.rules.contains { $0.rule.names.contains(flag) })
     }
 }

@@ -46,7 +46,7 @@ public struct Candidate: Hashable, Sendable {
     public let isUsable: Bool
     /// The super pod of the node. All nodes of a group must be in the same one. Nil if it is unknown.
     public let superPod: String?
-    public let standing: Standing
+    public internal(set) var standing: Standing
 
     /// Which ranks the operator allows on a node.
     public enum Standing: Hashable, Sendable {
@@ -70,4 +70,7 @@ public struct Candidate: Hashable, Sendable {
 
     /// Whether the node keeps its ranks.
     var keepsRanks: Bool { isUsable && standing != .draining }
+    /// Whether the node can run a new rank now.
+    var isAvailable: Bool { isUsable && standing == .open }
+    var rank: PlannedRank { PlannedRank(node: node, address: address) }
 }

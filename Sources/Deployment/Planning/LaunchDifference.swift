@@ -22,19 +22,12 @@ public struct WordChange: Codable, Hashable, Sendable {
         var (left, right) = (0, 0)
         var common: String?
         while left < old.count || right < new.count {
-            var gone: [String] = []
-            var come: [String] = []
-            while removed.contains(left) || inserted.contains(right) {
-                if removed.contains(left) {
-                    gone.append(old[left])
-                    left += 1
-                } else {
-                    come.append(new[right])
-                    right += 1
-                }
-            }
-            if !gone.isEmpty || !come.isEmpty {
-                changes.append(WordChange(after: common, old: gone, new: come))
+            let start = (left: left, right: right)
+            while removed.contains(left) { left += 1 }
+            while inserted.contains(right) { right += 1 }
+            if (left, right) != start {
+                let (gone, added) = (old[start.left..<left], new[start.right..<right])
+                changes.append(WordChange(after: common, old: Array(gone), new: Array(added)))
             } else {
                 common = old[left]
                 left += 1

@@ -57,18 +57,18 @@ public struct LaunchSpec: Codable, Hashable, Sendable {
     public let role: Role
     public let rank: NodeRank
     /// Variables that are set after the files in `source`, as in the publication.
-    @VariableMembers public private(set) var environment: [EnvironmentVariable]
+    @VariableMembers public internal(set) var environment: [EnvironmentVariable]
     /// Variables that are removed from the environment first.
-    public let unset: [String]
+    public internal(set) var unset: [String]
     /// Shell files sourced before the environment is set.
-    public let source: [String]
+    public internal(set) var source: [String]
     /// The published command: `python3 -m sglang.launch_server …`.
     public var argv: [String]
-    public let host: HostTuning
+    public internal(set) var host: HostTuning
     /// Arguments that were translated, because the profile was written for another version of SGLang.
-    public private(set) var translations: [Translation] = []
+    public internal(set) var translations: [Translation] = []
     /// The scheduler processes that the shard must have. Nil if it has none, for example a router.
-    public let schedulers: SchedulerLayout?
+    public internal(set) var schedulers: SchedulerLayout?
 
     public init(
         node: NodeID, group: GroupName, role: Role, rank: NodeRank,
@@ -98,6 +98,16 @@ public struct LaunchSpec: Codable, Hashable, Sendable {
     public var removed: [String] {
         let hasProxy = unset.contains { $0.lowercased().hasSuffix("_proxy") }
         return unset + (hasProxy ? ["ALL_PROXY", "all_proxy"] : []).filter { !unset.contains($0) }
+    }
+
+    /// Makes the rehearsal engine imitate the SGLang for which the profile is written. Changes nothing if the profile
+    /// sets the variable itself, or if its range does not select exactly one of the known parsers.
+    public mutating func selectRehearsedVersion(of profile: Profile) {
+        let name = "GLM_REHEARSAL_SGLANG"
+        let known = CommandGrammar.engines.filter { profile.sglang?.contains($0.version) ?? false }
+        guard role.isEngine, known.count == 1, !environment.contains(where: { $0.name == name })
+        else { return }
+        environment.append(EnvironmentVariable(name, known[0].version.description))
     }
 
     /// The Python interpreter of a router that is started as published. Nil for any other command.

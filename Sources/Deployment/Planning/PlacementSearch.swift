@@ -5,185 +5,167 @@
 import Base
 import Profiles
 
+/// The assignment of ranks to nodes. Groups and candidates are indices into the lists of the search.
+struct Placement {
+    /// The candidate for each group and rank. Nil if the rank has no node yet.
+    var holders: [[Int?]]
+    /// The groups that have a rank on each candidate.
+    var groups: [[Int]]
+
+    mutating func assign(_ nodes: [Int?], to group: Int) {
+        for case let node? in holders[group] { groups[node].removeAll { $0 == group } }
+        for case let node? in nodes { groups[node].append(group) }
+        holders[group] = nodes
+    }
+}
+
 struct PlacementSearch {
     let shapes: [GroupShape]
     let candidates: [Candidate]
-    private let ignoresPorts: Bool
-    /// The known super pods in the order of the candidates. If none is known, one nil element.
-    private let pods: [String?]
+    /// The ports that each group uses on a node. These are the ports of the master rank, which uses the most.
+    private(set) var claims: [[PortClaim]]
+    /// The devices of each group, one bit for each.
+    private let devices: [UInt64]
+    /// The known super pods in the order of the candidates, or one without a name. A candidate whose super pod is
+    /// unknown is a member of all.
+    private let pods: [(name: String?, members: [Int])]
 
-    init(shapes: [GroupShape], candidates: [Candidate], ignoresPorts: Bool = false) {
+    /// Limits the search, because the number of combinations grows exponentially with the number of groups.
+    private static let maximumRetries = 128
+
+    init(shapes: [GroupShape], candidates: [Candidate]) {
         self.shapes = shapes
         self.candidates = candidates
-        self.ignoresPorts = ignoresPorts
-        var pods: [String?] = []
-        for case let pod? in candidates.map(\.superPod) where !pods.contains(pod) {
-            pods.append(pod)
+        claims = shapes.map { $0.claims(ofMaster: true) }
+        devices = shapes.map {
+            $0.devices.reduce(0) { (bits: UInt64, device) in bits | 1 << device }
         }
-        self.pods = pods.isEmpty ? [nil] : pods
+        let members = Dictionary(grouping: candidates.indices) { candidates[$0].superPod }
+        let unknown = members[nil] ?? []
+        let names = candidates.compactMap(\.superPod).uniqued
+        pods =
+            names.isEmpty
+            ? [(nil, unknown)] : names.map { ($0, (members[$0, default: []] + unknown).sorted()) }
     }
 
     /// A complete placement. Nil if there is none.
-    func place(keeping previous: Plan?) -> Placement? {
+    func place(keeping previous: Plan? = nil) -> Placement? {
+        guard groupThatNeverFits(on: { _ in true }) == nil else { return nil }
         var placement = Placement(
-            shapes: shapes, candidates: candidates, ignoresPorts: ignoresPorts)
-        let indices = Dictionary(
-            candidates.enumerated().map { ($1.node, $0) }, uniquingKeysWith: { first, _ in first })
+            holders: shapes.map { Array(repeating: nil, count: $0.nodes) },
+            groups: candidates.map { _ in [] })
+        let indices = Dictionary(zip(candidates.map(\.node), 0...)) { first, _ in first }
         for (group, shape) in shapes.enumerated() {
             guard let held = previous?.group(shape.name), held.role == shape.role else { continue }
-            for (rank, holder) in held.ranks.prefix(shape.nodes).enumerated() {
-                guard let candidate = indices[holder.node] else { continue }
-                if placement.hasRoom(candidate, for: group) {
-                    placement.assign(candidate, to: rank, of: group)
+            var holders = placement.holders[group]
+            for (rank, holder) in zip(holders.indices, held.ranks) {
+                guard let node = indices[holder.node], !holders.contains(node) else { continue }
+                if fits(group, beside: placement.groups[node]) { holders[rank] = node }
+            }
+            placement.assign(holders, to: group)
+        }
+        var tries = shapes.count + Self.maximumRetries
+        return complete(&placement, from: 0, tries: &tries) ? placement : nil
+    }
+
+    /// Groups can share a node only if their devices and ports are different.
+    private func fits(_ group: Int, beside others: [Int]) -> Bool {
+        others.allSatisfy { other in
+            if other == group { return true }
+            return devices[group] & devices[other] == 0
+                && claims[group].collision(with: claims[other]) == nil
+        }
+    }
+
+    private func takesNewRanks(_ candidate: Int) -> Bool { candidates[candidate].standing == .open }
+
+    /// A group that is larger than every super pod, if only the allowed candidates count.
+    private func groupThatNeverFits(on isAllowed: (Int) -> Bool) -> GroupShape? {
+        let largest = pods.map { $0.members.count(where: isAllowed) }.max() ?? 0
+        return shapes.first { $0.nodes > largest }
+    }
+
+    private func complete(_ placement: inout Placement, from group: Int, tries: inout Int) -> Bool {
+        guard group < shapes.count else { return true }
+        tries -= 1
+        if tries < 0 { return false }
+        let before = placement.holders[group]
+        // If a usable node keeps its rank, the group must stay in that node's super pod.
+        let holders = before.compactMap { $0.map { candidates[$0] } }
+        let required = holders.first { $0.keepsRanks && $0.superPod != nil }?.superPod
+        var options: [(nodes: [Int], usable: Int, kept: Int)] = []
+        for pod in pods where required == nil || pod.name == required {
+            guard let nodes = nodes(for: group, among: pod.members, placement) else { continue }
+            let kept = zip(before, nodes).count { $0 == $1 }
+            options.append((nodes, nodes.count { candidates[$0].keepsRanks }, kept))
+        }
+        // The sort is stable, so the configured order decides between equal options.
+        for option in options.sorted(by: { ($0.usable, $0.kept) > ($1.usable, $1.kept) }) {
+            placement.assign(option.nodes, to: group)
+            if complete(&placement, from: group + 1, tries: &tries) { return true }
+        }
+        placement.assign(before, to: group)
+        return false
+    }
+
+    /// A node of the super pod for every rank of the group. Nil if there are not enough nodes.
+    private func nodes(for group: Int, among pod: [Int], _ placement: Placement) -> [Int]? {
+        var holders = placement.holders[group]
+        let isNew = holders.allSatisfy { $0 == nil }
+        func takeFree(from rest: inout ArraySlice<Int>, usable: Bool) -> Int? {
+            while let node = rest.popFirst() {
+                guard candidates[node].isUsable == usable, takesNewRanks(node) else { continue }
+                if fits(group, beside: placement.groups[node]), !holders.contains(node) {
+                    return node
                 }
             }
+            return nil
         }
-        if opened.groupThatNeverFits != nil { return nil }
-        var tries = Self.maximumTries
-        return complete(placement, from: 0, tries: &tries)
-    }
-
-    /// Limits the search, because the number of combinations grows exponentially with the number of groups.
-    private static let maximumTries = 128
-
-    /// The same search without cordons. Groups that keep their nodes do not need nodes without a cordon.
-    private var opened: PlacementSearch {
-        PlacementSearch(
-            shapes: shapes,
-            candidates: candidates.map {
-                Candidate(
-                    node: $0.node, address: $0.address, isUsable: $0.isUsable,
-                    superPod: $0.superPod)
-            }, ignoresPorts: ignoresPorts)
-    }
-
-    /// A group that does not fit even if it can use all nodes.
-    private var groupThatNeverFits: GroupShape? {
-        let empty = Placement(shapes: shapes, candidates: candidates)
-        return shapes.enumerated().first { group, _ in
-            pods.allSatisfy { filled(empty, group, pod: $0) == nil }
-        }?.element
-    }
-
-    private func complete(
-        _ placement: Placement, from group: Int, tries: inout Int
-    ) -> Placement? {
-        guard group < shapes.count else { return placement }
-        tries -= 1
-        if tries < 0 { return nil }
-        let options = podOptions(placement, group).compactMap { pod in
-            filled(placement, group, pod: pod)
+        var (usable, unusable) = (pod[...], pod[...])
+        for case (let rank, let holder?) in holders.enumerated()
+        where !candidates[holder].keepsRanks {
+            // Without a spare, the rank stays, unless its node is in another super pod.
+            let spare = takeFree(from: &usable, usable: true)
+            if spare != nil || !pod.contains(holder) { holders[rank] = spare }
         }
-        let best = options.enumerated().sorted { left, right in
-            let (a, b) = (left.element, right.element)
-            if a.usable != b.usable { return a.usable > b.usable }
-            if a.kept != b.kept { return a.kept > b.kept }
-            return left.offset < right.offset
+        for rank in holders.indices where holders[rank] == nil {
+            let spare = takeFree(from: &usable, usable: true)
+            guard let node = spare ?? takeFree(from: &unusable, usable: false) else { return nil }
+            holders[rank] = node
         }
-        for option in best {
-            let next = option.element.placement
-            if let done = complete(next, from: group + 1, tries: &tries) { return done }
-        }
-        return nil
+        let nodes = holders.compactMap { $0 }
+        return isNew ? nodes.sorted() : nodes
     }
 
-    /// The super pods to try for a group. If a usable node keeps its rank, the group must stay in that node's super
-    /// pod.
-    private func podOptions(_ placement: Placement, _ group: Int) -> [String?] {
-        for case let holder? in placement.holders[group] where candidates[holder].keepsRanks {
-            if let pod = candidates[holder].superPod { return [pod] }
-        }
-        return pods
-    }
-
-    private typealias Filled = (placement: Placement, usable: Int, kept: Int)
-
-    /// Assigns every rank of the group to a node of the super pod. Returns nil if there are not enough nodes.
-    private func filled(_ placement: Placement, _ group: Int, pod: String?) -> Filled? {
-        let before = placement.holders[group]
-        let isNew = before.allSatisfy { $0 == nil }
-        var placement = placement
-        for (rank, holder) in before.enumerated() {
-            if let holder, !candidates[holder].keepsRanks {
-                replace(holder, rank, group, pod, &placement)
-            }
-        }
-        for usable in [true, false] {
-            for rank in before.indices where placement.holders[group][rank] == nil {
-                let found = firstFree(placement, group, pod: pod, usable: usable)
-                if let found { placement.assign(found, to: rank, of: group) }
-            }
-        }
-        if placement.holders[group].contains(nil) { return nil }
-        if isNew { placement.sortRanks(of: group) }
-        let kept = zip(before, placement.holders[group]).count { $0 == $1 }
-        return (placement, placement.usableRanks(of: group), kept)
-    }
-
-    /// Moves the rank to another usable node. If there is none, the rank stays, unless its node is in another super
-    /// pod.
-    private func replace(
-        _ holder: Int, _ rank: Int, _ group: Int, _ pod: String?, _ placement: inout Placement
-    ) {
-        let spare = firstFree(placement, group, pod: pod, usable: true)
-        guard spare != nil || !isIn(pod, holder) else { return }
-        placement.release(rank: rank, of: group)
-        if let spare { placement.assign(spare, to: rank, of: group) }
-    }
-
-    private func firstFree(
-        _ placement: Placement, _ group: Int, pod: String?, usable: Bool
-    ) -> Int? {
-        candidates.indices.first { candidate in
-            candidates[candidate].isUsable == usable && candidates[candidate].standing == .open
-                && isIn(pod, candidate) && placement.hasRoom(candidate, for: group)
-        }
-    }
-
-    private func isIn(_ pod: String?, _ candidate: Int) -> Bool {
-        pod == nil || candidates[candidate].superPod == nil || candidates[candidate].superPod == pod
-    }
-
-    // MARK: Reasons for failure
-
-    /// The reason why `place` found no placement.
+    /// The reason why `place` found no placement. It removes one constraint after the other until the groups fit.
     func failure() -> PlanFailure {
         let closed = candidates.filter { $0.standing != .open }.map(\.node)
-        if !closed.isEmpty, opened.place(keeping: nil) != nil { return .cordoned(closed) }
-        let free = candidates.map { Candidate(node: $0.node, address: $0.address, isUsable: true) }
-        if PlacementSearch(shapes: shapes, candidates: free).place(keeping: nil) != nil {
-            guard let group = groupThatNeverFits ?? shapes.max(by: { $0.nodes < $1.nodes }) else {
-                fatalError("a profile without groups")
-            }
+        var opened = candidates
+        for index in opened.indices { opened[index].standing = .open }
+        if !closed.isEmpty, Self(shapes: shapes, candidates: opened).place() != nil {
+            return .cordoned(closed)
+        }
+        var free = unconstrained(nodes: candidates.count)
+        if free.place() != nil, let largest = shapes.max(by: { $0.nodes < $1.nodes }) {
+            let group = groupThatNeverFits(on: takesNewRanks) ?? largest
             return .noSuperPodFits(group: group.name, nodes: group.nodes)
         }
-        let together = PlacementSearch(shapes: shapes, candidates: free, ignoresPorts: true)
-        if together.place(keeping: nil) != nil, let collision = collisionOfSharers {
-            return collision
-        }
-        return .notEnoughNodes(needed: nodesNeeded, configured: candidates.count)
-    }
-
-    /// The number of nodes that all groups need, if groups share nodes where possible.
-    private var nodesNeeded: Int {
-        let count = shapes.map(\.nodes).reduce(0, +)
-        let unlimited = (0..<count).map { index in
-            Candidate(node: NodeID(String(index)), address: "", isUsable: true)
-        }
-        let packed = PlacementSearch(shapes: shapes, candidates: unlimited).place(keeping: nil)
-        return packed?.occupied.count ?? count
-    }
-
-    /// The first two groups that could share a node by their devices but not by their ports.
-    private var collisionOfSharers: PlanFailure? {
-        for (index, shape) in shapes.enumerated() {
-            for other in shapes[..<index] where Set(shape.devices).isDisjoint(with: other.devices) {
-                let claims = other.claims(ofMaster: true)
-                if let found = claims.collision(with: shape.claims(ofMaster: true)) {
-                    return PlanFailure(found)
+        free.claims = shapes.map { _ in [] }
+        if free.place() != nil {
+            for group in shapes.indices {
+                for other in 0..<group where devices[group] & devices[other] == 0 {
+                    if let failure = PlanFailure(claims[other], claims[group]) { return failure }
                 }
             }
         }
-        return nil
+        let ranks = shapes.map(\.nodes).reduce(0, +)
+        let needed = unconstrained(nodes: ranks).place()?.groups.count { !$0.isEmpty }
+        return .notEnoughNodes(needed: needed ?? ranks, configured: candidates.count)
+    }
+
+    /// The search on usable nodes without cordons and super pods.
+    private func unconstrained(nodes count: Int) -> PlacementSearch {
+        let node = Candidate(node: NodeID(""), address: "", isUsable: true)
+        return PlacementSearch(shapes: shapes, candidates: Array(repeating: node, count: count))
     }
 }

@@ -16,16 +16,15 @@ struct RenderedDeviation {
         guard words.count == 3 else { return deviation }
         let values = values(part: words[0], kind: words[1], words[2])
         guard let first = values.first else { return deviation }
-        var why = deviation.why
+        var shown = deviation
+        shown.ours = first ?? deviation.ours
         if values.contains(where: { $0 != first }),
             let master = specs.first(where: { $0.role.rawValue == words[0] })
         {
-            why += " (This is the value of \(master.group) rank \(master.rank); it differs "
-            why += "between the shards.)"
+            shown.why += " (This is the value of \(master.group) rank \(master.rank); it differs "
+            shown.why += "between the shards.)"
         }
-        return Deviation(
-            place: deviation.place, published: deviation.published, ours: first ?? deviation.ours,
-            why: why)
+        return shown
     }
 
     /// The value in each affected command. Nil if the deviation is not about a value.

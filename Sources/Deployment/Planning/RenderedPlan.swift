@@ -22,25 +22,7 @@ public struct RenderedPlan: Hashable, Sendable {
     /// Warnings for the operator, one sentence each.
     public let warnings: [String]
 
-    /// Renders a plan with the arguments of the publication.
-    ///
-    /// - Parameters:
-    ///   - profile: the profile that the plan was made for.
-    ///   - modelPath: the directory of the weights.
-    ///   - plan: the plan to render.
-    ///   - interface: the network interface of a node's address.
-    public init(
-        profile: Profile, modelPath: String, plan: Plan, interface: (NodeID) -> String
-    ) {
-        let specs = plan.allRanks.map { group, rank in
-            LaunchSpec.make(
-                profile: profile, modelPath: modelPath, group: group, rank: rank,
-                interface: interface(group.ranks[rank.value].node))
-        }
-        self.init(profile, modelPath, plan, specs, warnings: profile.portWarnings)
-    }
-
-    /// Renders a plan for nodes with another version of SGLang.
+    /// Renders a plan.
     ///
     /// - Parameters:
     ///   - profile: the profile that the plan was made for.
@@ -50,27 +32,21 @@ public struct RenderedPlan: Hashable, Sendable {
     ///   - interface: the network interface of a node's address.
     /// - Throws: the settings of the profile that this version does not support.
     public init(
-        profile: Profile, modelPath: String, plan: Plan, sglang: Version?,
+        profile: Profile, modelPath: String, plan: Plan, sglang: Version? = nil,
         interface: (NodeID) -> String
     ) throws(DialectRefusal) {
         var specs: [LaunchSpec] = []
-        for (group, rank) in plan.allRanks {
-            specs.append(
+        for group in plan.groups {
+            specs += try group.ranks.indices.map { rank throws(DialectRefusal) in
                 try LaunchSpec.make(
-                    profile: profile, modelPath: modelPath, group: group, rank: rank,
-                    interface: interface(group.ranks[rank.value].node), sglang: sglang))
+                    profile: profile, modelPath: modelPath, group: group, rank: NodeRank(rank),
+                    interface: interface(group.ranks[rank].node), sglang: sglang)
+            }
         }
-        let warning = sglang.flatMap { profile.dialectWarning(for: $0) }
-        self.init(
-            profile, modelPath, plan, specs,
-            warnings: [warning].compactMap { $0 } + profile.portWarnings)
-    }
-
-    private init(
-        _ profile: Profile, _ modelPath: String, _ plan: Plan, _ specs: [LaunchSpec],
-        warnings: [String]
-    ) {
-        self.warnings = warnings
+        warnings = [sglang.flatMap(profile.dialectWarning)].compactMap { $0 } + profile.portWarnings
+        let translations = specs.flatMap { spec in
+            spec.translations.map { RoleTranslation(role: spec.role, translation: $0) }
+        }
         let router = specs.first { $0.role == .router }
         let benchmark = plan.benchmarkArguments(profile: profile, modelPath: modelPath)
         let rendering = RenderedDeviation(profile: profile, specs: specs, benchmark: benchmark)
@@ -80,39 +56,22 @@ public struct RenderedPlan: Hashable, Sendable {
             "shards": .array(specs.filter { $0.role != .router }.map(\.rendered)),
             "router": router.map { ["argv": $0.argv.json] } ?? .null,
             "benchmark": benchmark.map { ["argv": $0.json] } ?? .null,
-            "deviations": deviations.json, "translations": Self.translations(specs).json,
+            "deviations": deviations.json, "translations": translations.uniqued.json,
             "warnings": warnings.json,
         ]
-        var nodes: [NodeID] = []
-        for spec in specs where !nodes.contains(spec.node) { nodes.append(spec.node) }
         func script(_ node: NodeID, _ specs: [LaunchSpec]) -> NodeScript {
             let script = ShellScript(profile: profile.name, node: node, specs: specs)
             return NodeScript(node: node, text: script.text)
         }
-        scripts = nodes.map { node in script(node, specs.filter { $0.node == node }) }
-        routerScript = router.map { script($0.node, [$0]) }
-    }
-
-    /// The translated arguments, once for each role.
-    private static func translations(_ specs: [LaunchSpec]) -> [RoleTranslation] {
-        var told: Set<[String]> = []
-        return specs.flatMap { spec in
-            spec.translations.filter { told.insert([spec.role.rawValue, $0.flag]).inserted }.map {
-                RoleTranslation(role: spec.role, translation: $0)
-            }
+        scripts = specs.map(\.node).uniqued.map { node in
+            script(node, specs.filter { $0.node == node })
         }
-    }
-}
-
-extension Plan {
-    /// Every rank of every group, in the order of the groups.
-    fileprivate var allRanks: [(PlannedGroup, NodeRank)] {
-        groups.flatMap { group in group.ranks.indices.map { (group, NodeRank($0)) } }
+        routerScript = router.map { script($0.node, [$0]) }
     }
 }
 
 /// What was translated for a role.
-private struct RoleTranslation: Encodable {
+private struct RoleTranslation: Encodable, Hashable {
     let role: Role
     let translation: Translation
 }

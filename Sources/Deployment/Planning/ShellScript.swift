@@ -26,11 +26,7 @@ struct ShellScript {
     let specs: [LaunchSpec]
 
     var text: String {
-        var lines = header
-        lines += tuning
-        for spec in specs { lines += part(spec) }
-        lines += start
-        return lines.joined(separator: "\n") + "\n"
+        (header + tuning + specs.flatMap(part) + start).joined(separator: "\n") + "\n"
     }
 
     private var header: [String] {

@@ -10,13 +10,12 @@ public struct CommandGrammar: Sendable {
         let values: [String]
     }
 
-    /// The name and version of the program: `SGLang 0.5.23`.
-    public let program: String
+    public let version: Version
     let arguments: [Argument]
 
     /// Parses lines such as `--dtype = one text auto,half`.
-    init(_ program: String, _ bytes: [UInt8]) {
-        self.program = program
+    init(_ version: String, _ bytes: [UInt8]) {
+        self.version = Version(known: version)
         arguments = String(decoding: bytes, as: UTF8.self).split(separator: "\n").map { line in
             let words = line.split(separator: " ").map(String.init)
             let names = Array(words.prefix { $0 != "=" })
@@ -28,11 +27,10 @@ public struct CommandGrammar: Sendable {
 
     /// The parsers of SGLang, the oldest first.
     public static let engines = [
-        CommandGrammar("SGLang 0.5.12.post1", PackageResources.sglang_0_5_12_post1_txt),
-        CommandGrammar("SGLang 0.5.23", PackageResources.sglang_0_5_23_txt),
+        CommandGrammar("0.5.12.post1", PackageResources.sglang_0_5_12_post1_txt),
+        CommandGrammar("0.5.23", PackageResources.sglang_0_5_23_txt),
     ]
-    public static let router = CommandGrammar(
-        "sglang-router 0.3.2", PackageResources.sglang_router_0_3_2_txt)
+    public static let router = CommandGrammar("0.3.2", PackageResources.sglang_router_0_3_2_txt)
 
     /// The error message of the parser for a name. Nil if the parser accepts the name. Like Python's argparse, the
     /// parser also accepts the beginning of a name if it is unique.

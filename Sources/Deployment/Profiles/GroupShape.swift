@@ -45,8 +45,8 @@ extension Profile {
     public var groupShapes: [GroupShape] {
         var shapes: [GroupShape] = []
         for role in roles {
-            let flags = arguments(of: role).map(\.flag)
-            let hccl = hccl(of: role)
+            let usesDPAttention = arguments(of: role).usesDPAttention
+            let hcclPorts = HCCLPorts.used(with: environment(of: role))
             for index in 0..<role.groups {
                 let offset = role.ports.step * index
                 shapes.append(
@@ -58,9 +58,8 @@ extension Profile {
                         distInitPort: role.ports.distInit.map { $0 + offset },
                         bootstrapPort: role.ports.bootstrap.map { $0 + index },
                         storePort: shapes.isEmpty ? store?.port : nil,
-                        usesDPAttention: !Self.dpAttention.isDisjoint(with: flags),
-                        distInitTurns: role.ports.turns,
-                        hcclPorts: hccl.variables.isEmpty ? [] : hccl.hostPorts))
+                        usesDPAttention: usesDPAttention, distInitTurns: role.ports.turns,
+                        hcclPorts: hcclPorts))
             }
         }
         return shapes
@@ -68,13 +67,12 @@ extension Profile {
 
     /// The number of cards that all groups use together.
     var cardsInUse: Int {
-        groupShapes.map { shape in
-            shape.nodes * ((shape.devices.count + devicesPerCard - 1) / devicesPerCard)
-        }.reduce(0, +)
+        roles.reduce(0) { cards, role in
+            let devices = role.devices.devices(ofGroup: 0).count
+            let cardsPerNode = (devices + devicesPerCard - 1) / devicesPerCard
+            return cards + role.groups * role.nodes * cardsPerNode
+        }
     }
-
-    /// Each of these arguments enables DP attention. The second one is from SGLang 0.5.22.
-    static let dpAttention: Set<String> = ["--enable-dp-attention", "--attn-dp-size"]
 
     public var routerClaims: [PortClaim] {
         guard let router else { return [] }
@@ -99,31 +97,10 @@ extension GroupShape {
         port + turnStride * Int((max(generation, 1) - 1) % UInt64(max(turns, 1)))
     }
 
-    /// The ports that any generation of the group uses on the node of a rank.
-    public func claims(ofMaster isMaster: Bool) -> [PortClaim] {
-        let turns = distInitPort == nil ? 1 : distInitTurns
-        var claims: [PortClaim] = []
-        for turn in 0..<turns {
-            let own = self.claims(ofMaster: isMaster, generation: UInt64(turn) + 1)
-            claims += own.filter { !claims.contains($0) }
-        }
-        return claims
-    }
-
-    /// The ports that one generation of the group uses on the node of a rank.
-    public func claims(ofMaster isMaster: Bool, generation: UInt64) -> [PortClaim] {
+    /// The ports that the group uses on the node of a rank, in one generation or in any.
+    public func claims(ofMaster isMaster: Bool, generation: UInt64? = nil) -> [PortClaim] {
         var claims = [PortClaim(httpPort...httpPort, "\(name) HTTP")]
-        let moved = distInitPort.map {
-            Self.distInitPort($0, turns: distInitTurns, generation: generation)
-        }
-        if usesDPAttention {
-            // Every node of the group checks that these ports are free, even if it does not use them.
-            let base = moved ?? httpPort + Self.deltaWithoutDistInit
-            claims.append(PortClaim(base...base + 6, "\(name) dist-init and its sockets"))
-            claims.append(PortClaim(base + 13...base + 13, "\(name) DP controller"))
-        } else if let moved, isMaster {
-            claims.append(PortClaim(moved...moved, "\(name) dist-init"))
-        }
+        claims += distInitClaims(isMaster, generation ?? 1)
         if isMaster, let bootstrapPort {
             claims.append(PortClaim(bootstrapPort...bootstrapPort, "\(name) bootstrap"))
         }
@@ -131,17 +108,34 @@ extension GroupShape {
             claims.append(PortClaim(storePort...storePort, "transfer store"))
         }
         claims += hcclPorts.map { PortClaim($0, "\(name) HCCL", isSearched: true) }
-        return claims
+        guard generation == nil, distInitPort != nil else { return claims }
+        return claims + (1..<distInitTurns).flatMap { distInitClaims(isMaster, UInt64($0 + 1)) }
+    }
+
+    private func distInitClaims(_ isMaster: Bool, _ generation: UInt64) -> [PortClaim] {
+        let port = distInitPort.map {
+            Self.distInitPort($0, turns: distInitTurns, generation: generation)
+        }
+        if usesDPAttention {
+            // Every node of the group checks that these ports are free, even if it does not use them.
+            let base = port ?? httpPort + Self.deltaWithoutDistInit
+            return [
+                PortClaim(base...base + 6, "\(name) dist-init and its sockets"),
+                PortClaim(base + 13...base + 13, "\(name) DP controller"),
+            ]
+        }
+        guard let port, isMaster else { return [] }
+        return [PortClaim(port...port, "\(name) dist-init")]
     }
 }
 
 extension [PortClaim] {
-    /// The first pair of claims, one from each list, that overlap.
-    public func collision(with others: [PortClaim]) -> (PortClaim, PortClaim)? {
+    /// The first pair of claims, one from each list, that overlap, and their lowest common port.
+    public func collision(with others: Self) -> (own: PortClaim, other: PortClaim, port: Int)? {
         for claim in self {
             for other in others where claim.ports.overlaps(other.ports) {
                 if claim.isSearched, other.isSearched { continue }
-                return (claim, other)
+                return (claim, other, claim.ports.clamped(to: other.ports).lowerBound)
             }
         }
         return nil

@@ -11,34 +11,33 @@ public enum KnownEnvironment {
 
     /// The name that the user probably meant. Nil if no name is similar enough.
     public static func nearest(to name: String) -> String? {
-        nearestName(to: name, in: KnownNames.current.environment, atMost: name.count < 10 ? 1 : 2)
+        KnownNames.nearest(to: name, in: KnownNames.current.environment)
     }
 }
 
 struct KnownNames {
-    var environment: [String]
-    var engineFlags: [String]
-    var routerFlags: [String]
-    var benchmarkFlags: [String]
+    var environment = AscendVariable.names + moreEnvironment
+    var engineFlags = CommandGrammar.engines.flatMap(\.arguments).flatMap(\.names)
+    var routerFlags = CommandGrammar.router.arguments.flatMap(\.names)
+    var benchmarkFlags = moreBenchmarkFlags
     /// The allowed values of flags that accept only certain values.
-    var values: [String: [String]]
+    var values: [String: [String]] = [:]
 
-    /// Calculated once, because the published profiles do not change.
-    static let current: KnownNames = {
-        var known = KnownNames(
-            environment: AscendVariable.names + moreEnvironment, engineFlags: [], routerFlags: [],
-            benchmarkFlags: moreBenchmarkFlags, values: [:])
-        for grammar in CommandGrammar.engines { known.add(grammar, to: \.engineFlags) }
-        known.add(.router, to: \.routerFlags)
+    static let current = KnownNames()
+
+    private init() {
+        let arguments = (CommandGrammar.engines + [.router]).flatMap(\.arguments)
+        for argument in arguments where !argument.values.isEmpty {
+            for name in argument.names { values[name, default: []] += argument.values }
+        }
         for name in ProfileCatalog.names + ProfileCatalog.baseNames {
             let text = ProfileCatalog.text(named: name) ?? ""
             guard let document = try? YAMLNode(parsing: text, file: name) else {
                 fatalError("the built-in profile \(name) is no YAML")
             }
-            known.addNames(of: document)
+            addNames(of: document)
         }
-        return known
-    }()
+    }
 
     /// Nodes with Ascend NPUs that SGLang's documentation mentions.
     static let hardware = [
@@ -49,14 +48,9 @@ struct KnownNames {
         "performance", "powersave", "schedutil", "ondemand", "conservative", "userspace",
     ]
 
-    private mutating func add(
-        _ grammar: CommandGrammar, to flags: WritableKeyPath<KnownNames, [String]>
-    ) {
-        for argument in grammar.arguments {
-            self[keyPath: flags] += argument.names
-            guard !argument.values.isEmpty else { continue }
-            for name in argument.names { values[name, default: []] += argument.values }
-        }
+    /// A short name may differ by only one edit, because it is similar to too many others.
+    static func nearest(to name: String, in known: [String]) -> String? {
+        nearestName(to: name, in: known, atMost: name.count < 10 ? 1 : 2)
     }
 
     private mutating func addNames(of document: YAMLNode) {
@@ -66,9 +60,7 @@ struct KnownNames {
             engineFlags += part["arguments"].names
             addValues(of: part["arguments"])
         }
-        if case .list(let names) = document["unset"]?.content {
-            for case .scalar(let name) in names.map(\.content) { environment.append(name.text) }
-        }
+        environment += (document["unset"]?.elements ?? []).compactMap(\.scalarText)
         addValues(of: document["router"]?["arguments"])
         routerFlags += document["router"]?["arguments"].names ?? []
         benchmarkFlags += document["benchmark"]?["arguments"].names ?? []
@@ -77,8 +69,7 @@ struct KnownNames {
     private mutating func addValues(of arguments: YAMLNode?) {
         for argument in arguments?.members ?? [] {
             let value = argument.value["value"] ?? argument.value
-            guard case .scalar(let scalar) = value.content else { continue }
-            values[argument.name]?.append(scalar.text)
+            if let text = value.scalarText { values[argument.name]?.append(text) }
         }
     }
 }
@@ -110,7 +101,3 @@ private let moreBenchmarkFlags = """
     --model --tokenizer --dataset-path --request-rate --flush-cache --output-file --profile
     --ready-check-timeout-sec
     """.words
-
-extension String {
-    fileprivate var words: [String] { split(whereSeparator: \.isWhitespace).map(String.init) }
-}

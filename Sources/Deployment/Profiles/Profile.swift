@@ -22,28 +22,28 @@ public struct Profile: Hashable, Sendable {
     /// The command before the engine arguments: `python3 -m sglang.launch_server`.
     public var command: [String]
     /// Additional directories by the name of their placeholder, for example `draft_model`.
-    public var paths: [NamedValue]
+    public var paths: [NamedValue] = []
     /// Kernel parameters that every node must have before an engine starts.
-    public var sysctl: [NamedValue]
+    public var sysctl: [NamedValue] = []
     /// The CPU frequency governor. Nil means no change.
     public var governor: String?
     /// Environment variables that engines must not inherit.
-    public var unset: [String]
+    public var unset: [String] = []
     /// Shell files that set up the environment.
-    public var source: [String]
+    public var source: [String] = []
     /// The environment of every engine.
-    public var environment: [NamedValue]
+    public var environment: [NamedValue] = []
     /// The arguments of every engine.
-    public var arguments: [Argument]
+    public var arguments: [Argument] = []
     /// Prefill, then decode. Or only mixed.
-    public var roles: [RoleProfile]
+    public var roles: [RoleProfile] = []
     public var store: StoreProfile?
     public var router: RouterProfile?
     public var benchmark: BenchmarkProfile?
     /// The differences from the publication, with reasons.
-    public var deviations: [Deviation]
+    public var deviations: [Deviation] = []
     /// Remarks about the publication that did not lead to a change, by topic.
-    public var notes: [NamedValue]
+    public var notes: [NamedValue] = []
 }
 
 /// A name and its value. Lists keep the order of the text.
@@ -54,18 +54,6 @@ public struct NamedValue: Hashable, Sendable {
     public init(_ name: String, _ value: String) {
         self.name = name
         self.value = value
-    }
-}
-
-/// One argument: a flag and its values.
-public struct Argument: Hashable, Sendable {
-    public let flag: String
-    /// Empty for a flag without values.
-    public let values: [String]
-
-    public init(_ flag: String, _ values: [String]) {
-        self.flag = flag
-        self.values = values
     }
 }
 
@@ -89,8 +77,8 @@ public struct RoleProfile: Hashable, Sendable {
     public var nodes: Int
     public var devices: DeviceSelection
     public var ports: RolePorts
-    public var environment: [NamedValue]
-    public var arguments: [Argument]
+    public var environment: [NamedValue] = []
+    public var arguments: [Argument] = []
 }
 
 /// The devices of a node that a group uses.
@@ -119,10 +107,10 @@ public struct RolePorts: Hashable, Sendable {
     /// The bootstrap port of the first group. Group `i` uses this port plus `i`.
     public var bootstrap: Int?
     /// Added to `http` and `distInit` for each further group, so that groups can share a node.
-    public var step: Int
+    public var step = 0
     /// The number of dist-init ports that the generations of a group use in turn. They start at `distInit` and are 16
     /// apart.
-    public var turns: Int
+    public var turns = 1
 }
 
 /// The transfer store, through which prefill and decode find each other's memory. It listens on the node of rank 0 of
@@ -137,9 +125,9 @@ public struct StoreProfile: Hashable, Sendable {
     }
 
     public var port: Int
-    public var process: Process
+    public var process = Process.owner
     /// The command of the separate process.
-    public var command: [String]
+    public var command = standardCommand
 
     public static let standardCommand = ["python3", "-m", "mf_adapter.launch_ascend_mf_store"]
 }
@@ -152,12 +140,12 @@ public struct RouterProfile: Hashable, Sendable {
     /// The port of the router's Prometheus metrics.
     public var metricsPort: Int
     /// The arguments of the router. An argument with a worker placeholder is repeated for every worker of that role.
-    public var arguments: [Argument]
+    public var arguments: [Argument] = []
 }
 
 public struct BenchmarkProfile: Hashable, Sendable {
     public var command: [String]
-    public var arguments: [Argument]
+    public var arguments: [Argument] = []
 }
 
 /// One difference between a profile and its publication.
@@ -166,8 +154,8 @@ public struct Deviation: Codable, Hashable, Sendable {
     /// second is `environment` or `argument`, and the third is the name.
     public let place: String
     public let published: String
-    public let ours: String
-    public let why: String
+    public var ours: String
+    public var why: String
 
     public init(place: String, published: String, ours: String, why: String) {
         self.place = place
@@ -189,28 +177,12 @@ extension Profile {
 
     /// The environment of a role's engines. The values of the role override the common ones.
     public func environment(of role: RoleProfile) -> [NamedValue] {
-        var merged = environment
-        for variable in role.environment {
-            if let index = merged.firstIndex(where: { $0.name == variable.name }) {
-                merged[index] = variable
-            } else {
-                merged.append(variable)
-            }
-        }
-        return merged
+        environment.overridden(by: role.environment) { $0.name }
     }
 
     /// The arguments of a role's engines. The arguments of the role override the common ones.
     public func arguments(of role: RoleProfile) -> [Argument] {
-        var merged = arguments
-        for argument in role.arguments {
-            if let index = merged.firstIndex(where: { $0.flag == argument.flag }) {
-                merged[index] = argument
-            } else {
-                merged.append(argument)
-            }
-        }
-        return merged
+        arguments.overridden(by: role.arguments) { $0.flag }
     }
 
     /// How long a prefill group must be down before all decode groups forget it. This is the number of failed
@@ -219,10 +191,8 @@ extension Profile {
     public var decodePatience: Duration {
         let variables = role(.decode).map { environment(of: $0) } ?? []
         func number(_ name: String, _ standard: Double, atLeast least: Double) -> Double {
-            let text = variables.last { $0.name == "SGLANG_DISAGGREGATION_HEARTBEAT_\(name)" }?
-                .value
-            return max(
-                least, text.flatMap { Double($0) }.flatMap { $0 < 3600 ? $0 : nil } ?? standard)
+            let number = Double(variables["SGLANG_DISAGGREGATION_HEARTBEAT_\(name)"] ?? "")
+            return max(least, number.flatMap { $0 < 3600 ? $0 : nil } ?? standard)
         }
         let interval = number("INTERVAL", 5, atLeast: 2)
         return .seconds(interval * (number("MAX_FAILURE", 2, atLeast: 1) + 0.5))
@@ -232,5 +202,25 @@ extension Profile {
     public var topology: String {
         guard let prefill = role(.prefill), let decode = role(.decode) else { return "mixed" }
         return "\(prefill.groups)P\(decode.groups)D"
+    }
+}
+
+extension [NamedValue] {
+    /// The last value with that name.
+    subscript(name: String) -> String? { last { $0.name == name }?.value }
+}
+
+extension Array {
+    /// Replaces the elements with the same names and appends the others.
+    fileprivate func overridden(by others: Self, name: (Element) -> String) -> Self {
+        var merged = self
+        for other in others {
+            if let index = firstIndex(where: { name($0) == name(other) }) {
+                merged[index] = other
+            } else {
+                merged.append(other)
+            }
+        }
+        return merged
     }
 }

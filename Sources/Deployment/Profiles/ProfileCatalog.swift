@@ -5,109 +5,59 @@ import YAML
 /// The built-in profiles.
 public enum ProfileCatalog {
     /// The names in the order of the publication: low latency, then high throughput.
-    public static let names = deployments.map(\.name)
+    public static let names = deployments.map { text in
+        guard let name = (try? YAMLNode(parsing: text, file: ""))?["profile"]?.scalarText else {
+            fatalError("a built-in profile has no name")
+        }
+        return name
+    }
 
     /// Base files with the common parts of the published profiles. They are not deployments themselves.
-    public static let baseNames = bases.map(\.name)
+    public static let baseNames = bases.map(\.key)
 
-    private static var deployments: [(name: String, bytes: [UInt8])] {
-        [
-            (
-                "glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms",
-                PackageResources.glm_5_1_w4a8_1p1d_32p_in64k_out1k_20ms_yaml
-            ),
-            (
-                "glm-5.1-w4a8-1p1d-32p-in65k-out1k5-prefix90-25ms",
-                PackageResources.glm_5_1_w4a8_1p1d_32p_in65k_out1k5_prefix90_25ms_yaml
-            ),
-            (
-                "glm-5.1-w4a8-16p-in3k5-out1k5-50ms",
-                PackageResources.glm_5_1_w4a8_16p_in3k5_out1k5_50ms_yaml
-            ),
-            (
-                "glm-5.1-w4a8-1p1d-32p-in128k-out1k",
-                PackageResources.glm_5_1_w4a8_1p1d_32p_in128k_out1k_yaml
-            ),
-            (
-                "glm-5.1-w4a8-1p1d-32p-in16k-out1k-50ms",
-                PackageResources.glm_5_1_w4a8_1p1d_32p_in16k_out1k_50ms_yaml
-            ),
-            (
-                "glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms",
-                PackageResources.glm_5_1_w4a8_1p1d_32p_in64k_out1k_50ms_yaml
-            ),
-            (
-                "glm-5.1-w4a8-1p1d-48p-in65k-out1k5-prefix100-33ms",
-                PackageResources.glm_5_1_w4a8_1p1d_48p_in65k_out1k5_prefix100_33ms_yaml
-            ),
-            (
-                "glm-5.1-w4a8-2p1d-48p-in128k-out1k-prefix90-50ms",
-                PackageResources.glm_5_1_w4a8_2p1d_48p_in128k_out1k_prefix90_50ms_yaml
-            ),
-            (
-                "glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms",
-                PackageResources.glm_5_1_w4a8_4p1d_48p_in64k_out1k_prefix90_50ms_yaml
-            ),
-        ]
-    }
+    private static let deployments: [String] = [
+        PackageResources.glm_5_1_w4a8_1p1d_32p_in64k_out1k_20ms_yaml,
+        PackageResources.glm_5_1_w4a8_1p1d_32p_in65k_out1k5_prefix90_25ms_yaml,
+        PackageResources.glm_5_1_w4a8_16p_in3k5_out1k5_50ms_yaml,
+        PackageResources.glm_5_1_w4a8_1p1d_32p_in128k_out1k_yaml,
+        PackageResources.glm_5_1_w4a8_1p1d_32p_in16k_out1k_50ms_yaml,
+        PackageResources.glm_5_1_w4a8_1p1d_32p_in64k_out1k_50ms_yaml,
+        PackageResources.glm_5_1_w4a8_1p1d_48p_in65k_out1k5_prefix100_33ms_yaml,
+        PackageResources.glm_5_1_w4a8_2p1d_48p_in128k_out1k_prefix90_50ms_yaml,
+        PackageResources.glm_5_1_w4a8_4p1d_48p_in64k_out1k_prefix90_50ms_yaml,
+    ].map { (bytes: [UInt8]) in String(decoding: bytes, as: UTF8.self) }
 
-    private static var bases: [(name: String, bytes: [UInt8])] {
-        [
-            (
-                "glm-5.1-w4a8",
-                PackageResources.glm_5_1_w4a8_yaml
-            ),
-            (
-                "glm-5.1-w4a8-pd",
-                PackageResources.glm_5_1_w4a8_pd_yaml
-            ),
-            (
-                "glm-5.1-w4a8-pd-nextn",
-                PackageResources.glm_5_1_w4a8_pd_nextn_yaml
-            ),
-            (
-                "glm-5.1-w4a8-pd-pipeline",
-                PackageResources.glm_5_1_w4a8_pd_pipeline_yaml
-            ),
-            (
-                "glm-5.1-w4a8-1p1d-32p-pipeline",
-                PackageResources.glm_5_1_w4a8_1p1d_32p_pipeline_yaml
-            ),
-            (
-                "glm-5.1-w4a8-1p1d-32p-data-parallel",
-                PackageResources.glm_5_1_w4a8_1p1d_32p_data_parallel_yaml
-            ),
-        ]
-    }
+    private static let bases: KeyValuePairs<String, [UInt8]> = [
+        "glm-5.1-w4a8": PackageResources.glm_5_1_w4a8_yaml,
+        "glm-5.1-w4a8-pd": PackageResources.glm_5_1_w4a8_pd_yaml,
+        "glm-5.1-w4a8-pd-nextn": PackageResources.glm_5_1_w4a8_pd_nextn_yaml,
+        "glm-5.1-w4a8-pd-pipeline": PackageResources.glm_5_1_w4a8_pd_pipeline_yaml,
+        "glm-5.1-w4a8-1p1d-32p-pipeline": PackageResources.glm_5_1_w4a8_1p1d_32p_pipeline_yaml,
+        "glm-5.1-w4a8-1p1d-32p-data-parallel": PackageResources
+            .glm_5_1_w4a8_1p1d_32p_data_parallel_yaml,
+    ]
 
     /// The published profiles, in the order of `names`.
-    public static let published: [Profile] = names.map { name in
-        do {
-            return try profile(named: name)
-        } catch {
-            fatalError("a name of the table is in no file: \(error)")
-        }
-    }
+    public static let published = names.indices.map(profile(at:))
 
     /// A published profile.
-    ///
-    /// - Throws: ``UnknownProfile`` with the nearest known name.
     public static func profile(named name: String) throws(UnknownProfile) -> Profile {
-        guard names.contains(name), let text = text(named: name) else {
-            throw UnknownProfile(name: name)
-        }
+        guard let index = names.firstIndex(of: name) else { throw UnknownProfile(name: name) }
+        return profile(at: index)
+    }
+
+    private static func profile(at index: Int) -> Profile {
         do {
-            return try Profile.parse(text, file: "\(name).yaml")
+            return try Profile.parse(deployments[index], file: "\(names[index]).yaml")
         } catch {
-            fatalError("the built-in profile \(name) does not read: \(error)")
+            fatalError("a built-in profile is invalid: \(error)")
         }
     }
 
     /// The file of a published profile or of a base. Nil if there is none with that name.
     public static func text(named name: String) -> String? {
-        (deployments + bases).first { $0.name == name }.map { entry in
-            String(decoding: entry.bytes, as: UTF8.self)
-        }
+        if let index = names.firstIndex(of: name) { return deployments[index] }
+        return bases.first { $0.key == name }.map { String(decoding: $0.value, as: UTF8.self) }
     }
 }
 

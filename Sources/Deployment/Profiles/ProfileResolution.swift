@@ -7,14 +7,12 @@ import YAML
 struct ProfileResolution {
     let log: DiagnosticLog
     /// Returns the text of a base. Nil if there is none with that name.
-    let load: (String) -> String?
-    /// The origins of the inherited parts.
-    private(set) var origins = InheritedOrigins()
-
-    init(log: DiagnosticLog, load: @escaping (String) -> String?) {
-        self.log = log
-        self.load = load
-    }
+    var load: (String) -> String? = { _ in nil }
+    /// For each inherited file, the entry of `extends` that brought it. The operator can only change their own file, so
+    /// a message about an inherited value points there.
+    var bases: [String: (name: String, location: SourceLocation)] = [:]
+    /// The position of the `null` that removed a field, by the field's path.
+    var removals: [String: SourceLocation] = [:]
 
     /// Fields that are never inherited.
     private static let ownFields = ["profile", "extends", "published", "summary"]
@@ -25,10 +23,7 @@ struct ProfileResolution {
         do {
             document = try YAMLNode(parsing: text, file: file)
         } catch {
-            for diagnostic in error.diagnostics {
-                log.report(
-                    diagnostic.message, at: diagnostic.location, field: diagnostic.field)
-            }
+            for error in error.diagnostics { log.report(error.message, at: error.location) }
             return nil
         }
         let reader = YAMLReader(document, log: log)
@@ -36,14 +31,11 @@ struct ProfileResolution {
             reader.reportExpected("a map with profile, extends, roles and other fields")
             return nil
         }
-        var result = YAMLNode(.map([]), at: document.location)
+        var result: YAMLNode?
         if let extends = document["extends"] {
             let field = YAMLReader(extends, field: "extends", log: log)
             for base in field.list(of: "profile names") ?? [] {
                 guard let node = resolve(base: base, chain: chain) else { return nil }
-                if chain.isEmpty, let name = base.string(expected: "a profile name") {
-                    origins.inherit(node, through: name, at: base.node.location)
-                }
                 result = merge(result, node, field: "")
             }
         }
@@ -62,6 +54,8 @@ struct ProfileResolution {
             base.report("unknown profile \"\(name)\"\(nearest)")
             return nil
         }
+        bases["\(name).yaml"] =
+            chain.first.flatMap { bases["\($0).yaml"] } ?? (name, base.node.location)
         let resolved = resolve(text, file: "\(name).yaml", chain: chain + [name])
         return resolved.map { node in
             let inherited = (node.members ?? []).filter { !Self.ownFields.contains($0.name) }
@@ -70,16 +64,16 @@ struct ProfileResolution {
     }
 
     /// Merges `overlay` over `base`. Both are at the path `field`.
-    mutating func merge(_ base: YAMLNode, _ overlay: YAMLNode, field: String) -> YAMLNode {
+    mutating func merge(_ base: YAMLNode?, _ overlay: YAMLNode, field: String) -> YAMLNode {
         guard let changes = overlay.members else { return overlay }
-        var members = base.members ?? []
+        var members = base?.members ?? []
         for change in changes {
             let path = field.isEmpty ? change.name : "\(field).\(change.name)"
             let index = members.firstIndex { $0.name == change.name }
             if change.value.isNull {
                 if let index {
                     members.remove(at: index)
-                    origins.removals[path] = change.location
+                    removals[path] = change.location
                 } else {
                     let nearest = suggestion(for: change.name, in: members.map(\.name))
                     let message =
@@ -88,12 +82,16 @@ struct ProfileResolution {
                 }
                 continue
             }
-            let placed = PlacedValue(change)
-            let empty = YAMLNode(.map([]), at: change.value.location)
-            let inherited = index.map { members[$0].value } ?? empty
-            let value = merge(inherited, placed.value, field: path)
-            let member = YAMLMember(change.name, at: change.location, value)
-            place(member, after: placed.after, at: index, in: &members, field: path)
+            var (value, after) = (change.value, YAMLNode?.none)
+            // An argument may define its position: `--ep-size: {value: 32, after: --dp-size}`.
+            if value.members?.count == 2, change.name.hasPrefix("--"), let inner = value["value"],
+                let anchor = value["after"]
+            {
+                (value, after) = (inner, anchor)
+            }
+            let merged = merge(index.map { members[$0].value }, value, field: path)
+            let member = YAMLMember(change.name, at: change.location, merged)
+            place(member, after: after, at: index, in: &members, field: path)
         }
         return YAMLNode(.map(members), at: overlay.location)
     }
@@ -114,21 +112,5 @@ struct ProfileResolution {
             return
         }
         members.insert(member, at: anchor + 1)
-    }
-}
-
-/// An argument may define its position: `--ep-size: {value: 32, after: --dp-size}`.
-private struct PlacedValue {
-    let value: YAMLNode
-    let after: YAMLNode?
-
-    init(_ member: YAMLMember) {
-        if member.name.hasPrefix("--"), let value = member.value["value"],
-            let after = member.value["after"], member.value.members?.count == 2
-        {
-            (self.value, self.after) = (value, after)
-        } else {
-            (value, after) = (member.value, nil)
-        }
     }
 }

@@ -17,32 +17,24 @@ extension Profile {
     /// - Throws: all errors, with file, line, field and the expected value.
     public static func parse(
         _ text: String, file: String,
-        loading load: (String) -> String? = { ProfileCatalog.text(named: $0) },
+        loading load: @escaping (String) -> String? = { ProfileCatalog.text(named: $0) },
         suspicions: DiagnosticLog? = nil
     ) throws(ConfigurationError) -> Profile {
         let log = DiagnosticLog()
         defer { suspicions?.addWarnings(of: log) }
-        let (document, origins) = withoutActuallyEscaping(load) { load in
-            var resolution = ProfileResolution(log: log, load: load)
-            let document = resolution.resolve(text, file: file)
-            return (document, resolution.origins)
+        var resolution = ProfileResolution(log: log, load: load)
+        guard let document = resolution.resolve(text, file: file) else {
+            return try log.result(nil)
         }
-        if let document, suspicions != nil { ProfileSpelling(log: log).check(document) }
-        return try read(document, origins, log: log)
+        if suspicions != nil { YAMLReader(document, log: log).checkSpelling() }
+        return try log.result(read(document, resolution))
     }
 
     /// Reads and checks a document whose bases are already merged.
-    static func read(
-        _ document: YAMLNode?, _ origins: InheritedOrigins, log: DiagnosticLog
-    ) throws(ConfigurationError) -> Profile {
-        guard let document else { return try log.result(nil) }
-        let profile = ProfileReader(root: YAMLReader(document, log: log)).read()
-        if let profile {
-            ProfileValidation(
-                profile: profile, document: document, origins: origins, log: log
-            ).check()
-        }
-        return try log.result(profile)
+    private static func read(_ document: YAMLNode, _ origins: ProfileResolution) -> Profile? {
+        guard let profile = YAMLReader(document, log: origins.log).profile() else { return nil }
+        ProfileValidation(profile: profile, document: document, origins: origins).check()
+        return profile
     }
 
     /// The complete profile, with fields in the order of Protocols/profile.md.
@@ -56,10 +48,7 @@ extension Profile {
     ) throws(ConfigurationError) -> Profile {
         let log = DiagnosticLog()
         defer { suspicions?.addWarnings(of: log) }
-        var resolution = ProfileResolution(log: log, load: { _ in nil })
-        guard let base = resolution.resolve(yaml, file: "\(name).yaml") else {
-            return try log.result(nil)
-        }
+        let base = try YAMLNode(parsing: yaml, file: "\(name).yaml")
         // Merging would create an incomplete role and report every missing field.
         for role in overrides.node["roles"]?.members ?? [] where base["roles"]?[role.name] == nil {
             let known = (base["roles"]?.members ?? []).map(\.name).joined(separator: ", ")
@@ -68,10 +57,10 @@ extension Profile {
                 field: "overrides.roles.\(role.name)")
         }
         guard log.diagnostics.isEmpty else { return try log.result(nil) }
+        var resolution = ProfileResolution(log: log)
+        resolution.bases[base.location.file] = (name, overrides.node.location)
         let merged = resolution.merge(base, overrides.node, field: "")
-        var origins = resolution.origins
-        origins.inherit(base, through: name, at: overrides.node.location)
-        return try Self.read(merged, origins, log: log)
+        return try log.result(Self.read(merged, resolution))
     }
 }
 
@@ -117,15 +106,12 @@ public struct ProfileOverrides: Hashable, Sendable {
     public init?(_ reader: YAMLReader) {
         let before = reader.log.diagnostics.count
         let fields = reader.fields(Self.fields)
-        if let roles = fields?["roles"]?.fields(ProfileReader.roles) {
-            for name in ProfileReader.roles {
-                _ = roles[name]?.fields(Self.roleFields)
-            }
-        }
+        let roles = fields?["roles"]?.fields(YAMLReader.roleNames)
+        for name in YAMLReader.roleNames { _ = roles?[name]?.fields(Self.roleFields) }
         _ = fields?["router"]?.fields(["host", "port", "metrics_port", "arguments"])
         _ = fields?["benchmark"]?.fields(["arguments"])
         guard reader.log.diagnostics.count == before else { return nil }
-        ProfileSpelling(log: reader.log).check(reader.node, field: reader.field)
+        reader.checkSpelling()
         node = reader.node
     }
 }

@@ -8,8 +8,8 @@ import YAML
 struct ProfileValidation {
     let profile: Profile
     let document: YAMLNode
-    let origins: InheritedOrigins
-    let log: DiagnosticLog
+    let origins: ProfileResolution
+    private var log: DiagnosticLog { origins.log }
 
     /// The default ports of the agent.
     static let agentClaims = [
@@ -22,20 +22,16 @@ struct ProfileValidation {
         checkPlaceholders()
         checkPorts()
         for role in profile.roles {
-            RoleValidation(profile: profile, role: role) { severity, path, message, causes in
-                report(path, message, because: causes, as: severity)
-            }.check()
-            AscendValidation(profile: profile, role: role) { name, message in
-                let own = role.environment.contains { $0.name == name }
-                let path = own ? ["roles", role.role.rawValue] : []
-                report(path + ["environment", name], message, as: .warning)
-            }.check()
+            RoleValidation(
+                whole: self, role: role, arguments: profile.arguments(of: role),
+                environment: profile.environment(of: role)
+            ).check()
         }
     }
 
     /// Reports a finding at a field that the operator can change: the first of the involved fields that the operator
     /// wrote or removed. If there is none, reports it where the field was inherited.
-    private func report(
+    func report(
         _ path: [String], _ message: String, because causes: [[String]] = [],
         as severity: Severity = .error
     ) {
@@ -47,7 +43,7 @@ struct ProfileValidation {
                 message, at: place, field: field.joined(separator: "."), as: severity)
         }
         let field = path.joined(separator: ".")
-        guard let base = origins.base(of: place.file) else {
+        guard let base = origins.bases[place.file] else {
             return log.report(message, at: place, field: field, as: severity)
         }
         log.report(
@@ -110,65 +106,50 @@ struct ProfileValidation {
     // MARK: Placeholders
 
     private func checkPlaceholders() {
-        check(profile.environment, at: ["environment"], Placeholder.engine, profile.roles)
-        check(profile.arguments, at: ["arguments"], Placeholder.engine, profile.roles)
+        check(profile.environment, profile.arguments, in: [], Placeholder.engine, profile.roles)
         for role in profile.roles {
-            let path = ["roles", role.role.rawValue]
-            check(role.environment, at: path + ["environment"], Placeholder.engine, [role])
-            check(role.arguments, at: path + ["arguments"], Placeholder.engine, [role])
+            let part = ["roles", role.role.rawValue]
+            check(role.environment, role.arguments, in: part, Placeholder.engine, [role])
         }
-        if let router = profile.router {
-            check(router.host, at: ["router", "host"], [.address], [])
-            check(router.arguments, at: ["router", "arguments"], Placeholder.router, [])
-        }
-        if let benchmark = profile.benchmark {
-            check(benchmark.arguments, at: ["benchmark", "arguments"], Placeholder.benchmark, [])
-        }
+        check(profile.router?.host ?? "", at: ["router", "host"], ["address"], [])
+        check([], profile.router?.arguments ?? [], in: ["router"], Placeholder.router, [])
+        check([], profile.benchmark?.arguments ?? [], in: ["benchmark"], Placeholder.benchmark, [])
     }
 
     private func check(
-        _ values: [NamedValue], at path: [String], _ known: [Placeholder], _ roles: [RoleProfile]
-    ) {
-        for value in values { check(value.value, at: path + [value.name], known, roles) }
-    }
-
-    private func check(
-        _ arguments: [Argument], at path: [String], _ known: [Placeholder],
+        _ environment: [NamedValue], _ arguments: [Argument], in part: [String], _ known: [String],
         _ roles: [RoleProfile]
     ) {
+        for variable in environment {
+            check(variable.value, at: part + ["environment", variable.name], known, roles)
+        }
         for argument in arguments {
-            for word in argument.values { check(word, at: path + [argument.flag], known, roles) }
+            check(argument.text, at: part + ["arguments", argument.flag], known, roles)
         }
     }
 
-    private func check(
-        _ text: String, at path: [String], _ known: [Placeholder], _ roles: [RoleProfile]
-    ) {
-        let names = known.map(\.rawValue) + profile.paths.map(\.name)
-        for name in Template(text).placeholders {
-            guard names.contains(name) else {
-                let nearest = suggestion(for: name, in: names)
+    private func check(_ text: String, at path: [String], _ known: [String], _ roles: [RoleProfile])
+    {
+        for name in Template(text).placeholders where profile.paths[name] == nil {
+            if !known.contains(name) {
+                let nearest = suggestion(for: name, in: known + profile.paths.map(\.name))
                 report(path, "unknown placeholder {\(name)}\(nearest)")
-                continue
             }
-            for role in roles {
-                if let missing = missingSource(of: name, in: role) {
-                    let source = missing.split(separator: ".").map(String.init)
-                    report(
-                        path, "{\(name)} has no value here: expected \(missing)",
-                        because: [source, Array(source.dropLast())])
-                }
+            for source in roles.compactMap({ missingSource(of: name, in: $0) }) {
+                report(
+                    path, "{\(name)} has no value here: expected \(source.joined(separator: "."))",
+                    because: [source, source.dropLast()])
             }
         }
     }
 
     /// The setting without which a placeholder has no value in a role. Nil if nothing is missing.
-    private func missingSource(of name: String, in role: RoleProfile) -> String? {
-        let ports = "roles.\(role.role.rawValue).ports"
-        switch Placeholder(rawValue: name) {
-        case .distInit where role.ports.distInit == nil: return "\(ports).dist_init"
-        case .bootstrapPort where role.ports.bootstrap == nil: return "\(ports).bootstrap"
-        case .store where profile.store == nil: return "store.port"
+    private func missingSource(of name: String, in role: RoleProfile) -> [String]? {
+        let ports = ["roles", role.role.rawValue, "ports"]
+        switch name {
+        case "dist_init" where role.ports.distInit == nil: return ports + ["dist_init"]
+        case "bootstrap_port" where role.ports.bootstrap == nil: return ports + ["bootstrap"]
+        case "store" where profile.store == nil: return ["store", "port"]
         default: return nil
         }
     }
@@ -176,37 +157,29 @@ struct ProfileValidation {
     // MARK: Ports
 
     private func checkPorts() {
-        for shape in profile.groupShapes {
+        let shapes = profile.groupShapes
+        for shape in shapes {
             let path = ["roles", shape.role.rawValue, "ports"]
             let claims = shape.claims(ofMaster: true)
             for claim in claims where claim.ports.upperBound > 65535 {
                 report(path, "\(claim.purpose) would need port \(claim.ports.upperBound)")
             }
-            for (index, claim) in claims.enumerated() {
-                check(claim, against: Array(claims[..<index]) + Self.agentClaims, at: path)
-            }
+            check(claims, against: Self.agentClaims, at: path)
         }
-        let routerClaims = profile.routerClaims
-        let master = profile.groupShapes.first?.claims(ofMaster: true) ?? []
-        for (index, claim) in routerClaims.enumerated() {
-            let others = Array(routerClaims[..<index]) + Self.agentClaims + master
-            check(claim, against: others, at: ["router", "port"])
-        }
+        let master = shapes.first?.claims(ofMaster: true) ?? []
+        check(profile.routerClaims, against: Self.agentClaims + master, at: ["router", "port"])
     }
 
-    private func check(_ claim: PortClaim, against others: [PortClaim], at path: [String]) {
-        if let (own, other) = [claim].collision(with: others) {
+    /// Reports the claims that collide with each other or with the others.
+    private func check(_ claims: [PortClaim], against others: [PortClaim], at path: [String]) {
+        for (index, claim) in claims.enumerated() {
+            guard let (_, other, port) = [claim].collision(with: claims[..<index] + others) else {
+                continue
+            }
             // A program that searches a range skips the ports that are in use.
             report(
-                path, "\(own.purpose) and \(other.purpose) both use port \(own.meets(other))",
-                as: own.isSearched || other.isSearched ? .warning : .error)
+                path, "\(claim.purpose) and \(other.purpose) both use port \(port)",
+                as: claim.isSearched || other.isSearched ? .warning : .error)
         }
-    }
-}
-
-extension PortClaim {
-    /// The lowest port in both claims. The claims must overlap.
-    public func meets(_ other: PortClaim) -> Int {
-        max(ports.lowerBound, other.ports.lowerBound)
     }
 }

@@ -5,162 +5,133 @@ import YAML
 
 extension Profile {
     var node: YAMLNode {
-        let members: [(String, YAMLNode?)] = [
-            ("profile", .word(name)),
-            ("summary", summary.map(YAMLNode.word)),
-            ("published", published.map(\.node)),
-            ("model", .word(model)),
-            ("hardware", .word(hardware)),
-            ("cards", .number(cards)),
-            ("devices_per_card", .number(devicesPerCard)),
-            ("quantization", quantization.map(YAMLNode.word)),
-            ("sglang", sglang.map { .word($0.description) }),
-            ("command", .words(command)),
-            ("paths", .values(paths)),
-            ("host", host),
-            ("unset", unset.isEmpty ? nil : .words(unset)),
-            ("source", source.isEmpty ? nil : .words(source)),
-            ("environment", .values(environment)),
-            ("arguments", .arguments(arguments)),
-            ("roles", .fields(roles.map { ($0.role.rawValue, $0.node) })),
-            ("store", store.map(\.node)),
-            ("router", router.map(\.node)),
-            ("benchmark", benchmark.map(\.node)),
-            ("deviations", .optionalFields(deviations.map { ($0.place, $0.node) })),
-            ("notes", .values(notes)),
-        ]
-        return .fields(members)
-    }
-
-    private var host: YAMLNode? {
-        if governor == nil, sysctl.isEmpty { return nil }
-        return .fields([("governor", governor.map(YAMLNode.word)), ("sysctl", .values(sysctl))])
+        .fields([
+            "profile": name, "summary": summary, "published": published, "model": model,
+            "hardware": hardware, "cards": cards, "devices_per_card": devicesPerCard,
+            "quantization": quantization, "sglang": sglang?.description, "command": command,
+            "paths": paths, "host": YAMLNode.fields(["governor": governor, "sysctl": sysctl]),
+            "unset": unset, "source": source, "environment": environment, "arguments": arguments,
+            "roles": roles, "store": store, "router": router, "benchmark": benchmark,
+            "deviations": deviations, "notes": notes,
+        ])
     }
 }
 
-extension StoreProfile {
+private protocol Writable {
+    var node: YAMLNode { get }
+}
+
+/// An array of entries is written as a map.
+private protocol Entry: Writable {
+    var name: String { get }
+}
+
+extension StoreProfile: Writable {
     /// Values that equal the publication are omitted.
-    fileprivate var node: YAMLNode {
-        let isStandalone = process == .standalone
+    var node: YAMLNode {
+        guard process == .standalone else { return .fields(["port": port]) }
+        let command = command == Self.standardCommand ? [] : command
+        return .fields(["port": port, "process": process.rawValue, "command": command])
+    }
+}
+
+extension Publication: Writable {
+    var node: YAMLNode {
+        .fields([
+            "heading": heading, "category": category, "deploy_mode": deployMode, "dataset": dataset,
+            "tpot": tpot, "configuration": configuration,
+        ])
+    }
+}
+
+extension RoleProfile: Entry {
+    fileprivate var name: String { role.rawValue }
+
+    var node: YAMLNode {
+        let devices =
+            switch devices {
+            case .count(let count): count.node
+            case .list(let devices): devices.node
+            case .perGroup(let lists): lists.node
+            }
+        let step: Int? = ports.step == 0 ? nil : ports.step
+        let turns: Int? = ports.turns == 1 ? nil : ports.turns
+        let allPorts = YAMLNode.fields([
+            "http": ports.http, "dist_init": ports.distInit, "bootstrap": ports.bootstrap,
+            "step": step, "turns": turns,
+        ])
         return .fields([
-            ("port", .number(port)), ("process", isStandalone ? .word(process.rawValue) : nil),
-            ("command", isStandalone && command != Self.standardCommand ? .words(command) : nil),
+            "groups": groups, "nodes": nodes, "devices": devices, "ports": allPorts,
+            "environment": environment, "arguments": arguments,
         ])
     }
 }
 
-extension Publication {
-    fileprivate var node: YAMLNode {
+extension RouterProfile: Writable {
+    var node: YAMLNode {
         .fields([
-            ("heading", .word(heading)), ("category", .word(category)),
-            ("deploy_mode", .word(deployMode)), ("dataset", .word(dataset)),
-            ("tpot", .word(tpot)), ("configuration", .word(configuration)),
+            "command": command, "host": host, "port": port, "metrics_port": metricsPort,
+            "arguments": arguments,
         ])
     }
 }
 
-extension RoleProfile {
-    fileprivate var node: YAMLNode {
-        .fields([
-            ("groups", .number(groups)), ("nodes", .number(nodes)), ("devices", devices.node),
-            ("ports", ports.node), ("environment", .values(environment)),
-            ("arguments", .arguments(arguments)),
-        ])
+extension BenchmarkProfile: Writable {
+    var node: YAMLNode { .fields(["command": command, "arguments": arguments]) }
+}
+
+extension Deviation: Entry {
+    fileprivate var name: String { place }
+    var node: YAMLNode { .fields(["published": published, "ours": ours, "why": why]) }
+}
+
+extension NamedValue: Entry {
+    var node: YAMLNode { value.node }
+}
+
+extension Argument: Entry {
+    fileprivate var name: String { flag }
+
+    var node: YAMLNode {
+        if values.isEmpty { return YAMLNode(.scalar(.init("true", isPlain: true)), at: nowhere) }
+        return values.count == 1 ? values[0].node : values.node
     }
 }
 
-extension DeviceSelection {
+extension String: Writable {
+    /// An integer is written without quotes, because it is read back as the same text.
     fileprivate var node: YAMLNode {
-        switch self {
-        case .count(let count): .number(count)
-        case .list(let devices): .list(devices.map(YAMLNode.number))
-        case .perGroup(let lists): .list(lists.map { .list($0.map(YAMLNode.number)) })
+        YAMLNode(.scalar(.init(self, isPlain: Int(self)?.description == self)), at: nowhere)
+    }
+}
+
+extension Int: Writable {
+    fileprivate var node: YAMLNode { description.node }
+}
+
+extension Array: Writable where Element: Writable {
+    fileprivate var node: YAMLNode {
+        guard let entries = self as? [any Entry] else {
+            return YAMLNode(.list(map { $0.node }), at: nowhere)
         }
+        return YAMLNode(
+            .map(entries.map { YAMLMember($0.name, at: nowhere, $0.node) }), at: nowhere)
     }
 }
 
-extension RolePorts {
-    fileprivate var node: YAMLNode {
-        .fields([
-            ("http", .number(http)), ("dist_init", distInit.map(YAMLNode.number)),
-            ("bootstrap", bootstrap.map(YAMLNode.number)),
-            ("step", step == 0 ? nil : .number(step)),
-            ("turns", turns == 1 ? nil : .number(turns)),
-        ])
-    }
-}
+extension YAMLNode: Writable {
+    fileprivate var node: YAMLNode { self }
 
-extension RouterProfile {
-    fileprivate var node: YAMLNode {
-        .fields([
-            ("command", .words(command)), ("host", .word(host)), ("port", .number(port)),
-            ("metrics_port", .number(metricsPort)), ("arguments", .arguments(arguments)),
-        ])
-    }
-}
-
-extension BenchmarkProfile {
-    fileprivate var node: YAMLNode {
-        .fields([("command", .words(command)), ("arguments", .arguments(arguments))])
-    }
-}
-
-extension Deviation {
-    fileprivate var node: YAMLNode {
-        .fields([
-            ("published", .word(published)), ("ours", .word(ours)), ("why", .word(why)),
-        ])
-    }
-}
-
-extension YAMLNode {
-    private static let nowhere = SourceLocation(file: "profile", line: 1, column: 1)
-
-    fileprivate static func list(_ elements: [YAMLNode]) -> YAMLNode {
-        YAMLNode(.list(elements), at: nowhere)
-    }
-
-    fileprivate static func number(_ value: Int) -> YAMLNode {
-        YAMLNode(.scalar(Scalar(String(value), isPlain: true)), at: nowhere)
-    }
-
-    /// A text. An integer is written without quotes, because it is read back as the same text.
-    fileprivate static func word(_ text: String) -> YAMLNode {
-        let isNumber = Int(text).map { String($0) == text } ?? false
-        return YAMLNode(.scalar(Scalar(text, isPlain: isNumber)), at: nowhere)
-    }
-
-    fileprivate static func words(_ texts: [String]) -> YAMLNode {
-        .list(texts.map(word))
-    }
-
-    /// A map without the nil members.
-    fileprivate static func fields(_ members: [(String, YAMLNode?)]) -> YAMLNode {
-        let present = members.compactMap { name, value in
-            value.map { YAMLMember(name, at: nowhere, $0) }
+    /// A map without the members that are nil or empty.
+    fileprivate static func fields(_ fields: KeyValuePairs<String, (any Writable)?>) -> YAMLNode {
+        let members = fields.compactMap { name, value -> YAMLMember? in
+            guard let node = value?.node, node.members != [], node.elements != [] else {
+                return nil
+            }
+            return YAMLMember(name, at: nowhere, node)
         }
-        return YAMLNode(.map(present), at: nowhere)
-    }
-
-    /// A map. Nil if it would be empty.
-    fileprivate static func optionalFields(_ members: [(String, YAMLNode?)]) -> YAMLNode? {
-        members.isEmpty ? nil : fields(members)
-    }
-
-    fileprivate static func values(_ values: [NamedValue]) -> YAMLNode? {
-        optionalFields(values.map { ($0.name, word($0.value)) })
-    }
-
-    fileprivate static func arguments(_ arguments: [Argument]) -> YAMLNode? {
-        optionalFields(
-            arguments.map { argument in
-                let value: YAMLNode =
-                    switch argument.values.count {
-                    case 0: YAMLNode(.scalar(Scalar("true", isPlain: true)), at: nowhere)
-                    case 1: word(argument.values[0])
-                    default: words(argument.values)
-                    }
-                return (argument.flag, value)
-            })
+        return YAMLNode(.map(members), at: nowhere)
     }
 }
+
+private let nowhere = SourceLocation(file: "profile", line: 1, column: 1)

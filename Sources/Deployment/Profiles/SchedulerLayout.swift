@@ -42,13 +42,9 @@ extension Profile {
     /// The schedulers on each node of a group.
     public func schedulers(of role: RoleProfile, group index: Int) -> SchedulerLayout {
         let arguments = arguments(of: role)
-        func size(_ names: [String]) -> Int {
-            arguments.first { names.contains($0.flag) }?.values.first.flatMap { Int($0) } ?? 1
-        }
         let dies = role.devices.devices(ofGroup: index)
-        let sharesAttention = !Self.dpAttention.isDisjoint(with: arguments.map(\.flag))
-        let hasReplicas = size(RoleValidation.data) > 1 && !sharesAttention
-        let stages = max(1, size(RoleValidation.pipeline) / max(1, role.nodes))
+        let hasReplicas = arguments.number(Flag.data) ?? 1 > 1 && !arguments.usesDPAttention
+        let stages = max(1, (arguments.number(Flag.pipeline) ?? 1) / max(1, role.nodes))
         return SchedulerLayout(dies: dies, tensorPerNode: hasReplicas ? nil : dies.count / stages)
     }
 }

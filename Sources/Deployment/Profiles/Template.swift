@@ -9,80 +9,45 @@ public struct Template: Hashable, Sendable {
         self.text = text
     }
 
-    private enum Part {
-        case literal(Substring)
-        case placeholder(String)
-    }
-
     /// The names of the placeholders, in text order.
-    public var placeholders: [String] {
-        parts.compactMap { if case .placeholder(let name) = $0 { name } else { nil } }
-    }
+    public var placeholders: [String] { names.map(String.init) }
 
     /// The text with all placeholders replaced. Every placeholder must have a value. The profile reader has checked
     /// this.
     public func expanded(_ values: [String: String]) -> String {
-        var text = ""
-        for part in parts {
-            switch part {
-            case .literal(let literal): text += literal
-            case .placeholder(let name):
-                guard let value = values[name] else {
-                    fatalError("no value for {\(name)} in \"\(self.text)\"")
-                }
-                text += value
+        var (result, start) = ("", text.startIndex)
+        for name in names {
+            guard let value = values[String(name)] else {
+                fatalError("no value for {\(name)} in \"\(text)\"")
             }
+            result += text[start..<text.utf8.index(before: name.startIndex)] + value
+            start = text.utf8.index(after: name.endIndex)
         }
-        return text
+        return start == text.startIndex ? text : result + text[start...]
     }
 
-    private var parts: [Part] {
-        var parts: [Part] = []
+    private var names: [Substring] {
+        var names: [Substring] = []
         var rest = text[...]
-        var literalStart = rest.startIndex
-        while let open = rest.firstIndex(of: "{") {
-            let name = rest[rest.index(after: open)...].prefix { Self.isNameCharacter($0) }
+        while let open = rest.utf8.firstIndex(of: UInt8(ascii: "{")) {
+            let name = rest[open...].dropFirst().prefix { $0.isNameCharacter && !$0.isUppercase }
             rest = rest[name.endIndex...]
-            guard rest.first == "}", let first = name.first, !first.isNumber else { continue }
-            parts.append(.literal(text[literalStart..<open]))
-            parts.append(.placeholder(String(name)))
-            rest = rest.dropFirst()
-            literalStart = rest.startIndex
+            if rest.first == "}", name.first?.isNumber == false { names.append(name) }
         }
-        parts.append(.literal(text[literalStart...]))
-        return parts
-    }
-
-    private static func isNameCharacter(_ character: Character) -> Bool {
-        ("a"..."z").contains(character) || ("0"..."9").contains(character) || character == "_"
+        return names
     }
 }
 
-/// All placeholders. Protocols/profile.md describes them.
-public enum Placeholder: String, CaseIterable, Sendable {
-    case model, address, interface, master, rank, nodes
-    case groupIndex = "group_index"
-    case devices
-    case httpPort = "http_port"
-    case distInit = "dist_init"
-    case bootstrapPort = "bootstrap_port"
-    case store
-    case prefillURL = "prefill_url"
-    case decodeURL = "decode_url"
-    case routerHost = "router_host"
-    case routerPort = "router_port"
-    case serviceHost = "service_host"
-    case servicePort = "service_port"
-
-    /// Placeholders for the environment and arguments of engines.
-    public static let engine: [Placeholder] = [
-        .model, .address, .interface, .master, .rank, .nodes, .groupIndex, .devices, .httpPort,
-        .distInit, .bootstrapPort, .store,
+/// The names of the placeholders that each part of a profile may use. Protocols/profile.md describes them.
+enum Placeholder {
+    static let engine = [
+        "model", "address", "interface", "master", "rank", "nodes", "group_index", "devices",
+        "http_port", "dist_init", "bootstrap_port", "store",
     ]
-    /// Placeholders for the arguments of the router.
-    public static let router: [Placeholder] = [
-        .model, .address, .routerHost, .routerPort, .prefillURL, .decodeURL, .bootstrapPort,
+    static let router = [
+        "model", "address", "router_host", "router_port", "prefill_url", "decode_url",
+        "bootstrap_port",
     ]
-    /// Placeholders for the arguments of the benchmark.
-    public static let benchmark: [Placeholder] = [.model, .serviceHost, .servicePort]
+    static let benchmark = ["model", "service_host", "service_port"]
+    static let all = engine + router + benchmark
 }

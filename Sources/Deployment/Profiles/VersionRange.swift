@@ -20,63 +20,37 @@ public struct Version: Hashable, Comparable, Sendable, CustomStringConvertible {
             return nil
         }
         var rest = Substring(written.lowercased())
-        if rest.first == "v" { rest = rest.dropFirst() }
-        guard var numbers = Self.takeNumbers(&rest) else { return nil }
+        /// Reads one of the prefixes and the number after it. Reads nothing if the text continues differently.
+        func number(after prefixes: String...) -> Int? {
+            guard let prefix = prefixes.first(where: { rest.hasPrefix($0) }) else { return nil }
+            let digits = rest.dropFirst(prefix.count).prefix { $0.isNumber }
+            if Int(digits) != nil { rest = rest[digits.endIndex...] }
+            return Int(digits)
+        }
+        func part(_ name: String) -> Int? {
+            number(after: name, ".\(name)", "-\(name)", "_\(name)")
+        }
+        guard let major = number(after: "v", "") else { return nil }
+        var numbers = [major]
+        while let next = number(after: ".") { numbers.append(next) }
         while numbers.count > 1, numbers.last == 0 { numbers.removeLast() }
         self.numbers = numbers
         var pre: [Int]?
-        for (name, order) in Self.candidates where pre == nil {
-            pre = Self.take(name, &rest).map { [order, $0] }
+        // `c` is an old name for `rc`.
+        for (name, order) in [("a", 1), ("b", 2), ("rc", 3), ("c", 3)] where pre == nil {
+            pre = part(name).map { [order, $0] }
         }
-        let post = Self.take("post", &rest)
-        let dev = Self.take("dev", &rest)
+        let (post, dev) = (part("post"), part("dev"))
         guard rest.isEmpty else { return nil }
-        // A development version of a release is older than all its candidates.
-        let isBeforeAll = pre == nil && post == nil && dev != nil
-        let release = [isBeforeAll ? Stage.development : Stage.release, 0]
-        stage = (pre ?? release) + [post ?? Stage.absent, dev ?? Int.max]
+        // A development version of a release is older than all its candidates. The release is newer.
+        let release = [post == nil && dev != nil ? Int.min : Int.max, 0]
+        stage = (pre ?? release) + [post ?? Int.min, dev ?? Int.max]
     }
 
-    private enum Stage {
-        static let absent = -1
-        static let development = 0
-        static let release = 4
-    }
-
-    /// In the order of their age. `c` is an old name for `rc`.
-    private static let candidates = [("a", 1), ("b", 2), ("rc", 3), ("c", 3)]
-
-    /// Reads numbers separated by dots, for example `0.5.23`.
-    private static func takeNumbers(_ text: inout Substring) -> [Int]? {
-        guard let first = takeNumber(&text) else { return nil }
-        var numbers = [first]
-        while text.first == "." {
-            var rest = text.dropFirst()
-            guard rest.first?.isASCIIDigit == true else { break }
-            guard let number = takeNumber(&rest) else { return nil }
-            numbers.append(number)
-            text = rest
-        }
-        return numbers
-    }
-
-    /// Reads a name and returns the number after it: `.post1`, `rc2`, `-rc1`. Returns nil if the text does not continue
-    /// with that name.
-    private static func take(_ name: String, _ text: inout Substring) -> Int? {
-        var rest = text
-        if let mark = rest.first, ".-_".contains(mark) { rest = rest.dropFirst() }
-        guard rest.hasPrefix(name) else { return nil }
-        rest = rest.dropFirst(name.count)
-        guard let number = takeNumber(&rest) else { return nil }
-        text = rest
-        return number
-    }
-
-    private static func takeNumber(_ text: inout Substring) -> Int? {
-        let digits = text.prefix { $0.isASCIIDigit }
-        guard let number = Int(digits) else { return nil }
-        text = text.dropFirst(digits.count)
-        return number
+    /// A version that is written in this program.
+    init(known text: String) {
+        guard let version = Version(text) else { fatalError("\(text) is no version") }
+        self = version
     }
 
     /// Whether the text consists of letters and digits, with single separators between them.
@@ -103,10 +77,6 @@ public struct Version: Hashable, Comparable, Sendable, CustomStringConvertible {
     }
 }
 
-extension Character {
-    fileprivate var isASCIIDigit: Bool { isASCII && isNumber }
-}
-
 /// A list of conditions that a version must meet: `>=0.5.9 <0.5.20`.
 public struct VersionRange: Hashable, Sendable, CustomStringConvertible {
     private enum Comparison: String, CaseIterable {
@@ -117,6 +87,16 @@ public struct VersionRange: Hashable, Sendable, CustomStringConvertible {
     private struct Condition: Hashable {
         let comparison: Comparison
         let version: Version
+
+        func allows(_ other: Version) -> Bool {
+            switch comparison {
+            case .atLeast: other >= version
+            case .atMost: other <= version
+            case .exactly: other == version
+            case .above: other > version
+            case .below: other < version
+            }
+        }
     }
 
     private let conditions: [Condition]
@@ -136,25 +116,13 @@ public struct VersionRange: Hashable, Sendable, CustomStringConvertible {
     }
 
     public func contains(_ version: Version) -> Bool {
-        conditions.allSatisfy { condition in
-            switch condition.comparison {
-            case .atLeast: version >= condition.version
-            case .atMost: version <= condition.version
-            case .exactly: version == condition.version
-            case .above: version > condition.version
-            case .below: version < condition.version
-            }
-        }
+        conditions.allSatisfy { $0.allows(version) }
     }
 
     /// Whether the version is older than all versions in the range.
     public func isAbove(_ version: Version) -> Bool {
-        conditions.contains { condition in
-            switch condition.comparison {
-            case .atLeast, .exactly: version < condition.version
-            case .above: version <= condition.version
-            case .atMost, .below: false
-            }
+        conditions.contains {
+            $0.comparison != .below && version <= $0.version && !$0.allows(version)
         }
     }
 

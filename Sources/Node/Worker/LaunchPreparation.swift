@@ -107,10 +107,11 @@ extension Worker {
     private mutating func launch(
         _ shard: ShardID, of group: PlannedGroup, _ profile: Profile, _ deployment: Deployment
     ) throws {
-        let spec = try LaunchSpec.make(
+        var spec = try LaunchSpec.make(
             profile: profile, modelPath: deployment.modelPath, group: group, rank: shard.rank,
             interface: configuration.interface,
             sglang: deployment.engine == .sglang ? sglang : nil)
+        if deployment.engine == .rehearsal { spec.selectRehearsedVersion(of: profile) }
         if let sglang, !spec.translations.isEmpty {
             let told = spec.translations.map(\.summary).joined(separator: "; ")
             actions.append(

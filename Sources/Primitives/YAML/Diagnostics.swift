@@ -69,7 +69,7 @@ public final class DiagnosticLog {
     public init() {}
 
     public func report(
-        _ message: String, at location: SourceLocation, field: String,
+        _ message: String, at location: SourceLocation, field: String = "",
         as severity: Severity = .error
     ) {
         let diagnostic = Diagnostic(location: location, field: field, message: message)
@@ -95,8 +95,7 @@ public final class DiagnosticLog {
     }
 
     private static func inTextOrder(_ diagnostics: [Diagnostic]) -> [Diagnostic] {
-        var seen: Set<Diagnostic> = []
-        return diagnostics.filter { seen.insert($0).inserted }.enumerated().sorted { left, right in
+        diagnostics.uniqued.enumerated().sorted { left, right in
             let (a, b) = (left.element.location, right.element.location)
             if a.file != b.file { return left.offset < right.offset }
             return (a.line, a.column, left.offset) < (b.line, b.column, right.offset)

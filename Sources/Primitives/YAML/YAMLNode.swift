@@ -55,6 +55,16 @@ extension YAMLNode {
         return scalar.text == "true" ? true : scalar.text == "false" ? false : nil
     }
 
+    /// The text of a scalar; nil for anything else.
+    public var scalarText: String? {
+        if case .scalar(let scalar) = content { scalar.text } else { nil }
+    }
+
+    /// The elements of a list; nil for anything else.
+    public var elements: [YAMLNode]? {
+        if case .list(let elements) = content { elements } else { nil }
+    }
+
     /// The members of a map; nil for anything else.
     public var members: [YAMLMember]? {
         if case .map(let members) = content { members } else { nil }

@@ -18,173 +18,132 @@ extension YAMLNode {
     public init(parsing text: String, file: String) throws(ConfigurationError) {
         let log = DiagnosticLog()
         let start = SourceLocation(file: file, line: 1, column: 1)
-        guard text.utf8.count <= Self.maximumSize else {
-            log.report("expected at most 1 MiB of text", at: start, field: "")
-            self = try log.result(nil)
-            return
+        var root: YAMLNode?
+        if text.utf8.count > Self.maximumSize {
+            log.report("expected at most 1 MiB of text", at: start)
+        } else {
+            // libyaml reads from the pointer as long as the parser exists.
+            text.withCString { root = TreeParser(text, at: $0, file: file, log: log).document() }
         }
-        var builder = TreeBuilder(file: file, log: log)
-        var bytes = Array(text.utf8)
-        // libyaml needs a valid pointer even for an empty text.
-        bytes.append(0)
-        bytes.withUnsafeBufferPointer { buffer in
-            builder.readEvents(of: buffer, count: text.utf8.count)
-        }
-        self = try log.result(
-            builder.root ?? YAMLNode(.scalar(Scalar("", isPlain: true)), at: start))
+        self = try log.result(root ?? YAMLNode(.scalar(Scalar("", isPlain: true)), at: start))
     }
 }
 
-/// Builds the tree from events. It keeps a stack of the lists and maps that are not yet closed.
-private struct TreeBuilder {
-    let file: String
-    let log: DiagnosticLog
-    var root: YAMLNode?
-    private var open: [Open] = []
-    private var documents = 0
+private final class TreeParser {
+    private let text: String
+    private let file: String
+    private let log: DiagnosticLog
+    private let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
+    private var hasDocument = false
+    /// An error has occurred after which parsing cannot continue.
+    private var hasStopped = false
 
-    private struct Open {
-        let isMap: Bool
-        let location: SourceLocation
-        var elements: [YAMLNode] = []
-        var members: [YAMLMember] = []
-        var pendingName: (name: String, location: SourceLocation)?
-        var names: Set<String> = []
-    }
-
-    init(file: String, log: DiagnosticLog) {
+    init(_ text: String, at bytes: UnsafeRawPointer, file: String, log: DiagnosticLog) {
+        self.text = text
         self.file = file
         self.log = log
-    }
-
-    mutating func readEvents(of buffer: UnsafeBufferPointer<UInt8>, count: Int) {
-        let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
-        defer { parser.deallocate() }
         guard yaml_parser_initialize(parser) == 1 else { fatalError("libyaml: out of memory") }
-        defer { yaml_parser_delete(parser) }
         yaml_parser_set_encoding(parser, YAML_UTF8_ENCODING)
-        yaml_parser_set_input_string(parser, buffer.baseAddress, count)
-        while true {
-            var event = yaml_event_t()
-            guard yaml_parser_parse(parser, &event) == 1 else {
-                return reportSyntax(of: parser, in: buffer[..<count])
-            }
-            defer { yaml_event_delete(&event) }
-            if event.type == YAML_STREAM_END_EVENT || !handle(event) { return }
-        }
+        yaml_parser_set_input_string(
+            parser, bytes.assumingMemoryBound(to: UInt8.self), text.utf8.count)
     }
 
-    /// Returns false if parsing cannot continue.
-    private mutating func handle(_ event: yaml_event_t) -> Bool {
+    deinit {
+        yaml_parser_delete(parser)
+        parser.deallocate()
+    }
+
+    /// Reads the whole text, so that a second document is noticed.
+    func document() -> YAMLNode? { elements(depth: 0).first }
+
+    /// The next node. Nil at the end of a list, a map or the text, and after a fatal error.
+    private func next(depth: Int) -> YAMLNode? {
+        guard !hasStopped else { return nil }
+        var event = yaml_event_t()
+        guard yaml_parser_parse(parser, &event) == 1 else { return stopAtSyntaxError() }
+        defer { yaml_event_delete(&event) }
         let location = location(of: event.start_mark)
         switch event.type {
         case YAML_DOCUMENT_START_EVENT:
-            documents += 1
-            guard documents > 1 else { return true }
-            log.report("expected one document; remove the \"---\"", at: location, field: "")
-            return false
+            if hasDocument {
+                return stop("expected one document; remove the \"---\"", at: location)
+            }
+            hasDocument = true
+            return next(depth: depth)
+        case YAML_STREAM_START_EVENT, YAML_DOCUMENT_END_EVENT: return next(depth: depth)
         case YAML_SCALAR_EVENT:
             let scalar = event.data.scalar
             refuse(anchor: scalar.anchor, tag: scalar.tag, at: location)
             let bytes = UnsafeBufferPointer(start: scalar.value, count: scalar.length)
             let plain = scalar.style == YAML_PLAIN_SCALAR_STYLE
             let text = YAMLNode.Scalar(String(decoding: bytes, as: UTF8.self), isPlain: plain)
-            add(YAMLNode(.scalar(text), at: location))
-        case YAML_SEQUENCE_START_EVENT:
+            return YAMLNode(.scalar(text), at: location)
+        case YAML_SEQUENCE_START_EVENT where depth < YAMLNode.maximumDepth:
             let start = event.data.sequence_start
             refuse(anchor: start.anchor, tag: start.tag, at: location)
-            return push(Open(isMap: false, location: location))
-        case YAML_MAPPING_START_EVENT:
+            return YAMLNode(.list(elements(depth: depth + 1)), at: location)
+        case YAML_MAPPING_START_EVENT where depth < YAMLNode.maximumDepth:
             let start = event.data.mapping_start
             refuse(anchor: start.anchor, tag: start.tag, at: location)
-            return push(Open(isMap: true, location: location))
-        case YAML_SEQUENCE_END_EVENT, YAML_MAPPING_END_EVENT:
-            guard let closed = open.popLast() else { return false }
-            let content: YAMLNode.Content =
-                closed.isMap ? .map(closed.members) : .list(closed.elements)
-            add(YAMLNode(content, at: closed.location))
+            return YAMLNode(.map(members(depth: depth + 1)), at: location)
+        case YAML_SEQUENCE_START_EVENT, YAML_MAPPING_START_EVENT:
+            return stop("expected at most \(depth) levels of lists and maps", at: location)
         case YAML_ALIAS_EVENT:
-            log.report("aliases are not read; write the value out", at: location, field: "")
-            return false
-        default: break
+            return stop("aliases are not read; write the value out", at: location)
+        default: return nil
         }
-        return true
     }
 
-    private mutating func push(_ container: Open) -> Bool {
-        guard open.count < YAMLNode.maximumDepth else {
-            let message = "expected at most \(YAMLNode.maximumDepth) levels of lists and maps"
-            log.report(message, at: container.location, field: "")
-            return false
-        }
-        open.append(container)
-        return true
+    private func elements(depth: Int) -> [YAMLNode] {
+        var elements: [YAMLNode] = []
+        while let element = next(depth: depth) { elements.append(element) }
+        return elements
     }
 
-    /// Adds a finished node to the innermost open list or map. Without one, the node becomes the root.
-    private mutating func add(_ node: YAMLNode) {
-        guard var container = open.popLast() else {
-            root = node
-            return
-        }
-        if !container.isMap {
-            container.elements.append(node)
-        } else if let (name, location) = container.pendingName {
-            container.pendingName = nil
-            if container.names.insert(name).inserted {
-                container.members.append(YAMLMember(name, at: location, node))
-            } else {
-                log.report("\"\(name)\" is given twice", at: location, field: "")
+    private func members(depth: Int) -> [YAMLMember] {
+        var members: [YAMLMember] = []
+        var names: Set<String> = []
+        while let key = next(depth: depth), let value = next(depth: depth) {
+            guard let name = key.scalarText else {
+                log.report("expected a text as name, found \(key.kind)", at: key.location)
+                continue
             }
-        } else if case .scalar(let scalar) = node.content {
-            container.pendingName = (scalar.text, node.location)
-        } else {
-            log.report("expected a text as name, found \(node.kind)", at: node.location, field: "")
-            container.pendingName = ("", node.location)
+            if !names.insert(name).inserted {
+                log.report("\"\(name)\" is given twice", at: key.location)
+            }
+            members.append(YAMLMember(name, at: key.location, value))
         }
-        open.append(container)
+        return members
     }
 
-    private func refuse(
-        anchor: UnsafeMutablePointer<UInt8>?, tag: UnsafeMutablePointer<UInt8>?,
-        at location: SourceLocation
-    ) {
-        if anchor != nil {
-            log.report("anchors are not read; write the value out", at: location, field: "")
-        }
-        if tag != nil {
-            log.report("tags are not read; remove the \"!\"", at: location, field: "")
-        }
+    private func refuse(anchor: UnsafeRawPointer?, tag: UnsafeRawPointer?, at place: SourceLocation)
+    {
+        if anchor != nil { log.report("anchors are not read; write the value out", at: place) }
+        if tag != nil { log.report("tags are not read; remove the \"!\"", at: place) }
     }
 
-    private func reportSyntax(
-        of parser: UnsafeMutablePointer<yaml_parser_t>, in text: Slice<UnsafeBufferPointer<UInt8>>
-    ) {
+    private func stop(_ message: String, at location: SourceLocation) -> YAMLNode? {
+        log.report(message, at: location)
+        hasStopped = true
+        return nil
+    }
+
+    private func stopAtSyntaxError() -> YAMLNode? {
         let problem = parser.pointee.problem.map { String(cString: $0) } ?? "unreadable"
         let context = parser.pointee.context.map { " \(String(cString: $0))" } ?? ""
         let found = location(of: parser.pointee.problem_mark)
         let begun = location(of: parser.pointee.context_mark)
-        if isTab(at: found, in: text) {
-            log.report(
-                "expected YAML: a tab stands here; indent with spaces", at: found, field: "")
-        } else if context.contains("while parsing a flow"), begun.line < found.line {
-            // libyaml notices a missing closing bracket only many lines later. Report the position of the opening
-            // bracket instead.
-            log.report(
-                "expected YAML: \(problem)\(context), which begins here; missed in line \(found.line)",
-                at: begun, field: "")
-        } else {
-            log.report("expected YAML: \(problem)\(context)", at: found, field: "")
+        let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+        if lines.dropFirst(found.line - 1).first?.dropFirst(found.column - 1).first == "\t" {
+            return stop("expected YAML: a tab stands here; indent with spaces", at: found)
         }
-    }
-
-    private func isTab(
-        at place: SourceLocation, in text: Slice<UnsafeBufferPointer<UInt8>>
-    ) -> Bool {
-        let lines = text.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-        guard place.line <= lines.count else { return false }
-        let line = String(decoding: lines[place.line - 1], as: UTF8.self)
-        return line.dropFirst(place.column - 1).first == "\t"
+        let message = "expected YAML: \(problem)\(context)"
+        // libyaml notices a missing closing bracket only many lines later. Report the position of the opening bracket
+        // instead.
+        if context.contains("while parsing a flow"), begun.line < found.line {
+            return stop("\(message), which begins here; missed in line \(found.line)", at: begun)
+        }
+        return stop(message, at: found)
     }
 
     private func location(of mark: yaml_mark_t) -> SourceLocation {

@@ -66,11 +66,7 @@ public struct YAMLReader {
 
     /// A duration such as `500ms`, `30s`, `10m` or `2h`, at most about a year.
     public func duration() -> Duration? {
-        if case .scalar(let scalar) = node.content,
-            let duration = Duration(shortForm: scalar.text[...])
-        {
-            return duration
-        }
+        if let duration = Duration(shortForm: node.scalarText?[...] ?? "") { return duration }
         reportExpected("a duration such as 500ms, 30s, 10m or 2h")
         return nil
     }
@@ -112,7 +108,8 @@ public struct YAMLReader {
         return YAMLFields(reader: self, known: known)
     }
 
-    func child(_ name: String, _ value: YAMLNode) -> YAMLReader {
+    /// The reader for a value below this node.
+    public func child(_ name: String, _ value: YAMLNode) -> YAMLReader {
         YAMLReader(value, field: path(name), log: log)
     }
 
@@ -141,10 +138,6 @@ public struct YAMLFields {
     }
 }
 
-extension Character {
-    fileprivate var isASCIIDigit: Bool { isASCII && isWholeNumber }
-}
-
 @available(*, unavailable)
 extension YAMLReader: Sendable {}
 @available(*, unavailable)
@@ -158,7 +151,7 @@ extension Duration {
         ]
         for unit in units where text.hasSuffix(unit.suffix) {
             let digits = text.dropLast(unit.suffix.count)
-            guard digits.allSatisfy(\.isASCIIDigit), let count = Int64(digits),
+            guard digits.allSatisfy(\.isNumber), let count = Int64(digits),
                 count <= 32_000_000_000 / unit.milliseconds
             else { continue }
             self = .milliseconds(count * unit.milliseconds)

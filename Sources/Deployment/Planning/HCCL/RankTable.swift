@@ -35,7 +35,7 @@ public struct RankTable: Hashable, Sendable {
         public let hostAddress: String
         /// The super pod of the node. Version 1.2 requires it.
         public let superPod: String?
-        public let devices: [Device]
+        public internal(set) var devices: [Device]
 
         public init(id: String, hostAddress: String, superPod: String?, devices: [Device]) {
             self.id = id
@@ -55,54 +55,37 @@ public struct RankTable: Hashable, Sendable {
     /// - Throws: the first missing or duplicate value.
     public init(version: Version, servers: [Server]) throws(RankTableFailure) {
         self.version = version
-        let pods = version == .superPods ? servers.map(\.superPod) : []
-        var order: [String?] = []
-        for pod in pods where !order.contains(pod) { order.append(pod) }
-        let together =
-            version == .servers
-            ? servers : order.flatMap { pod in servers.filter { $0.superPod == pod } }
-        self.servers = together.map { server in
-            Server(
-                id: server.id, hostAddress: server.hostAddress, superPod: server.superPod,
-                devices: server.devices.sorted { $0.id < $1.id })
+        let byPod = servers.map(\.superPod).uniqued.flatMap { pod in
+            servers.filter { $0.superPod == pod }
         }
+        var sorted = version == .servers ? servers : byPod
+        for index in sorted.indices { sorted[index].devices.sort { $0.id < $1.id } }
+        self.servers = sorted
         if let failure = Self.failures(version: version, servers: servers).first { throw failure }
     }
 
     /// All reasons why these servers cannot form a rank table. Empty if there are none.
     public static func failures(version: Version, servers: [Server]) -> [RankTableFailure] {
         guard !servers.isEmpty else { return [.noServers] }
-        let podCount = Set(servers.map(\.superPod)).count
-        return servers.enumerated().flatMap { index, server -> [RankTableFailure] in
-            var found: [RankTableFailure] = []
-            if server.id.isEmpty || server.id.count > 64 { found.append(.unfitServerID(server.id)) }
-            if servers[..<index].contains(where: { $0.id == server.id }) {
-                found.append(.serverTwice(server.id))
+        let needsAddress = version == .servers || Set(servers.map(\.superPod)).count > 1
+        var found: [RankTableFailure] = []
+        var ids: Set<String> = []
+        for server in servers {
+            let id = server.id
+            if id.isEmpty || id.count > 64 { found.append(.unfitServerID(id)) }
+            if !ids.insert(id).inserted { found.append(.serverTwice(id)) }
+            if server.devices.isEmpty { found.append(.noDevices(id)) }
+            if version == .superPods, server.superPod == nil { found.append(.noSuperPod(id)) }
+            var dies: Set<Int> = []
+            for die in server.devices.sorted(by: { $0.id < $1.id }) {
+                if !dies.insert(die.id).inserted { found.append(.deviceTwice(id, die.id)) }
+                if version == .superPods, die.superPodDevice == nil {
+                    found.append(.noSuperPodDevice(id, die.id))
+                }
+                if needsAddress, die.address == nil { found.append(.noDeviceAddress(id, die.id)) }
             }
-            if server.devices.isEmpty { found.append(.noDevices(server.id)) }
-            if version == .superPods, server.superPod == nil {
-                found.append(.noSuperPod(server.id))
-            }
-            let needsAddress = version == .servers || podCount > 1
-            return found + failures(of: server, version, needsAddress: needsAddress)
         }
-    }
-
-    private static func failures(
-        of server: Server, _ version: Version, needsAddress: Bool
-    ) -> [RankTableFailure] {
-        var known: Set<Int> = []
-        return server.devices.sorted { $0.id < $1.id }.flatMap { die -> [RankTableFailure] in
-            var found: [RankTableFailure] = []
-            if !known.insert(die.id).inserted { found.append(.deviceTwice(server.id, die.id)) }
-            if version == .superPods, die.superPodDevice == nil {
-                found.append(.noSuperPodDevice(server.id, die.id))
-            }
-            if needsAddress, die.address == nil {
-                found.append(.noDeviceAddress(server.id, die.id))
-            }
-            return found
-        }
+        return found
     }
 
     public var json: JSONValue {
@@ -110,49 +93,30 @@ public struct RankTable: Hashable, Sendable {
         let list = servers.map { server in
             let devices = server.devices.map { die in
                 defer { rank += 1 }
-                return json(die, rank: rank)
+                return object([
+                    "device_id": String(die.id), "super_device_id": die.superPodDevice?.description,
+                    "device_ip": die.address, "rank_id": String(rank),
+                ])
             }
-            var members = [JSONValue.Member("server_id", .string(server.id))]
-            if version == .superPods {
-                members.append(JSONValue.Member("host_ip", .string(server.hostAddress)))
-            }
-            members.append(JSONValue.Member("device", .array(devices)))
-            return JSONValue.object(members)
+            return object([
+                "server_id": server.id, "host_ip": server.hostAddress, "device": devices,
+            ])
         }
-        var members = [
-            JSONValue.Member("status", "completed"),
-            JSONValue.Member("version", .string(version.rawValue)),
-            JSONValue.Member("server_count", .string(String(servers.count))),
-            JSONValue.Member("server_list", .array(list)),
-        ]
-        if version == .superPods {
-            members.append(JSONValue.Member("super_pod_list", .array(superPods)))
+        let pods = servers.compactMap(\.superPod).uniqued.map { pod in
+            let ids = servers.filter { $0.superPod == pod }.map { object(["server_id": $0.id]) }
+            return object(["super_pod_id": pod, "server_list": ids])
         }
-        return .object(members)
+        return object([
+            "status": "completed", "version": version.rawValue,
+            "server_count": String(servers.count), "server_list": list, "super_pod_list": pods,
+        ])
     }
 
-    private func json(_ die: Device, rank: Int) -> JSONValue {
-        var members = [JSONValue.Member("device_id", .string(String(die.id)))]
-        if version == .superPods, let place = die.superPodDevice {
-            members.append(JSONValue.Member("super_device_id", .string(String(place))))
-        }
-        if let address = die.address {
-            members.append(JSONValue.Member("device_ip", .string(address)))
-        }
-        members.append(JSONValue.Member("rank_id", .string(String(rank))))
-        return .object(members)
-    }
-
-    private var superPods: [JSONValue] {
-        var order: [String] = []
-        for case let pod? in servers.map(\.superPod) where !order.contains(pod) {
-            order.append(pod)
-        }
-        return order.map { pod in
-            let members = servers.filter { $0.superPod == pod }
-            let ids = members.map { server -> JSONValue in ["server_id": .string(server.id)] }
-            return ["super_pod_id": .string(pod), "server_list": .array(ids)]
-        }
+    /// An object without the members that are nil or that this version does not have.
+    private func object(_ members: KeyValuePairs<String, (any Encodable)?>) -> JSONValue {
+        let unknown = version == .servers ? ["super_device_id", "host_ip", "super_pod_list"] : []
+        let known = members.filter { !unknown.contains($0.key) }
+        return .object(known.compactMap { name, value in value.map { .init(name, $0.json) } })
     }
 }
 

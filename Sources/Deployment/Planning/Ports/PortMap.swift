@@ -38,7 +38,7 @@ public struct PortMap: Hashable, Sendable {
         searched =
             claims.filter(\.isSearched)
             + (profile.store == nil
-                ? [] : [PortClaim(PortZone.memfabric.ports, "memfabric", isSearched: true)])
+                ? [] : [PortClaim(memfabricPorts, "memfabric", isSearched: true)])
         // A separate store already uses its port when the engines start.
         let taken = profile.store?.process == .standalone ? shape?.storePort : nil
         mustBeFree = claims.filter {
@@ -73,38 +73,24 @@ extension PlannedGroup {
     }
 }
 
-/// Port ranges from which other programs take random ports.
-enum PortZone: CaseIterable {
-    case memfabric, ephemeral
-
-    var ports: ClosedRange<Int> {
-        switch self {
-        case .memfabric: 15000...25000
-        case .ephemeral: 32768...60999
-        }
-    }
-
-    var owner: String {
-        switch self {
-        case .memfabric: "MemFabric chooses random ports for the devices"
-        case .ephemeral: "Linux chooses ports for outgoing connections, except reserved ports"
-        }
-    }
-}
+private let memfabricPorts = 15000...25000
 
 extension Profile {
     /// One warning for every fixed port that another program may take first. Such ports do not prevent a plan, because
     /// the published port of the store is one of them.
     public var portWarnings: [String] {
         let claims = groupShapes.flatMap { $0.claims(ofMaster: true) } + routerClaims
-        var told: Set<String> = []
+        var zones = [
+            (32768...60999, "Linux chooses ports for outgoing connections, except reserved ports")
+        ]
+        if store != nil {
+            zones.append((memfabricPorts, "MemFabric chooses random ports for the devices"))
+        }
         return claims.filter { !$0.isSearched }.flatMap { claim in
-            PortZone.allCases.filter { zone in
-                (zone != .memfabric || store != nil) && zone.ports.overlaps(claim.ports)
-            }.map { zone in
+            zones.filter { $0.0.overlaps(claim.ports) }.map { ports, owner in
                 "\(claim.purpose) uses port \(claim.ports.lowerBound), which may be taken: from "
-                    + "\(zone.ports.lowerBound) to \(zone.ports.upperBound), \(zone.owner)"
+                    + "\(ports.lowerBound) to \(ports.upperBound), \(owner)"
             }
-        }.filter { told.insert($0).inserted }
+        }.uniqued
     }
 }

@@ -48,25 +48,21 @@ public enum DialectRefusal: Error, Hashable, Sendable, CustomStringConvertible {
 
 /// The environment and arguments of one role for a version of SGLang.
 public struct TranslatedRole: Hashable, Sendable {
-    public let environment: [NamedValue]
-    public let arguments: [Argument]
+    public var environment: [NamedValue] = []
+    public var arguments: [Argument] = []
     /// First those of the environment, then those of the command.
-    public let translations: [Translation]
+    public var translations: [Translation] = []
 }
 
 extension Version {
     /// The newest SGLang whose parser was compared with the translation table.
-    public static let newestDialect: Version = {
-        guard let version = Version(DialectTable.newestRead) else { fatalError("no version") }
-        return version
-    }()
+    public static let newestDialect = Version(known: DialectTable.newestRead)
 }
 
 extension Profile {
     /// The environment and arguments of a role without translation.
     public func untranslated(_ role: RoleProfile) -> TranslatedRole {
-        TranslatedRole(
-            environment: environment(of: role), arguments: arguments(of: role), translations: [])
+        TranslatedRole(environment: environment(of: role), arguments: arguments(of: role))
     }
 
     /// The environment and arguments of a role for that version of SGLang.
@@ -76,12 +72,30 @@ extension Profile {
         if let range = sglang, range.isAbove(version) {
             throw .tooOld(profile: name, range: range, version: version)
         }
-        var translator = Translator(version: version)
-        let environment = try translator.environment(environment(of: role))
-        let arguments = try translator.arguments(arguments(of: role))
-        return TranslatedRole(
-            environment: environment, arguments: arguments,
-            translations: translator.translations)
+        let written = untranslated(role)
+        let rules = DialectTable.rules.filter { from, rule in
+            version >= from && rule.companion.map { written.arguments.named([$0]) != nil } ?? true
+        }.map { $0.rule }
+        var translations: [Translation] = []
+        func translate(_ old: Argument) throws(DialectRefusal) -> [Argument] {
+            guard let rule = rules.first(where: { $0.names.contains(old.flag) }) else {
+                return [old]
+            }
+            let words = try rule.words(for: old, in: version)
+            let text = words.isEmpty ? nil : words.joined(separator: " ")
+            translations.append(
+                Translation(flag: old.flag, action: rule.action, replacement: text, why: rule.why))
+            return Argument.list(words)
+        }
+        var result = TranslatedRole()
+        // A rule can remove a variable, but cannot replace it.
+        for variable in written.environment
+        where try !translate(Argument(variable.name, [variable.value])).isEmpty {
+            result.environment.append(variable)
+        }
+        for argument in written.arguments { result.arguments += try translate(argument) }
+        result.translations = translations
+        return result
     }
 
     /// A warning if the translation for that version may be incomplete. Nil if it is reliable.
@@ -90,67 +104,5 @@ extension Profile {
         guard version > .newestDialect else { return nil }
         return "SGLang \(version) is newer than \(Version.newestDialect), the newest version that "
             + "glm-agent knows: the arguments are those of \(Version.newestDialect)"
-    }
-}
-
-private struct Translator {
-    let version: Version
-    var translations: [Translation] = []
-
-    mutating func environment(_ values: [NamedValue]) throws(DialectRefusal) -> [NamedValue] {
-        var kept: [NamedValue] = []
-        for variable in values {
-            let written = Argument(variable.name, [variable.value])
-            let names = try translate(written, DialectTable.environment, beside: [])
-            kept += names.map { NamedValue($0.flag, $0.values.first ?? "") }
-        }
-        return kept
-    }
-
-    mutating func arguments(_ arguments: [Argument]) throws(DialectRefusal) -> [Argument] {
-        let flags = Set(arguments.map(\.flag))
-        var kept: [Argument] = []
-        for argument in arguments {
-            kept += try translate(argument, DialectTable.arguments, beside: flags)
-        }
-        return kept
-    }
-
-    private mutating func translate(
-        _ argument: Argument, _ rules: [DialectRule], beside flags: Set<String>
-    ) throws(DialectRefusal) -> [Argument] {
-        let rule = rules.first {
-            $0.names.contains(argument.flag) && $0.applies(to: version, beside: flags)
-        }
-        guard let rule else { return [argument] }
-        let new = try replacement(of: argument, by: rule)
-        let words = new.flatMap { [$0.flag] + $0.values }
-        translations.append(
-            Translation(
-                flag: argument.flag, action: rule.action,
-                replacement: words.isEmpty ? nil : words.joined(separator: " "), why: rule.why))
-        return new
-    }
-
-    private func replacement(
-        of argument: Argument, by rule: DialectRule
-    ) throws(DialectRefusal) -> [Argument] {
-        switch rule.replacement {
-        case .nothing: return []
-        case .nothingFor(let values):
-            let value = argument.values.joined(separator: " ")
-            if values.contains(value) { return [] }
-            throw .unknownValue(
-                flag: argument.flag, value: value, version: version, known: values)
-        case .name(let name): return [Argument(name, argument.values)]
-        case .arguments(let arguments): return arguments
-        case .values(let name, let values):
-            let old = argument.values.joined(separator: " ")
-            if let new = values[old] { return [Argument(name, [new])] }
-            throw .unknownValue(
-                flag: argument.flag, value: old, version: version, known: values.keys.sorted())
-        case .none:
-            throw .noTranslation(flag: argument.flag, version: version, why: rule.why)
-        }
     }
 }

@@ -17,56 +17,43 @@ public enum DialectAction: String, Codable, Hashable, Sendable {
 }
 
 struct DialectRule {
-    /// The first version to which the rule applies.
-    let from: Version
-    let action: DialectAction
     /// The names of the argument, or the environment variable.
     let names: [String]
-    /// The rule applies only if this other argument is present or absent.
-    let condition: Condition
-    let replacement: Replacement
+    let action: DialectAction
+    /// The words of the new arguments. `*` stands for the value. Empty if the argument is omitted.
+    let replacement: [String]
+    /// The new value for every old value that can be translated. Nil if the values stay the same.
+    let values: [String: String]?
+    /// The rule applies only if this other argument is present.
+    let companion: String?
     /// What SGLang changed, and the source of this information.
     let why: String
 
-    enum Condition {
-        case always
-        case with([String])
-        case without([String])
-    }
-
-    enum Replacement {
-        case nothing
-        /// The argument is omitted if its value is one of these, because they are now the default.
-        case nothingFor([String])
-        /// The same values under another name.
-        case name(String)
-        /// These arguments replace the old one, whatever its values were.
-        case arguments([Argument])
-        /// Another name, with a new value for every known old value.
-        case values(String, [String: String])
-        /// There is no equivalent.
-        case none
-    }
+    static let aliasRemoved = "0.5.20 removed the deprecated alias"
 
     init(
-        _ from: String, _ action: DialectAction, _ names: [String], when: Condition = .always,
-        instead replacement: Replacement, why: String
+        _ names: String, _ action: DialectAction, to replacement: String = "",
+        values: [String: String]? = nil, with companion: String? = nil, _ why: String = aliasRemoved
     ) {
-        guard let version = Version(from) else { fatalError("\(from) in the table is no version") }
-        self.from = version
+        self.names = names.words
         self.action = action
-        self.names = names
-        condition = when
-        self.replacement = replacement
+        self.replacement = replacement.words
+        self.values = values
+        self.companion = companion
         self.why = why
     }
 
-    func applies(to version: Version, beside flags: Set<String>) -> Bool {
-        guard version >= from else { return false }
-        switch condition {
-        case .always: return true
-        case .with(let names): return !flags.isDisjoint(with: names)
-        case .without(let names): return flags.isDisjoint(with: names)
+    /// The words that replace an argument.
+    func words(for argument: Argument, in version: Version) throws(DialectRefusal) -> [String] {
+        if action == .refused {
+            throw .noTranslation(flag: argument.flag, version: version, why: why)
         }
+        if let values, values[argument.text] == nil {
+            throw .unknownValue(
+                flag: argument.flag, value: argument.text, version: version,
+                known: values.keys.sorted())
+        }
+        let new = values?[argument.text].map { [$0] } ?? argument.values
+        return replacement.flatMap { $0 == "*" ? new : [$0] }
     }
 }

@@ -2,21 +2,17 @@
 
 import Base
 
-/// The programs of SGLang, each with the words that start it.
-enum RecipeProgram: CaseIterable {
-    case engine, router, benchmark
-
-    var names: [String] {
-        switch self {
-        case .engine: ["sglang.launch_server", "sglang serve"]
-        case .router: ["sglang_router.launch_router", "sgl-router", "sglang-router", "smg"]
-        case .benchmark: ["sglang.bench_serving", "sglang.benchmark.serving"]
-        }
-    }
-}
-
 struct FoundCommand {
-    let program: RecipeProgram
+    enum Program { case engine, router, benchmark }
+
+    private static let programs: [String: Program] = [
+        "sglang.launch_server": .engine, "sglang serve": .engine,
+        "sglang_router.launch_router": .router, "sgl-router": .router, "sglang-router": .router,
+        "smg": .router,
+        "sglang.bench_serving": .benchmark, "sglang.benchmark.serving": .benchmark,
+    ]
+
+    let program: Program
     /// The line on the page.
     let line: Int
     /// The address of the node that runs the command, as the script writes it. Nil if the script does not ask for it.
@@ -28,43 +24,26 @@ struct FoundCommand {
 
     /// Nil if the words start none of the known programs.
     init?(_ words: [String], line: Int, host: String?, environment: [NamedValue]) {
-        let pairs = zip([""] + words, words).map { "\($0) \($1)" }
-        let programs = RecipeProgram.allCases.compactMap { program in
-            words.indices.first {
-                program.names.contains(words[$0]) || program.names.contains(pairs[$0])
-            }.map { (program: program, place: $0) }
+        let named = zip([""] + words, words).map {
+            Self.programs[$1] ?? Self.programs["\($0) \($1)"]
         }
-        guard let found = programs.first else { return nil }
-        let flags = words[found.place...].firstIndex { $0.hasPrefix("--") } ?? words.endIndex
-        program = found.program
+        guard let place = named.firstIndex(where: { $0 != nil }), let program = named[place] else {
+            return nil
+        }
+        let flags = words[place...].firstIndex { $0.hasPrefix("--") } ?? words.endIndex
+        self.program = program
         self.line = line
         self.host = host
         self.environment = environment
         command = Array(words[..<flags])
-        arguments = Self.arguments(words[flags...])
+        // The last value of a repeated argument counts, as for SGLang's parser.
+        let all = Argument.list(Array(words[flags...]))
+        arguments = all.map(\.flag).uniqued.compactMap { flag in all.last { $0.flag == flag } }
     }
 
-    /// Splits `--dtype=half --cuda-graph-bs 1 2` into arguments. The last value of a repeated argument counts, as for
-    /// SGLang's parser.
-    private static func arguments(_ words: ArraySlice<String>) -> [Argument] {
-        var arguments: [Argument] = []
-        for word in words {
-            if word.hasPrefix("--") {
-                let parts = word.split(separator: "=", maxSplits: 1).map(String.init)
-                arguments.append(Argument(parts[0], Array(parts.dropFirst())))
-            } else if let last = arguments.popLast() {
-                arguments.append(Argument(last.flag, last.values + [word]))
-            }
-        }
-        return arguments.map(\.flag).uniqued.compactMap { flag in
-            arguments.last { $0.flag == flag }
-        }
-    }
+    var role: Role { value(["--disaggregation-mode"]).flatMap(Role.init(rawValue:)) ?? .mixed }
 
-    /// The first value of an argument that has one of these names.
-    func value(_ names: [String]) -> String? {
-        arguments.first { names.contains($0.flag) }?.values.first
-    }
+    func value(_ names: [String]) -> String? { arguments.value(names) }
 
     /// Counts and ports. Nil for any other number.
     func number(_ names: [String]) -> Int? { value(names).flatMap { UInt16($0) }.map(Int.init) }

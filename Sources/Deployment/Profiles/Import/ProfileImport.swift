@@ -23,13 +23,13 @@ extension Profile {
             let words = text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
             remarks.report(
                 "\(message): \(words.prefix(80))",
-                at: SourceLocation(file: file, line: line, column: 1), field: "", as: .warning)
+                at: SourceLocation(file: file, line: line, column: 1), as: .warning)
         }
         let findings = ScriptFindings(page, report: report)
         guard let engine = findings.commands.first(where: { $0.program == .engine }) else {
             remarks.report(
                 "there is no command that starts SGLang, such as python3 -m sglang.launch_server",
-                at: SourceLocation(file: file, line: 1, column: 1), field: "")
+                at: SourceLocation(file: file, line: 1, column: 1))
             return try remarks.result(nil)
         }
         let hardware = page.facts["Hardware"] ?? "Atlas 800I A3"
@@ -37,10 +37,9 @@ extension Profile {
         var profile = Profile(
             name: name, model: page.facts["Model"] ?? engine.value(["--served-model-name"]) ?? name,
             hardware: hardware, cards: 1, devicesPerCard: hasSingleDie ? 1 : 2,
-            quantization: page.facts["Quantization"], command: engine.command, paths: [],
+            quantization: page.facts["Quantization"], command: engine.command,
             sysctl: findings.sysctl, governor: findings.governor, unset: findings.unset,
-            source: findings.source, environment: [], arguments: [], roles: [], deviations: [],
-            notes: [])
+            source: findings.source)
         profile.addRoles(findings, report)
         profile.addServices(findings, report)
         profile.cards = profile.cardsInUse
@@ -52,20 +51,14 @@ extension Profile {
         return profile
     }
 
-    private mutating func addRoles(
-        _ findings: ScriptFindings, _ report: RecipeReport
-    ) {
+    private mutating func addRoles(_ findings: ScriptFindings, _ report: RecipeReport) {
         let engines = findings.commands.filter { $0.program == .engine }
         for role in [Role.prefill, .decode, .mixed] {
-            let commands = engines.filter { ImportedRole.role(of: $0) == role }
-            guard var imported = ImportedRole(role, commands, paths: paths) else { continue }
-            roles.append(imported.profile(hosts: findings.hosts, report: report))
-            deviations += imported.deviations
-            paths = imported.paths
-            if let port = imported.storePort, store == nil {
-                store = StoreProfile(
-                    port: port, process: .owner, command: StoreProfile.standardCommand)
-            }
+            let commands = engines.filter { $0.role == role }
+            if commands.isEmpty { continue }
+            var imported = ImportedRole(role: role, commands: commands, profile: self)
+            imported.add(hosts: findings.hosts, report: report)
+            self = imported.profile
         }
         // What all roles have in common is written once.
         guard roles.count > 1 else { return }
@@ -85,10 +78,10 @@ extension Profile {
         var conditions: [String] = []
         if flags.contains(where: { oldest.refusal(of: $0) != nil && newest.refusal(of: $0) == nil })
         {
-            conditions.append(">" + oldest.program.split(separator: " ")[1])
+            conditions.append(">\(oldest.version)")
         }
         let removed = flags.filter { newest.refusal(of: $0) != nil }
-        let rules = DialectTable.arguments.filter { !$0.names.allSatisfy { !removed.contains($0) } }
+        let rules = DialectTable.rules.filter { $0.rule.names.contains(where: removed.contains) }
         if let end = rules.map(\.from).min() { conditions.append("<\(end)") }
         return VersionRange(conditions.joined(separator: " "))
     }

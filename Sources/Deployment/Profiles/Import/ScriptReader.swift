@@ -2,7 +2,6 @@
 // for each address with which it compares the address of its node, so every node gets its own commands.
 
 import Base
-import YAML
 
 /// Receives a line of the page and why a person must look at it.
 typealias RecipeReport = (_ line: Int, _ message: String) -> Void
@@ -53,22 +52,13 @@ struct ScriptReader {
     let report: RecipeReport
 
     private let parts = ShellParts()
-    private(set) var commands: [FoundCommand] = []
-    private var variables: [String: [String]] = [:]
-    private var exported: [String] = []
+    var commands: [FoundCommand] = []
+    var variables: [String: [String]] = [:]
+    var exported: [String] = []
     /// What the last `echo` has printed.
-    private var output = ""
+    var output = ""
     /// The number of commands that may still be followed, so that every script ends.
-    private var patience = 100_000
-
-    init(
-        host: String?, findings: ScriptFindings,
-        report: @escaping RecipeReport
-    ) {
-        self.host = host
-        self.findings = findings
-        self.report = report
-    }
+    var stepsLeft = 100_000
 
     private enum Flow { case next, leaveLoop, end }
 
@@ -83,23 +73,17 @@ struct ScriptReader {
 
     private mutating func follow(_ statements: [ShellStatement]) -> Flow {
         for statement in statements {
-            patience -= 1
-            guard patience > 0 else { return .end }
+            stepsLeft -= 1
+            guard stepsLeft > 0 else { return .end }
             let flow =
                 switch statement {
                 case .command(let command): follow(command)
-                case .choice(let branches): follow(branches)
+                case .choice(let condition, let then, let otherwise):
+                    follow(isTrue(condition) ? then : otherwise)
                 case .loop(let header, let body): follow(header, body)
                 }
             if flow != .next { return flow }
         }
-        return .next
-    }
-
-    private mutating func follow(
-        _ branches: [(condition: [ShellCommand], body: [ShellStatement])]
-    ) -> Flow {
-        for branch in branches where isTrue(branch.condition) { return follow(branch.body) }
         return .next
     }
 

@@ -48,10 +48,10 @@ public struct EngineArguments: Hashable, Sendable {
     public init(parsing argv: [String], as version: String? = nil) throws(ArgumentError) {
         let flags = try FlagList(parsing: argv)
         let known = CommandGrammar.engines.filter {
-            version == nil || $0.program == "SGLang \(version ?? "")"
+            version == nil || $0.version.description == version
         }
         guard !known.isEmpty else {
-            let all = CommandGrammar.engines.map(\.program).joined(separator: ", ")
+            let all = CommandGrammar.engines.map { "SGLang \($0.version)" }.joined(separator: ", ")
             throw .check("GLM_REHEARSAL_SGLANG is '\(version ?? "")'; known are \(all)")
         }
         try flags.check(by: known)
