@@ -8,6 +8,7 @@ public import Consensus
 public import Membership
 import CBOR
 import ClusterState
+import Diagnosis
 import WireProtocol
 
 /// One node.

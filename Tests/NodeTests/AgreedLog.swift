@@ -65,6 +65,16 @@ struct AgreedLog {
  reports: controller?.reports.all ?? [:], at: now, wall: wall)
     }
 
+    /// The input of a part on a node that has applied the same log and does not lead.
+    var viewOfFollower: NodeView {
+        let follower = Raft(
+            configuration: RaftConfiguration(), local: configuration.local, bootstrap: nil,
+            restored: .empty, seed: 1, at: now)
+        return NodeView(
+            configuration: configuration, agreed: applied, consensus: follower, nodes: present,
+            at: now, wall: wall)
+    }
+
     /// All nodes in the file are present.
     private var present: KnownNodes {
         let roster = applied.state.roster
