@@ -69,6 +69,12 @@ import Testing
         #expect(throws: CBORError.self) { try CBORValue(decoding: nested(1_000_000)) }
     }
 
+    @Test func `values that outgrow the first buffer are written completely`() throws {
+        let texts = (0..<40).map { String(repeating: "é", count: $0 * $0) }
+        #expect(try [String](decoding: texts.encoded) == texts)
+        #expect(try [Int](decoding: Array(0..<2000).encoded) == Array(0..<2000))
+    }
+
     @Test func `bytes after the value are an error`() {
         #expect(throws: CBORError.trailingBytes(count: 2)) {
             try CBORValue(decoding: [0x80, 0x00, 0x00])

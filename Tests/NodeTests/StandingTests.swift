@@ -235,7 +235,7 @@ import Testing
     @Test func `while a group waits for a lost node, the status names the spare for its rank`()
         throws
     {
-        var cluster = try settled(nodes: 5)
+        var cluster = try settled(nodes: 5, hangChance: 1)
         let spare = cluster.spare
         let lost = try cluster.nodes(of: "decode-0")[0]
         cluster.simulation.crashHost(lost)
@@ -245,7 +245,7 @@ import Testing
     }
 
     @Test func `if no rank runs any more, the status says when the spare takes over`() throws {
-        var cluster = try settled(nodes: 5)
+        var cluster = try settled(nodes: 5, hangChance: 1)
         let spare = cluster.spare
         let lost = try cluster.nodes(of: "decode-0")[1]
         cluster.simulation.crashHost(lost)

@@ -135,7 +135,7 @@ extension String: CBORCodable {
         var text = self
         text.withUTF8 { content in
             output.head(.text(count: content.count))
-            output.bytes.append(contentsOf: content)
+            output.append(content)
         }
     }
 
@@ -153,7 +153,7 @@ public struct ByteString: CBORCodable {
 
     public func write(to output: inout CBORWriter) {
         output.head(.bytes(count: bytes.count))
-        output.bytes += bytes
+        bytes.withUnsafeBufferPointer { output.append($0) }
     }
 
     public init(item: inout CBORReader) throws(CBORError) {

@@ -78,6 +78,15 @@ public struct CBORReader {
     /// Reads a head. It also passes the content of a string.
     mutating func head() throws(CBORError) -> CBORHead {
         start = offset
+        // Most heads are small numbers or begin short arrays. They have one byte and need no call of libcbor.
+        if bytesLeft > 0, input[start] & 0x7F < 24 {
+            offset += 1
+            let first = input[start]
+            if first < 24 { return .unsigned(UInt64(first)) }
+            let count = Int(first & 0x7F)
+            guard count <= bytesLeft else { throw .malformed(offset: start) }
+            return .array(count: count)
+        }
         let head = input.withUnsafeBufferPointer { [offset] buffer in
             glm_cbor_next(buffer.baseAddress?.advanced(by: offset), buffer.count - offset)
         }
@@ -105,9 +114,10 @@ public struct CBORReader {
 
     /// The content of the text whose head was read last.
     func text(_ count: Int) throws(CBORError) -> String {
-        let text = input[offset - count..<offset].withUnsafeBufferPointer { content -> String? in
+        let text = input.withUnsafeBufferPointer { buffer -> String? in
+            let content = UnsafeBufferPointer(rebasing: buffer[offset - count..<offset])
             // ASCII is always valid, and this initializer is the faster one.
-            content.allSatisfy { $0 < 0x80 }
+            return content.allSatisfy { $0 < 0x80 }
                 ? String(decoding: content, as: UTF8.self)
                 : String(validating: content, as: UTF8.self)
         }

@@ -15,13 +15,14 @@ import CLibcbor
 }
 
 /// Appends items to bytes.
-public struct CBORWriter {
-    var bytes: [UInt8] = []
+public struct CBORWriter: ~Copyable {
+    /// Most messages fit into the first buffer.
+    private var buffer = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 512)
+    private var length = 0
 
-    init() {
-        // Most messages are shorter than this.
-        bytes.reserveCapacity(128)
-    }
+    deinit { buffer.deallocate() }
+
+    var bytes: [UInt8] { Array(UnsafeBufferPointer(rebasing: buffer[..<length])) }
 
     /// Writes a record, or a choice if the first field is its number.
     public mutating func record<each Field: CBORCodable>(_ fields: repeat each Field) {
@@ -33,19 +34,35 @@ public struct CBORWriter {
 
     @usableFromInline mutating func head(_ head: CBORHead) {
         // A head has at most nine bytes.
-        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 9) { buffer in
-            let (start, size) = (buffer.baseAddress, buffer.count)
-            let length: Int =
-                switch head {
-                case .unsigned(let value): cbor_encode_uint(value, start, size)
-                case .negative(let value): cbor_encode_negint(value, start, size)
-                case .bytes(let count): cbor_encode_bytestring_start(count, start, size)
-                case .text(let count): cbor_encode_string_start(count, start, size)
-                case .array(let count): cbor_encode_array_start(count, start, size)
-                case .bool(let value): cbor_encode_bool(value, start, size)
-                case .null: cbor_encode_null(start, size)
-                }
-            for index in 0..<length { bytes.append(buffer[index]) }
+        let size = 9
+        let start = room(for: size).baseAddress
+        let written: Int =
+            switch head {
+            case .unsigned(let value): cbor_encode_uint(value, start, size)
+            case .negative(let value): cbor_encode_negint(value, start, size)
+            case .bytes(let count): cbor_encode_bytestring_start(count, start, size)
+            case .text(let count): cbor_encode_string_start(count, start, size)
+            case .array(let count): cbor_encode_array_start(count, start, size)
+            case .bool(let value): cbor_encode_bool(value, start, size)
+            case .null: cbor_encode_null(start, size)
+            }
+        length += written
+    }
+
+    /// Appends the content of a string.
+    mutating func append(_ content: UnsafeBufferPointer<UInt8>) {
+        let written = room(for: content.count).initialize(fromContentsOf: content)
+        length += written
+    }
+
+    /// The unused part of the buffer. It has at least `count` bytes.
+    private mutating func room(for count: Int) -> UnsafeMutableBufferPointer<UInt8> {
+        if buffer.count - length < count {
+            let larger = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 2 * length + count)
+            _ = larger.initialize(fromContentsOf: buffer[..<length])
+            buffer.deallocate()
+            buffer = larger
         }
+        return UnsafeMutableBufferPointer(rebasing: buffer[length...])
     }
 }

@@ -67,7 +67,7 @@ static inline void glm_cbor_on_null(void *context) {
 }
 
 /// The next item of the input; a string comes with its length, and its content are the last bytes consumed;
-/// arrays and maps come with their count.
+/// arrays come with their count.
 static inline struct glm_cbor_head glm_cbor_next(const uint8_t *source, size_t length) {
     struct glm_cbor_head head = {GLM_CBOR_OTHER, 0, 0};
     struct cbor_callbacks callbacks = cbor_empty_callbacks;
