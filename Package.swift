@@ -77,7 +77,9 @@ let primitives =
 
 // What a node with NPUs is, and what the logs of its engines say.
 let ascend =
-    module("Ascend", in: "Ascend", ["Base"], testExclude: ["Fixtures"], settings: optimized)
+    module(
+        "Ascend", in: "Ascend", ["Base", "COpenSSL"], testExclude: ["Fixtures"], settings: optimized
+    )
     + module(
         "Diagnosis", in: "Ascend", ["Base", "YAML"], resources: [.embedInCode("faults.yaml")],
         settings: optimized)
@@ -130,7 +132,7 @@ let agent =
         "Engines", in: "Agent",
         [
             "Base", "EventLoop", "HTTP", "Diagnosis", "Supervision", "Profiles", "Planning", "Host",
-            "CSystem",
+            "CSystem", "Doctor",
         ],
         tests: ["EnginesTestHelper"])
     + module(

@@ -6,15 +6,17 @@ import Testing
 
 @Suite struct IdleMemoryTests {
     private static func die(_ id: Int, used: Int?, held: Bool = false) -> Die {
-        let gap = Gap(.notInstalled, "hccn_tool", "")
-        return Die(
+        Die(
             id: DieID(id), address: ChipAddress(card: id / 2, chip: id % 2), name: "Ascend910",
             busID: "", health: .ok, errorCodes: .known([]), errorInformation: [],
             temperatureCelsius: nil, coreUsePercent: nil,
             memory: used.map { MemoryUse(usedMegabytes: $0, totalMegabytes: 65536) },
             processes: held
-                ? [DieProcess(processID: 7, name: "python3", memoryMegabytes: 60000)] : [],
-            place: .unknown(gap), fabric: DieFabric(unknown: gap))
+                ? [
+                    DieProcess(
+                        processID: 7, name: "python3", memoryMegabytes: 60000,
+                        containerProcessID: nil)
+                ] : [])
     }
 
     @Test func `a die that was never seen idle has the default limit`() {

@@ -9,7 +9,7 @@ import Testing
 @Suite struct MutationTests {
     static let samples = [
         "info-a3-25", "info-a3-26", "info-a2-24", "info-a3-unreadable-die", "map-a3", "map-a2",
-        "list-a3", "health-die-ok", "health-die-alarm", "health-card", "usages-a3", "memory-a3",
+        "list-a3", "health-die-ok", "health-die-alarm", "health-card",
         "spod-info", "vnic-up", "link-down", "net-health", "tls-on", "ping-sound", "ping-lost",
         "hccn.conf", "driver-version.info", "toolkit-install.info", "atb-version.info", "limits",
         "mounts", "ecc-a3", "error-8005", "error-card",
@@ -17,10 +17,9 @@ import Testing
 
     private func readEverything(_ text: String) {
         _ = try? NPUTable(parsing: text)
-        _ = try? NPUOutput.cards(text)
+        _ = try? NPUOutput.cardCount(text)
         _ = try? NPUOutput.chips(text)
         _ = try? NPUOutput.health(text)
-        _ = try? NPUOutput.usages(text)
         _ = try? NPUOutput.ecc(text)
         _ = try? PacketFilter.nftables(text)
         _ = try? PacketFilter.iptables(text)

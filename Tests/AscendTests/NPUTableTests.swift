@@ -8,18 +8,16 @@ import Testing
     @Test func `the table of an A3 with driver 25 has sixteen dies and their processes`() throws {
         let table = try NPUTable(parsing: fixture("info-a3-25"))
         #expect(table.version == "25.5.2")
-        #expect(table.dies.map(\.physicalID) == (0..<16).map { DieID($0) })
+        #expect(table.dies.map(\.id) == (0..<16).map { DieID($0) })
         #expect(table.dies[5].address == ChipAddress(card: 2, chip: 1))
         #expect(table.dies[5].name == "Ascend910")
         #expect(table.dies[5].busID == "0000:B7:00.0")
         #expect(table.dies[4].memory == MemoryUse(usedMegabytes: 61002, totalMegabytes: 65536))
         #expect(table.dies[4].coreUsePercent == 91)
-        // The second die of a card has no power sensor.
-        #expect(table.dies[4].powerWatts != nil && table.dies[5].powerWatts == nil)
         #expect(table.dies.allSatisfy { $0.health == .ok })
         #expect(table.processes.count == 5)
         #expect(table.processes.allSatisfy { $0.name.isEmpty && $0.containerProcessID == nil })
-        #expect(table.processes[3].address == ChipAddress(card: 2, chip: 1))
+        #expect(table.dies[5].processes.contains(table.processes[3]))
         #expect(table.processes[3].memoryMegabytes == 60215)
     }
 
@@ -27,7 +25,7 @@ import Testing
         let table = try NPUTable(parsing: fixture("info-a3-26"))
         #expect(table.version == "26.0.rc1")
         #expect(table.dies.count == 16)
-        #expect(table.dies.filter { $0.health != .ok }.map(\.physicalID) == [DieID(9), DieID(13)])
+        #expect(table.dies.filter { $0.health != .ok }.map(\.id) == [DieID(9), DieID(13)])
         #expect(table.dies[9].health == .alarm)
         #expect(table.dies[13].health == .warning)
         #expect(table.dies[13].memory?.usedMegabytes == 9999)
@@ -41,7 +39,7 @@ import Testing
     @Test func `the table of an A2 with driver 24 has no physical ids`() throws {
         let table = try NPUTable(parsing: fixture("info-a2-24"))
         #expect(table.dies.map(\.address.card) == Array(0..<8))
-        #expect(table.dies.allSatisfy { $0.physicalID == nil && $0.name == "910B3" })
+        #expect(table.dies.allSatisfy { !table.hasPhysicalIDs && $0.name == "910B3" })
         #expect(table.dies.allSatisfy { $0.memory?.totalMegabytes == 65536 })
         #expect(table.processes.isEmpty)
     }
@@ -50,7 +48,7 @@ import Testing
         let die = try NPUTable(parsing: fixture("info-a3-unreadable-die")).dies[7]
         #expect(die.health == .other("UNKNOWN"))
         #expect(die.memory == nil && die.coreUsePercent == nil && die.temperatureCelsius == nil)
-        #expect(die.physicalID == DieID(7))
+        #expect(die.id == DieID(7))
     }
 
     @Test func `line ends and indentation do not matter`() throws {
@@ -83,7 +81,7 @@ import Testing
         let broken = text.replacing(old, with: new, maxReplacements: 1)
         try #require(broken != text)
         let table = try NPUTable(parsing: broken)
-        #expect(table.dies == whole.dies && whole.unreadRows.isEmpty)
+        #expect(table.dies.map(\.memory) == whole.dies.map(\.memory) && whole.unreadRows.isEmpty)
         #expect(table.processes.count == whole.processes.count - 1)
         #expect(table.processes.allSatisfy { whole.processes.contains($0) })
         #expect(table.unreadRows.count == 1)
@@ -98,4 +96,8 @@ import Testing
             #expect(throws: ParseError.self, "\(count) lines") { try NPUTable(parsing: part) }
         }
     }
+}
+
+extension NPUTable {
+    fileprivate var processes: [DieProcess] { dies.flatMap(\.processes) }
 }

@@ -7,11 +7,11 @@ import Testing
 @Suite struct ToolOutputTests {
     // MARK: - npu-smi
 
-    @Test func `cards are listed with their number of chips`() throws {
-        let cards = try NPUOutput.cards(fixture("list-a3"))
-        #expect(cards == (0..<3).map { CardListing(card: $0, chipCount: 2) })
+    @Test func `cards are counted`() throws {
+        let cards = try NPUOutput.cardCount(fixture("list-a3"))
+        #expect(cards == 3)
         let short = try fixture("list-a3").replacing(": 3", with: ": 4")
-        #expect(throws: ParseError.self) { try NPUOutput.cards(short) }
+        #expect(throws: ParseError.self) { try NPUOutput.cardCount(short) }
     }
 
     @Test func `the device map contains neither controllers nor lost cards`() throws {
@@ -40,16 +40,6 @@ import Testing
         #expect(card.map(\.health) == [.ok, .warning])
     }
 
-    @Test func `usage and memory are read for each chip`() throws {
-        let usages = try NPUOutput.usages(fixture("usages-a3"))
-        #expect(usages.map(\.chip) == [0, 1])
-        #expect(usages.map(\.memoryUsePercent) == [5, 93])
-        #expect(usages.map(\.coreUsePercent) == [0, 71])
-        let memory = try NPUOutput.usages(fixture("memory-a3"))
-        #expect(memory.map(\.capacityMegabytes) == [65536])
-        #expect(memory.first?.memoryUsePercent == nil)
-    }
-
     @Test func `the position in the super pod agrees with the SDID`() throws {
         let place = try NPUOutput.place(fixture("spod-info"))
         #expect(place.superPodID == 11 && place.superPodSize == 384 && place.serverIndex == 7)
@@ -67,13 +57,9 @@ import Testing
         let sdid = SDID(value)
         #expect(sdid.serverIndex == server && sdid.chip == chip && sdid.die == die)
         #expect(sdid.device == device && sdid.vnicAddress == address)
-        #expect(SDID(serverIndex: server, chip: chip, die: die) == sdid)
     }
 
-    @Test func `numbers that do not fit into an SDID are refused`() {
-        #expect(SDID(serverIndex: 1024, chip: 0, die: 0) == nil)
-        #expect(SDID(serverIndex: 0, chip: 16, die: 0) == nil)
-        #expect(SDID(serverIndex: 0, chip: 0, die: -1) == nil)
+    @Test func `an SDID with too large numbers has no address`() {
         #expect(SDID(0xFFFF_FFFF).vnicAddress == nil)
     }
 
@@ -96,9 +82,9 @@ import Testing
 
     @Test func `a ping succeeds, is lost, or passes a faulty plane`() throws {
         let sound = try HCCNOutput.ping(fixture("ping-sound"))
-        #expect(sound.isSound && sound.sent == 3 && sound.averageMicroseconds == 18.37)
+        #expect(sound.isSound && sound.sent == 3)
         let lost = try HCCNOutput.ping(fixture("ping-lost"))
-        #expect(!lost.isSound && lost.received == 0 && lost.averageMicroseconds == nil)
+        #expect(!lost.isSound && lost.received == 0)
         let plane = try HCCNOutput.ping(fixture("ping-bad-plane"))
         #expect(!plane.isSound && plane.received == 3 && plane.planeResults == [3, 3, 3])
         // The RoCE ping uses another format.
@@ -113,20 +99,19 @@ import Testing
     // MARK: - Error messages
 
     @Test(arguments: [
-        ("error-8005", ToolComplaint.Kind.notInitialized, Int?(-8005)),
-        ("error-8020", .deviceUsed, -8020),
-        ("error-card", .noSuchCard, nil), ("error-a2-spod", .notSupported, nil),
-        ("error-find", .notFound, nil), ("error-dcmi", .other, -8255),
-        ("ip-unset", .notPreset, nil),
+        ("error-8005", ToolComplaint.Kind.notInitialized),
+        ("error-8020", .deviceUsed),
+        ("error-card", .noSuchCard), ("error-a2-spod", .notSupported),
+        ("error-find", .notFound), ("error-dcmi", .other),
+        ("ip-unset", .notPreset),
     ]) func `an error message has a kind, its line and a remedy`(
-        name: String, kind: ToolComplaint.Kind, code: Int?
+        name: String, kind: ToolComplaint.Kind
     ) throws {
         let text = try fixture(name)
         let complaint = try #require(ToolComplaint(in: text))
         #expect(complaint.kind == kind)
-        #expect(complaint.code == code)
         #expect(text.contains(complaint.line))
-        #expect(!complaint.remedy.isEmpty)
+        #expect(!kind.remedy.isEmpty)
         let fact = Fact("npu-smi info", text) { text throws(ParseError) in
             try NPUTable(parsing: text)
         }
@@ -212,6 +197,6 @@ import Testing
             "248d6a61d20638b8e5c026930c3e6039a33ce45964ff2167f6ecedd419db06c1"
         ),
     ]) func `SHA-256 gives the results of the standard`(text: String, digest: String) {
-        #expect(SHA256.hex(text.utf8) == digest)
+        #expect(sha256(text) == digest)
     }
 }

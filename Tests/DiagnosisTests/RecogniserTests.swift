@@ -45,7 +45,9 @@ import Testing
 
     @Test func `every kind of failure has a title, a meaning and a remedy`() {
         for kind in FailureKind.all {
-            #expect(!kind.samples.isEmpty || !kind.isInLogs, "\(kind.id) needs a sample line")
+            #expect(
+                !kind.samples.isEmpty || (kind.patterns + kind.codes).isEmpty,
+                "\(kind.id) needs a sample line")
             #expect(!kind.meaning.hasSuffix(".") && !kind.remedy.hasSuffix("."), "\(kind.id)")
             #expect(FailureKind.named(kind.id) == kind)
             #expect(!kind.title.isEmpty && !kind.meaning.isEmpty && !kind.remedy.isEmpty)

@@ -189,7 +189,7 @@ struct Illness: Sendable, CustomTestStringConvertible {
             .settings, .info, "inventory.kernel.governors", missing, "no CPU has a governor"),
         Illness(
             .settings, .info, "untuned",
-            [["wanted": "CPU governor performance", "found": "none here", "settable": false]],
+            [["wanted": "CPU governor performance", "found": "none here", "is_settable": false]],
             "CPU governor performance: none here"),
         Illness(
             .settings, .unknown, "inventory.kernel.parameters.0.value", nil, "cannot be read"),
@@ -202,7 +202,7 @@ struct Illness: Sendable, CustomTestStringConvertible {
             [
                 [
                     "wanted": "kernel.sched_migration_cost_ns=50000", "found": "the file is 500000",
-                    "settable": true,
+                    "is_settable": true,
                 ]
             ],
             "kernel.sched_migration_cost_ns=50000: the file is 500000"),
@@ -408,7 +408,7 @@ struct Illness: Sendable, CustomTestStringConvertible {
 
     @Test func `nodes that do not answer for the same reason get the same finding`() throws {
         let nodes = ["node-1", "node-2"].map { name in
-            ExaminedNode(NodeID(name), .silent("\(name): its agent was stopped"))
+            ExaminedNode(NodeID(name), .silent("its agent was stopped"))
         }
         let found = Diagnosis(of: ClusterExamination(nodes: nodes)).findings.filter {
             $0.check == .answers
@@ -541,7 +541,7 @@ struct Illness: Sendable, CustomTestStringConvertible {
         var node = try Healthy.node(1).json.setting(
             path, to: ["used_mb": 4500, "total_mb": 65536])
         #expect(try worst(of: .holders, node) == .ok)
-        node = node.setting(["idle_memory"], to: [["die": 9, "used_mb": 3100]])
+        node = node.setting(["idle", "least"], to: [["die": 9, "used_megabytes": 3100]])
         #expect(try worst(of: .holders, node) == .error)
     }
 

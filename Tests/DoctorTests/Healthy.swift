@@ -7,27 +7,32 @@ import Base
 
 enum Healthy {
     static func node(_ number: Int) throws -> NodeExamination {
-        NodeExamination(
-            inventory: try inventory(number), address: "10.20.0.\(number)", interface: "eth0",
-            environment: [Variable("PATH", "/usr/bin"), Variable("HCCL_BUFFSIZE", "400")],
-            shards: [
-                PlannedShard(
-                    name: "prefill-0/\(number - 1)", role: .prefill,
-                    environment: [
-                        Variable("ASCEND_MF_STORE_URL", "tcp://10.20.0.1:26670"),
-                        Variable("HCCL_SOCKET_IFNAME", "eth0"),
-                    ], unset: ["https_proxy"],
-                    endpoints: [Endpoint(host: "10.20.0.\(number)", port: 8000)],
-                    reservedPorts: [PortRange(first: 60000, last: 60031)].compactMap { $0 })
-            ],
-            ports: [PlannedPort(Endpoint(host: "10.20.0.\(number)", port: 8000), .free)],
-            ownProcesses: [], engine: .sglang)
+        var node = NodeExamination(
+            inventory: try inventory(number),
+            environment: [Variable("PATH", "/usr/bin"), Variable("HCCL_BUFFSIZE", "400")])
+        node.address = "10.20.0.\(number)"
+        node.interface = "eth0"
+        node.shards = [
+            PlannedShard(
+                name: "prefill-0/\(number - 1)", role: .prefill,
+                environment: [
+                    Variable("ASCEND_MF_STORE_URL", "tcp://10.20.0.1:26670"),
+                    Variable("HCCL_SOCKET_IFNAME", "eth0"),
+                ], unset: ["https_proxy"],
+                reservedPorts: [PortRange(first: 60000, last: 60031)].compactMap { $0 })
+        ]
+        node.ports = [PlannedPort(Endpoint(host: "10.20.0.\(number)", port: 8000), .free)]
+        node.engine = .sglang
+        return node
     }
 
     private static func dies(_ number: Int) -> JSONValue {
         let dies = (0..<16).map { die -> JSONValue in
-            let sdid = SDID(serverIndex: number, chip: die / 2, die: die % 2)
-            let vnic = sdid?.vnicAddress ?? ""
+            let server: Int = number << 22
+            let chip: Int = (die / 2) << 18
+            let half: Int = (die % 2) << 16
+            let sdid = SDID(UInt32(server | chip | half | die))
+            let vnic = sdid.vnicAddress ?? ""
             return [
                 "id": die.json, "card": (die / 2).json, "chip": (die % 2).json,
                 "name": "Ascend910", "bus": "", "health": "OK", "error_codes": [],
@@ -38,7 +43,7 @@ enum Healthy {
                 "temperature_c": 40, "core_use_percent": 0,
                 "memory": ["used_mb": 3100, "total_mb": 65536], "processes": [],
                 "place": [
-                    "sdid": .integer(Int64(sdid?.value ?? 0)), "super_pod_size": 384,
+                    "sdid": .integer(Int64(sdid.value)), "super_pod_size": 384,
                     "super_pod_id": 0, "server_index": number.json,
                 ],
                 "fabric": [

@@ -1,6 +1,7 @@
 // The real /proc, real processes and real sockets. Host settings are changed only in a test
 // directory.
 
+import Ascend
 import Base
 import EventLoop
 import Glibc
@@ -126,13 +127,12 @@ struct HostTests {
         #expect(facts.interface(of: "127.0.0.77") == loopback)
         #expect(facts.owns("127.0.0.1"))
         #expect(!facts.owns("192.0.2.1"))
-        #expect(!facts.hostName.isEmpty)
     }
 
     @Test func `a network interface is found by any of its addresses`() {
-        let link = NetworkInterface(
+        let link = HostInterface(
             name: "enp1", addresses: ["10.0.0.5", "fe80::1"], isUp: true, isLoopback: false)
-        let facts = HostFacts(hostName: "a", interfaces: [link])
+        let facts = HostFacts(interfaces: [link])
         #expect(facts.interface(of: "fe80::1")?.name == "enp1")
         #expect(facts.interface(of: "10.0.0.6") == nil)
     }

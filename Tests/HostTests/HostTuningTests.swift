@@ -126,7 +126,7 @@ private func ports(_ text: String) throws -> PortSet { PortSet(try PortRange.lis
         // After a crash between the record and the change there is nothing to undo.
         try Files.makeDirectories(tree.state)
         let change = HostChange.text(file: TunedTree.swappiness, before: "60", after: "0")
-        try Files.replace(tree.record, with: Array(HostRecord.text(of: [change]).utf8))
+        try Record(HostRecord(changes: [change])).write(to: tree.record)
         #expect(try tree.tuning.putBack().map(\.outcome) == [.alreadyBack])
         #expect(try tree.text(TunedTree.swappiness) == "60")
     }

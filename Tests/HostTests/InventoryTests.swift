@@ -42,7 +42,7 @@ struct InventoryTests {
     @Test func `the inventory of a healthy node is complete`() throws {
         let node = try PretendNode()
         let found = try inventory(
-            node, InventoryRequest(weights: "/data/glm-5.1", parameters: ["vm.none"]))
+            node, InventoryRequest(weights: "/data/glm-5.1"))
         #expect(found.hostName == "a3-3")
         #expect(found.toolVersion == .known("25.5.2"))
         let dies = try #require(found.dies.value)
@@ -425,5 +425,14 @@ struct InventoryTests {
             }
             before = after
         }
+    }
+}
+
+extension NodeInventory {
+    /// The processes that npu-smi lists, without visitors, and those that have a die's device file open.
+    fileprivate var processesOnDies: [Int32] {
+        let listed = (dies.value ?? []).flatMap(\.processes).filter { !$0.isVisitor }
+        let holding = (holders.value ?? []).filter { !$0.dies.isEmpty }
+        return Set(listed.map(\.processID) + holding.map(\.processID)).sorted()
     }
 }

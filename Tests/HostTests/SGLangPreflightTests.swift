@@ -31,10 +31,10 @@ import Testing
             try Files.replace("\(directory)/sglang/srt/server_args.py", with: Array(package.utf8))
         }
         let loop = try Loop()
-        let preflight = SGLangPreflight(
+        let finder = SGLangFinder(
             loop, environment: ["PATH": "/usr/bin:/bin", "PYTHONPATH": directory])
         var answer: Fact<String?>?
-        preflight.read(argv, source: ["/nonexistent/set_env.sh"], within: limit) { answer = $0 }
+        finder.preflight(argv, source: ["/nonexistent/set_env.sh"], within: limit) { answer = $0 }
         #expect(loop.run(within: .seconds(30)) { answer != nil })
         return answer
     }

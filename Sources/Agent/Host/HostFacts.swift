@@ -1,36 +1,23 @@
-// The name and the addresses of this host. HCCL and gloo need the name of a network interface, but a plan has
+// The addresses of this host. HCCL and gloo need the name of a network interface, but a plan has
 // addresses. So the interface is found by its address.
 
+public import Ascend
+import Base
 import Glibc
-
-/// A network interface and its addresses.
-public struct NetworkInterface: Hashable, Sendable {
-    public let name: String
-    /// IPv4 and IPv6 addresses without prefix length or zone, in the kernel's order.
-    public let addresses: [String]
-    public let isUp: Bool
-    public let isLoopback: Bool
-}
 
 /// The current facts about the host.
 public struct HostFacts: Hashable, Sendable {
-    public let hostName: String
     /// In the kernel's order.
-    public let interfaces: [NetworkInterface]
-
-    public init(hostName: String, interfaces: [NetworkInterface]) {
-        self.hostName = hostName
-        self.interfaces = interfaces
-    }
+    public let interfaces: [HostInterface]
 
     /// Reads the facts from the system.
     public static func current() -> HostFacts {
-        HostFacts(hostName: readHostName(), interfaces: readInterfaces())
+        HostFacts(interfaces: readInterfaces())
     }
 
     /// The interface with that address. Every address of 127.0.0.0/8 belongs to the loopback interface, although that
     /// lists only the first one.
-    public func interface(of address: String) -> NetworkInterface? {
+    public func interface(of address: String) -> HostInterface? {
         interfaces.first { $0.addresses.contains(address) }
             ?? (address.hasPrefix("127.") ? interfaces.first(where: \.isLoopback) : nil)
     }
@@ -38,37 +25,18 @@ public struct HostFacts: Hashable, Sendable {
     /// Whether a server on this host can bind to that address.
     public func owns(_ address: String) -> Bool { interface(of: address) != nil }
 
-    private static func readHostName() -> String {
-        withUnsafeTemporaryAllocation(of: CChar.self, capacity: 256) { buffer in
-            guard let base = buffer.baseAddress, gethostname(base, buffer.count - 1) == 0 else {
-                return ""
-            }
-            buffer[buffer.count - 1] = 0
-            return String(cString: base)
-        }
-    }
-
-    private static func readInterfaces() -> [NetworkInterface] {
+    private static func readInterfaces() -> [HostInterface] {
         var list: UnsafeMutablePointer<ifaddrs>?
         guard getifaddrs(&list) == 0 else { return [] }
         defer { freeifaddrs(list) }
-        var order: [String] = []
-        var addresses: [String: [String]] = [:]
-        var flags: [String: UInt32] = [:]
-        for entry in sequence(first: list, next: { $0?.pointee.ifa_next }) {
-            guard let entry else { break }
-            let name = String(cString: entry.pointee.ifa_name)
-            if flags[name] == nil { order.append(name) }
-            flags[name] = entry.pointee.ifa_flags
-            if let address = literal(entry.pointee.ifa_addr) {
-                addresses[name, default: []].append(address)
-            }
-        }
-        return order.map { name in
-            let bits = Int(flags[name] ?? 0)
-            return NetworkInterface(
-                name: name, addresses: addresses[name] ?? [], isUp: bits & Int(IFF_UP) != 0,
-                isLoopback: bits & Int(IFF_LOOPBACK) != 0)
+        guard let list else { return [] }
+        let entries = sequence(first: list) { $0.pointee.ifa_next }.map(\.pointee)
+        return entries.map { String(cString: $0.ifa_name) }.uniqued.map { name in
+            let own = entries.filter { String(cString: $0.ifa_name) == name }
+            let flags = Int(own.last?.ifa_flags ?? 0)
+            return HostInterface(
+                name: name, addresses: own.compactMap { literal($0.ifa_addr) },
+                isUp: flags & Int(IFF_UP) != 0, isLoopback: flags & Int(IFF_LOOPBACK) != 0)
         }
     }
 

@@ -26,15 +26,11 @@ public enum HostSetting: Hashable, Sendable, CustomStringConvertible {
 public struct HostDifference: Hashable, Sendable, CustomStringConvertible {
     public let wanted: HostSetting
     /// The current value, or why the setting cannot be read or written.
-    public let found: String
+    public internal(set) var found: String
     /// Whether the host has this setting. If so, only permissions can prevent the change.
-    public let isSettable: Bool
-
-    public init(wanted: HostSetting, found: String, isSettable: Bool = true) {
-        self.wanted = wanted
-        self.found = found
-        self.isSettable = isSettable
-    }
+    public internal(set) var isSettable = true
+    /// The kernel file that has the wrong value.
+    var file: String?
 
     public var description: String { "\(wanted): \(found)" }
 }
@@ -62,16 +58,4 @@ public enum HostUndo: Hashable, Sendable {
     /// Somebody has set another value since. It is left as it is.
     case left(found: String)
     case failed(String)
-}
-
-/// Compares and changes the settings of a host. It records nothing; ``HostTuning`` does that.
-public protocol HostTuner: Sendable {
-    /// The settings that differ, in the given order.
-    func differences(from wanted: [HostSetting]) -> [HostDifference]
-    /// The changes that are necessary. Files that cannot be read are left out.
-    func changes(for wanted: [HostSetting]) -> [HostChange]
-    /// Makes a change.
-    /// - Returns: nil, or why the change failed.
-    func make(_ change: HostChange) -> String?
-    func undo(_ change: HostChange) -> HostUndo
 }

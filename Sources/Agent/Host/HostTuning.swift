@@ -6,18 +6,16 @@
 // it.
 
 import Ascend
-import Base
+public import Base
 import EventLoop
 
 /// A host and the record of the changes to it.
 public struct HostTuning: Sendable {
-    private let tuner: any HostTuner
+    private let tuner: SystemHostTuner
     private let path: String
 
-    /// - Parameters:
-    ///   - tuner: the host.
-    ///   - stateDirectory: the agent's state directory, which holds the record.
-    public init(_ tuner: any HostTuner, stateDirectory: String) {
+    /// The record is in the agent's state directory.
+    public init(_ tuner: SystemHostTuner, stateDirectory: String) {
         self.tuner = tuner
         path = "\(stateDirectory)/host-tuning.json"
     }
@@ -28,28 +26,22 @@ public struct HostTuning: Sendable {
     }
 
     /// Changes the settings that differ.
-    /// - Parameter wanted: all required settings, in order.
     /// - Returns: the settings that still differ, with the reason.
     public func apply(_ wanted: [HostSetting]) -> [HostDifference] {
         let changes = tuner.changes(for: wanted)
-        guard !changes.isEmpty else { return tuner.differences(from: wanted) }
+        var failures: [String?: String] = [:]
+        var refusal: String?
         do {
-            try write(Self.merged(try record(), with: changes))
-        } catch {
             // Without a record, a change could not be undone, so nothing is changed.
-            return tuner.differences(from: wanted).map {
-                HostDifference(
-                    wanted: $0.wanted, found: "\($0.found); the agent does not change it: \(error)",
-                    isSettable: $0.isSettable)
-            }
+            if !changes.isEmpty { try write(Self.merged(try record(), with: changes)) }
+            for change in changes { failures[change.file] = tuner.make(change) }
+        } catch {
+            refusal = "the agent does not change it: \(error)"
         }
-        let failures = changes.compactMap { change in tuner.make(change).map { (change.file, $0) } }
-        return tuner.differences(from: wanted).map { difference in
-            guard let failure = failures.first(where: { difference.found.contains($0.0) }) else {
-                return difference
-            }
-            return HostDifference(
-                wanted: difference.wanted, found: "\(difference.found); \(failure.1)")
+        return tuner.differences(from: wanted).map {
+            var difference = $0
+            if let reason = refusal ?? failures[$0.file] { difference.found += "; \(reason)" }
+            return difference
         }
     }
 
@@ -72,12 +64,12 @@ public struct HostTuning: Sendable {
     public func record() throws(HostRecordError) -> [HostChange] {
         guard Files.exists(path) else { return [] }
         do {
-            return try HostRecord.changes(
-                in: String(decoding: try Files.read(path, limitBytes: 1 << 20), as: UTF8.self))
+            return try Record<HostRecord>.read(path).changes
         } catch {
             throw HostRecordError(
                 "\(path) contains the original values of the host settings, and cannot be read "
-                    + "(\(error)). Restore the values by hand or by a reboot, then remove the file")
+                    + "(\(error.reason)). Restore the values by hand or by a reboot, then remove the file"
+            )
         }
     }
 
@@ -86,8 +78,7 @@ public struct HostTuning: Sendable {
             if changes.isEmpty {
                 try Files.remove(path)
             } else {
-                try Files.replace(
-                    path, with: Array(HostRecord.text(of: changes).utf8), permissions: 0o600)
+                try Record(HostRecord(changes: changes)).write(to: path)
             }
         } catch {
             throw HostRecordError("the original values cannot be saved: \(error)")
@@ -125,48 +116,33 @@ public struct HostRecordError: Error, Hashable, Sendable, CustomStringConvertibl
     }
 }
 
-/// The record as JSON: the changes and their checksum.
-enum HostRecord {
-    static func text(of changes: [HostChange]) -> String {
-        let list = changes.json
-        return JSONValue.object([
-            .init("version", 1), .init("sha256", .string(SHA256.hex(list.compact.utf8))),
-            .init("changes", list),
-        ]).pretty
-    }
-
-    static func changes(in text: String) throws -> [HostChange] {
-        let document = try JSONValue(parsing: text)
-        guard document["version"] == 1, let list = document["changes"] else {
-            throw JSONMismatch("version 1 of the record")
-        }
-        guard document["sha256"]?.stringValue == SHA256.hex(list.compact.utf8) else {
-            throw JSONMismatch("the checksum of the changes", at: "sha256")
-        }
-        return try [HostChange](json: list)
-    }
+/// The content of host-tuning.json.
+struct HostRecord: JSONInlined {
+    let changes: [HostChange]
 }
 
-extension HostChange: Codable {
-    public func encode(to encoder: any Encoder) throws {
-        let json: JSONValue =
-            switch self {
-            case .text(let file, let before, let after):
-                ["file": file.json, "before": before.json, "after": after.json]
-            case .ports(let file, let added):
-                ["file": file.json, "added_ports": added.ranges.json]
-            }
-        try json.encode(to: encoder)
+extension HostChange: JSONScalar {
+    public struct Scalar: Codable {
+        let file: String
+        var before: String?
+        var after: String?
+        var addedPorts: [PortRange]?
     }
 
-    public init(from decoder: any Decoder) throws {
-        let json = try JSONValue(from: decoder)
-        if let added: [PortRange] = try json.read("added_ports") {
-            self = .ports(file: try json.read("file"), added: PortSet(added))
-        } else {
-            self = .text(
-                file: try json.read("file"), before: try json.read("before"),
-                after: try json.read("after"))
+    public var scalar: Scalar {
+        switch self {
+        case .text(let file, let before, let after):
+            Scalar(file: file, before: before, after: after)
+        case .ports(let file, let added): Scalar(file: file, addedPorts: added.ranges)
+        }
+    }
+
+    public init?(scalar: Scalar) {
+        switch (scalar.addedPorts, scalar.before, scalar.after) {
+        case (let added?, _, _): self = .ports(file: scalar.file, added: PortSet(added))
+        case (_, let before?, let after?):
+            self = .text(file: scalar.file, before: before, after: after)
+        default: return nil
         }
     }
 }

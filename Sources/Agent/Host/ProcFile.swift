@@ -1,4 +1,4 @@
-// Reads the small files of /proc and /sys.
+// Reads the small files of /proc and /sys, and the status of any file.
 
 import EventLoop
 import Glibc
@@ -38,4 +38,26 @@ func trimmed(_ text: some StringProtocol) -> String {
         let last = text.lastIndex(where: { !$0.isWhitespace })
     else { return "" }
     return String(text[first...last])
+}
+
+/// The absolute path without links; nil if the path does not exist.
+public func resolvedPath(_ path: String) -> String? {
+    guard let resolved = realpath(path, nil) else { return nil }
+    defer { free(resolved) }
+    return String(cString: resolved)
+}
+
+/// The result of stat(2).
+public struct FileStatus {
+    private var status = stat()
+
+    /// Follows links. If the result is nil, `errno` has the reason.
+    public init?(_ path: String) {
+        guard stat(path, &status) == 0 else { return nil }
+    }
+
+    public var isRegular: Bool { status.st_mode & S_IFMT == S_IFREG }
+    public var isDirectory: Bool { status.st_mode & S_IFMT == S_IFDIR }
+    public var permissions: UInt32 { status.st_mode & 0o777 }
+    public var bytes: Int { status.st_size }
 }

@@ -2,9 +2,7 @@
 // start time (proc(5), `/proc/pid/stat`, field 22) and the boot id together are unique. A signal through a pidfd
 // reaches that process or none.
 
-import Base
 import CSystem
-import EventLoop
 import Glibc
 
 /// One process of one boot of this host.
@@ -15,17 +13,9 @@ public struct ProcessIdentity: Codable, Hashable, Sendable {
     /// The kernel's id of this boot.
     public let boot: String
 
-    public init(processID: Int32, startTicks: UInt64, boot: String) {
-        self.processID = processID
-        self.startTicks = startTicks
-        self.boot = boot
-    }
+}
 
-    enum CodingKeys: String, VerbatimKey {
-        case processID = "pid"
-        case startTicks, boot
-    }
-
+extension ProcessIdentity {
     /// The running process with that pid; nil if there is none.
     public init?(of processID: Int32) {
         guard let entry = ProcessEntry(processID: processID), !entry.hasEnded else { return nil }
@@ -55,9 +45,7 @@ public struct ProcessIdentity: Codable, Hashable, Sendable {
     /// Whether the pid still belongs to this process. This includes a process that has ended but is not reaped, whose
     /// threads may still run.
     private var holdsNumber: Bool { ProcessEntry(processID: processID)?.identity == self }
-}
 
-extension ProcessIdentity {
     /// The kernel's id of this boot; empty if `/proc` is missing.
     public static let currentBoot: String =
         ProcFile.text("/proc/sys/kernel/random/boot_id")

@@ -39,14 +39,10 @@ public final class SpeedTest {
     /// The best result of all rounds, per second.
     private static func best(_ round: () -> Int) -> Int {
         (0..<rounds).map { _ in
-            let start = monotonicNanoseconds()
+            let start = ContinuousClock.now
             var done = 0
-            var taken = 0
-            repeat {
-                done += round()
-                taken = monotonicNanoseconds() - start
-            } while taken < Int(roundTime.nanoseconds)
-            return done * 1_000 / Swift.max(1, taken / 1_000_000)
+            repeat { done += round() } while .now - start < roundTime
+            return Int(Double(done) / (ContinuousClock.now - start).inSeconds)
         }.max() ?? 0
     }
 
@@ -80,11 +76,6 @@ public final class SpeedTest {
         }
     }
 
-    private static func monotonicNanoseconds() -> Int {
-        var time = timespec()
-        clock_gettime(CLOCK_MONOTONIC, &time)
-        return time.tv_sec * 1_000_000_000 + time.tv_nsec
-    }
 }
 
 @available(*, unavailable) extension SpeedTest: Sendable {}

@@ -6,7 +6,7 @@ import EventLoop
 import Glibc
 
 /// Reads and writes the settings of this host.
-public struct SystemHostTuner: HostTuner, Sendable {
+public struct SystemHostTuner: Sendable {
     private let root: HostRoot
 
     private static let reservedPortsFile = parameterPath("net.ipv4.ip_local_reserved_ports")
@@ -16,7 +16,8 @@ public struct SystemHostTuner: HostTuner, Sendable {
         self.root = root
     }
 
-    public func differences(from wanted: [HostSetting]) -> [HostDifference] {
+    /// The settings that differ, in the given order.
+    func differences(from wanted: [HostSetting]) -> [HostDifference] {
         wanted.compactMap { setting in
             let files = files(of: setting)
             guard !files.isEmpty else {
@@ -30,19 +31,21 @@ public struct SystemHostTuner: HostTuner, Sendable {
                             wanted: setting, found: "this kernel has no \(file)",
                             isSettable: false)
                     }
-                    return HostDifference(wanted: setting, found: "\(file) cannot be read")
+                    return HostDifference(
+                        wanted: setting, found: "\(file) cannot be read", file: file)
                 }
                 guard let change = change(of: file, text, for: setting),
                     let missed = missed(setting, change)
                 else { continue }
                 let found = text.isEmpty ? "empty" : text
-                return HostDifference(wanted: missed, found: "\(file) is \(found)")
+                return HostDifference(wanted: missed, found: "\(file) is \(found)", file: file)
             }
             return nil
         }
     }
 
-    public func changes(for wanted: [HostSetting]) -> [HostChange] {
+    /// The changes that are necessary. Files that cannot be read are left out.
+    func changes(for wanted: [HostSetting]) -> [HostChange] {
         wanted.flatMap { setting in
             files(of: setting).compactMap { file in
                 text(file).flatMap { change(of: file, $0, for: setting) }
@@ -50,7 +53,8 @@ public struct SystemHostTuner: HostTuner, Sendable {
         }
     }
 
-    public func make(_ change: HostChange) -> String? {
+    /// Makes a change. Returns nil, or why the change failed.
+    func make(_ change: HostChange) -> String? {
         switch change {
         case .text(let file, _, let after): return write(after, to: file)
         case .ports(let file, let added):
@@ -59,7 +63,7 @@ public struct SystemHostTuner: HostTuner, Sendable {
         }
     }
 
-    public func undo(_ change: HostChange) -> HostUndo {
+    func undo(_ change: HostChange) -> HostUndo {
         guard let found = text(change.file) else {
             return .failed("\(change.file) cannot be read")
         }
@@ -83,12 +87,7 @@ public struct SystemHostTuner: HostTuner, Sendable {
         switch setting {
         case .sysctl(let name, _): return [Self.parameterPath(name)]
         case .reservedPorts: return [Self.reservedPortsFile]
-        case .governor:
-            let directory = "/sys/devices/system/cpu"
-            return ((try? Files.list(root.path(directory))) ?? [])
-                .filter { $0.name.hasPrefix("cpu") && Int($0.name.dropFirst(3)) != nil }
-                .map { "\(directory)/\($0.name)/cpufreq/scaling_governor" }
-                .filter { Files.exists(root.path($0)) }
+        case .governor: return NodeFiles(root: root).governorFiles.value ?? []
         }
     }
 

@@ -48,9 +48,6 @@ public struct FailureKind: Hashable, Sendable {
         let remedy: String
     }
 
-    /// Whether a text or code identifies the kind in a log.
-    var isInLogs: Bool { !patterns.isEmpty || !codes.isEmpty }
-
     /// The kind with that ID. A newer agent may send an ID that this agent does not know. The result then only contains
     /// the ID.
     public static func named(_ id: String) -> FailureKind {

@@ -21,16 +21,7 @@ public struct LoadingProgress: Hashable, Sendable {
 
         public static func < (left: Phase, right: Phase) -> Bool { left.order < right.order }
 
-        private var order: Int {
-            switch self {
-            case .meeting: 0
-            case .weights: 1
-            case .memory: 2
-            case .graphs: 3
-            case .warmup: 4
-            case .ready: 5
-            }
-        }
+        private var order: Int { Self.allCases.firstIndex(of: self) ?? 0 }
     }
 
     /// The most advanced phase that any rank of the node has reached.

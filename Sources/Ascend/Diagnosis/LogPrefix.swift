@@ -7,21 +7,20 @@
 
 public struct LogPrefix: Hashable, Sendable {
     /// The time as written. It is local time without a time zone.
-    public let time: LocalTime?
+    public private(set) var time: LocalTime?
     /// SGLang's name for the process: `DP1 TP3 EP3`. It is empty for the main process.
-    public let speaker: String
-    public let tensorRank: Int?
-    public let pipelineRank: Int?
+    public private(set) var speaker = ""
+    public private(set) var tensorRank: Int?
+    public private(set) var pipelineRank: Int?
     /// The device and the rank as torch_npu writes them.
-    public let device: Int?
-    public let worldRank: Int?
+    public private(set) var device: Int?
+    public private(set) var worldRank: Int?
     /// The process as torch_npu and CANN write it.
-    let process: Int?
+    var process: Int?
 
     init?(_ line: [UInt8]) {
         if let (process, time) = Self.report(line) {
-            (self.process, self.time, speaker) = (process, time, "")
-            (tensorRank, pipelineRank, device, worldRank) = (nil, nil, nil, nil)
+            (self.process, self.time) = (process, time)
             return
         }
         guard let first = line.first, first == UInt8(ascii: "[") else { return nil }
@@ -34,9 +33,6 @@ public struct LogPrefix: Hashable, Sendable {
             let numbers = speaker.split(separator: " ")
             tensorRank = Self.number(after: "TP", in: numbers)
             pipelineRank = Self.number(after: "PP", in: numbers)
-            device = nil
-            worldRank = nil
-            process = nil
             return
         }
         let levels: [StaticString] = ["ERROR", "EVENT", "WARNING", "INFO", "DEBUG", "W", "E"]
@@ -49,15 +45,13 @@ public struct LogPrefix: Hashable, Sendable {
             cursor.skip()
             time = LocalTime(&cursor)
         }
-        speaker = ""
-        tensorRank = nil
-        pipelineRank = nil
-        var identity = cursor
-        device = identity.seek("Device:") ? identity.number() : nil
-        identity = cursor
-        worldRank = identity.seek("RankID:") ? identity.number() : nil
-        identity = cursor
-        process = identity.seek("PID:") ? identity.number() : nil
+        func number(after name: StaticString) -> Int? {
+            var rest = cursor
+            return rest.seek(name) ? rest.number() : nil
+        }
+        device = number(after: "Device:")
+        worldRank = number(after: "RankID:")
+        process = number(after: "PID:")
     }
 
     /// Reads `[PID: 4711] 2026-03-04-05:06:07.123.456`, with or without an error code before it.

@@ -6,48 +6,99 @@ import Base
 
 extension Diagnosis {
     /// Judges a cluster. The findings are sorted by check, and each check has at least one.
-    /// - Parameter cluster: the answers of the nodes, and the results of connection attempts and pings.
     public init(of cluster: ClusterExamination) {
-        self.init()
-        let checks: [(Check, (inout Diagnosis, ClusterExamination) -> String)] = [
-            (.answers, { $0.checkAnswers($1) }), (.holders, { $0.checkHolders($1) }),
-            (.interface, { $0.checkInterface($1) }),
-            (.reachability, { $0.checkReachability($1) }), (.ports, { $0.checkPorts($1) }),
-            (.fabric, { $0.checkFabric($1) }), (.tls, { $0.checkTLS($1) }),
-            (.versions, { $0.checkVersions($1) }), (.dies, { $0.checkDies($1) }),
-            (.environment, { $0.checkEnvironment($1) }), (.store, { $0.checkStore($1) }),
-            (.limits, { $0.checkLimits($1) }), (.weights, { $0.checkWeights($1) }),
-            (.settings, { $0.checkSettings($1) }), (.clock, { $0.checkClocks($1) }),
-            (.hostName, { $0.checkHostName($1) }), (.speed, { $0.checkSpeed($1) }),
-        ]
-        for (check, run) in checks {
-            let summary = run(&self, cluster)
-            if cluster.told.isEmpty && check != .answers {
-                report(check, .unknown, nil, "no node answered")
-            }
-            conclude(check, summary)
+        var checker = Checker(cluster)
+        for check in Check.allCases { checker.run(check) }
+        self = checker.diagnosis
+        let unknown = findings.filter {
+            $0.severity == .unknown && [.holders, .dies].contains($0.check)
         }
-        unexamined = cluster.told.filter { node, found in
-            !found.inventory.deviceFiles.isEmpty
-                && findings.contains {
-                    $0.node == node && $0.severity == .unknown
-                        && [.holders, .dies].contains($0.check)
-                }
+        unexamined = checker.told.filter { node, found in
+            !found.inventory.deviceFiles.isEmpty && unknown.contains { $0.node == node }
         }.map(\.node)
     }
+}
 
-    private mutating func checkAnswers(_ cluster: ClusterExamination) -> String {
+/// Runs one check after the other. Every report belongs to the check that is running.
+struct Checker {
+    let cluster: ClusterExamination
+    /// The nodes that answered.
+    let told: [(node: NodeID, found: NodeExamination)]
+    private(set) var diagnosis = Diagnosis()
+    private var check = Check.answers
+
+    init(_ cluster: ClusterExamination) {
+        self.cluster = cluster
+        told = cluster.told
+    }
+
+    /// Each check returns a summary. The summary is reported only if the check has no finding.
+    mutating func run(_ check: Check) {
+        self.check = check
+        let summary =
+            switch check {
+            case .answers: checkAnswers()
+            case .holders: checkHolders()
+            case .interface: checkInterface()
+            case .reachability: checkReachability()
+            case .ports: checkPorts()
+            case .fabric: checkFabric()
+            case .tls: checkTLS()
+            case .versions: checkVersions()
+            case .dies: checkDies()
+            case .environment: checkEnvironment()
+            case .store: checkStore()
+            case .limits: checkLimits()
+            case .weights: checkWeights()
+            case .settings: checkSettings()
+            case .clock: checkClocks()
+            case .hostName: checkHostName()
+            case .speed: checkSpeed()
+            }
+        if told.isEmpty, check != .answers { report(.unknown, nil, "no node answered") }
+        if diagnosis.findings.last?.check != check { report(.ok, nil, summary) }
+    }
+
+    mutating func report(
+        _ severity: Severity, _ node: NodeID?, die: DieID? = nil, _ evidence: String,
+        remedy: String = ""
+    ) {
+        diagnosis.report(check, severity, node, die: die, evidence, remedy: remedy)
+    }
+
+    /// Reports that a fact is unknown, with the reason.
+    mutating func report(
+        _ node: NodeID, die: DieID? = nil, gap: Gap, as severity: Severity = .unknown
+    ) {
+        report(severity, node, die: die, "\(gap)", remedy: gap.complaint?.remedy ?? gap.kind.remedy)
+    }
+
+    /// Reports that a check needs an agent and none was asked.
+    mutating func reportLocal(_ what: String) {
+        report(.unknown, nil, what, remedy: "ask through an agent: glm-agent doctor")
+    }
+
+    /// The value of a fact. If the fact is unknown, the reason is reported.
+    mutating func known<Value>(_ fact: Fact<Value>, on node: NodeID) -> Value? {
+        if let gap = fact.gap { report(node, gap: gap) }
+        return fact.value
+    }
+
+    /// The value of each node that has one.
+    func values<Value>(_ value: (NodeExamination) -> Value?) -> [(node: NodeID, value: Value)] {
+        told.compactMap { node, found in value(found).map { (node, $0) } }
+    }
+
+    private mutating func checkAnswers() -> String {
         for examined in cluster.nodes {
             guard case .silent(let reason) = examined.answer else { continue }
-            // Without the node's name, nodes with the same reason share one finding.
-            let own = ["\(examined.node): ", "\(examined.node) "].first { reason.hasPrefix($0) }
             report(
-                .answers, .error, examined.node, String(reason.dropFirst(own?.count ?? 0)),
+                .error, examined.node, reason,
                 remedy: "check the host and its agent: systemctl status glm-agent")
         }
-        for (node, found) in cluster.told {
+        for (node, found) in told {
             for trouble in found.troubles {
-                report(.answers, .error, node, trouble.evidence, remedy: trouble.remedy)
+                report(.error, node, trouble.evidence, remedy: trouble.remedy)
             }
         }
         return names(cluster.nodes.map(\.node))

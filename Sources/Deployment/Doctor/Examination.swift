@@ -12,20 +12,17 @@ public struct PlannedShard: Codable, Hashable, Sendable {
     /// The variables that its launch sets.
     public let environment: [Variable]
     public let unset: [String]
-    /// The endpoints on which it will listen on its own node.
-    public let endpoints: [Endpoint]
     /// The ports on which it may listen in any generation, including the ranges in which HCCL searches.
     public let reservedPorts: [PortRange]
 
     public init(
-        name: String, role: Role, environment: [Variable], unset: [String], endpoints: [Endpoint],
-        reservedPorts: [PortRange] = []
+        name: String, role: Role, environment: [Variable], unset: [String],
+        reservedPorts: [PortRange]
     ) {
         self.name = name
         self.role = role
         self.environment = environment
         self.unset = unset
-        self.endpoints = endpoints
         self.reservedPorts = reservedPorts
     }
 
@@ -114,52 +111,30 @@ public struct AgentTrouble: Codable, Hashable, Sendable {
 public struct NodeExamination: Codable, Hashable, Sendable {
     public let inventory: NodeInventory
     /// The address of its agent and its engines. Nil without an agent.
-    public let address: String?
+    public var address: String?
     /// The network interface that the engines must use.
-    public let interface: String?
+    public var interface: String?
     /// The environment of the agent, which the engines inherit.
     public let environment: [Variable]
-    public let shards: [PlannedShard]
-    public let ports: [PlannedPort]
+    public var shards: [PlannedShard] = []
+    public var ports: [PlannedPort] = []
     /// The processes of this agent's running shards. They may use the dies.
-    public let ownProcesses: [Int32]
+    public var ownProcesses: [Int32] = []
     /// Shards that an earlier run of the agent left behind.
-    public let abandoned: [AbandonedShard]
-    public let troubles: [AgentTrouble]
+    public var abandoned: [AbandonedShard] = []
+    public var troubles: [AgentTrouble] = []
     /// Host settings that differ from the profile. Nil if they were not compared.
-    public let untuned: [UntunedSetting]?
+    public var untuned: [UntunedSetting]?
     /// The memory that its dies use when they are idle.
-    public let idle: IdleMemory
+    public var idle = IdleMemory()
     /// Nil without an agent.
-    public let engine: ExaminedEngine?
+    public var engine: ExaminedEngine?
 
-    public init(
-        inventory: NodeInventory, address: String?, interface: String?, environment: [Variable],
-        shards: [PlannedShard], ports: [PlannedPort], ownProcesses: [Int32],
-        abandoned: [AbandonedShard] = [], troubles: [AgentTrouble] = [],
-        untuned: [UntunedSetting]? = nil, idle: IdleMemory = IdleMemory(),
-        engine: ExaminedEngine? = nil
-    ) {
+    public init(inventory: NodeInventory, environment: [Variable]) {
         self.inventory = inventory
-        self.address = address
-        self.interface = interface
         self.environment = environment
-        self.shards = shards
-        self.ports = ports
-        self.ownProcesses = ownProcesses
-        self.abandoned = abandoned
-        self.troubles = troubles
-        self.untuned = untuned
-        self.idle = idle
-        self.engine = engine
     }
 
-    enum CodingKeys: String, CodingKey {
-        case inventory, address, interface, environment, shards, ports, ownProcesses, abandoned
-        case troubles, untuned
-        case idle = "idle_memory"
-        case engine
-    }
 }
 
 /// A host setting that differs from the profile.
@@ -176,10 +151,6 @@ public struct UntunedSetting: Codable, Hashable, Sendable {
         self.isSettable = isSettable
     }
 
-    enum CodingKeys: String, CodingKey {
-        case wanted, found
-        case isSettable = "settable"
-    }
 }
 
 /// The measured speed of a node.
@@ -197,12 +168,12 @@ public struct NodeSpeed: Hashable, Sendable {
 public struct ExaminedNode: Hashable, Sendable {
     public enum Answer: Hashable, Sendable {
         case told(NodeExamination)
-        /// The node did not answer, for this reason.
+        /// The node did not answer, for this reason. The reason does not name the node, so nodes can share a finding.
         case silent(String)
     }
 
     public let node: NodeID
-    public let answer: Answer
+    public var answer: Answer
     /// How far its clock is ahead of the clock of the asking node. Nil if the clocks were not compared.
     public let clockAhead: Duration?
 
@@ -251,23 +222,18 @@ public struct FabricProbe: Codable, Hashable, Sendable {
         self.text = text
     }
 
-    enum CodingKeys: String, CodingKey {
-        case from, die, to, address
-        case isSound = "sound"
-        case text
-    }
 }
 
 /// The complete input of the checks.
 public struct ClusterExamination: Hashable, Sendable {
     /// In the configured order.
-    public let nodes: [ExaminedNode]
-    public let dials: [Dial]
-    public let pings: [FabricProbe]
+    public var nodes: [ExaminedNode]
+    public var dials: [Dial]
+    public var pings: [FabricProbe]
     /// Empty if the speed test was not requested.
-    public let speeds: [NodeSpeed]
+    public var speeds: [NodeSpeed]
     /// Empty if the preflight was not requested.
-    public let preflights: [NodePreflight]
+    public var preflights: [NodePreflight]
     /// Whether only the nodes of one group were examined, although the plan has more nodes.
     public let isOneGroup: Bool
 
@@ -294,7 +260,7 @@ public struct ClusterExamination: Hashable, Sendable {
     }
 
     /// The nodes that answered.
-    var told: [(node: NodeID, found: NodeExamination)] {
+    public var told: [(node: NodeID, found: NodeExamination)] {
         nodes.compactMap { examined in
             guard case .told(let found) = examined.answer else { return nil }
             return (examined.node, found)

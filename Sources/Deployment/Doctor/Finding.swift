@@ -62,15 +62,7 @@ public enum Check: Int, Codable, Hashable, Comparable, Sendable, CaseIterable {
 
     /// Whether the check finds problems of a single node, so another node can replace it. Pings over the fabric involve
     /// two nodes. A comparison between nodes does not show which node is wrong.
-    public var isOfOneNode: Bool {
-        switch self {
-        case .holders, .interface, .ports, .dies, .limits: true
-        case .answers, .reachability, .fabric, .tls, .versions, .environment, .store, .weights,
-            .settings,
-            .clock, .hostName, .speed:
-            false
-        }
-    }
+    public var isOfOneNode: Bool { [.holders, .interface, .ports, .dies, .limits].contains(self) }
 
     public static func < (left: Check, right: Check) -> Bool { left.rawValue < right.rawValue }
 }
@@ -127,29 +119,10 @@ public struct Diagnosis: Codable, Hashable, Sendable {
         if let die, !findings[known].dies.contains(die) { findings[known].dies.append(die) }
     }
 
-    /// Reports that a fact is unknown, with the reason.
-    mutating func report(
-        _ check: Check, _ node: NodeID, die: DieID? = nil, gap: Gap,
-        as severity: Severity = .unknown
-    ) {
-        report(
-            check, severity, node, die: die, "\(gap)",
-            remedy: gap.complaint?.remedy ?? gap.kind.remedy)
-    }
-
-    /// Reports that a check needs an agent and none was asked.
-    mutating func reportLocal(_ check: Check, _ what: String) {
-        report(check, .unknown, nil, what, remedy: "ask through an agent: glm-agent doctor")
-    }
-
-    /// Reports that a check found no problem, unless it has findings.
-    mutating func conclude(_ check: Check, _ summary: String) {
-        if !findings.contains(where: { $0.check == check }) { report(check, .ok, nil, summary) }
-    }
 }
 
 extension Gap.Kind {
-    fileprivate var remedy: String {
+    var remedy: String {
         switch self {
         case .notInstalled: "install it, or run the agent in an environment that has it"
         case .notAsked: ""
@@ -162,17 +135,28 @@ extension Gap.Kind {
 }
 
 extension Diagnosis {
-    enum CodingKeys: CodingKey { case findings, failedGroups, unexamined }
+    private struct CheckState: Encodable {
+        let number: Check
+        let name: String
+        let state: Severity
+    }
 
-    /// The JSON form, which Protocols/control.md specifies. What follows from the findings is told, too.
+    private struct Document: Encodable {
+        let worst: Severity
+        let checks: [CheckState]
+        let findings: [Finding]
+        let failedGroups: [GroupName]
+        let unexamined: [NodeID]
+    }
+
+    /// The JSON form, which Protocols/control.md specifies. It also contains the state of each check.
     public func encode(to encoder: any Encoder) throws {
-        let checks = Check.allCases.map { check -> JSONValue in
-            ["number": check.json, "name": check.name.json, "state": worst(of: check).json]
+        let checks = Check.allCases.map {
+            CheckState(number: $0, name: $0.name, state: worst(of: $0))
         }
-        let document: JSONValue = [
-            "worst": worst.json, "checks": .array(checks), "findings": findings.json,
-            "failed_groups": failedGroups.json, "unexamined": unexamined.json,
-        ]
-        try document.encode(to: encoder)
+        try Document(
+            worst: worst, checks: checks, findings: findings, failedGroups: failedGroups,
+            unexamined: unexamined
+        ).encode(to: encoder)
     }
 }

@@ -30,11 +30,12 @@ struct Common<Value: Hashable> {
     }
 }
 
-extension Diagnosis {
+extension Checker {
     /// Reports every node whose value differs from the most frequent one. If there is none, reports all values.
     mutating func compare<Value: Hashable>(
-        _ check: Check, _ severity: Severity, _ subject: String,
-        _ values: [(node: NodeID, value: Value)], shown: (Value) -> String, remedy: String
+        _ severity: Severity, _ subject: String,
+        _ values: [(node: NodeID, value: Value)], shown: (Value) -> String = { "\($0)" },
+        remedy: String
     ) {
         let common = Common(values)
         guard !common.isEqual else { return }
@@ -42,14 +43,14 @@ extension Diagnosis {
             let all = common.parties.map { "\(shown($0.value)) on \(names($0.nodes))" }
             for node in values.map(\.node) {
                 report(
-                    check, severity, node, "\(subject): " + all.joined(separator: ", "),
+                    severity, node, "\(subject): " + all.joined(separator: ", "),
                     remedy: remedy)
             }
             return
         }
         for (node, value) in values where value != usual {
             report(
-                check, severity, node,
+                severity, node,
                 "\(subject): \(shown(value)), while most have \(shown(usual))", remedy: remedy)
         }
     }

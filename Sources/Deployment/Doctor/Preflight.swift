@@ -27,26 +27,19 @@ public struct NodePreflight: Hashable, Sendable {
     }
 }
 
-extension Diagnosis {
+extension Checker {
     /// Part of check 7. An engine ends at once if it does not understand an argument.
-    mutating func checkCommands(_ cluster: ClusterExamination) {
+    mutating func checkCommands() {
         for preflight in cluster.preflights {
-            guard let commands = preflight.commands.value else {
-                if let gap = preflight.commands.gap { report(.versions, preflight.node, gap: gap) }
-                continue
-            }
+            guard let commands = known(preflight.commands, on: preflight.node) else { continue }
             for command in commands {
-                switch command.refusal {
-                case .known(nil): break
-                case .known(let text?):
-                    report(
-                        .versions, .error, preflight.node,
-                        "SGLang rejects the command of \(command.shard): \(text)",
-                        remedy:
-                            "compare with `glm-agent render … --sglang VERSION`. Correct the arguments of "
-                            + "the profile, or install an SGLang version that the profile supports")
-                case .unknown(let gap): report(.versions, preflight.node, gap: gap)
-                }
+                guard let text = known(command.refusal, on: preflight.node) ?? nil else { continue }
+                report(
+                    .error, preflight.node,
+                    "SGLang rejects the command of \(command.shard): \(text)",
+                    remedy:
+                        "compare with `glm-agent render … --sglang VERSION`. Correct the arguments of "
+                        + "the profile, or install an SGLang version that the profile supports")
             }
         }
     }

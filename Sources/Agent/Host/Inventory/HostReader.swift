@@ -5,46 +5,32 @@ import Ascend
 import EventLoop
 import Glibc
 
-/// The facts from the files of a node.
-struct HostReading: Sendable {
-    let hostName: String
-    let pciFunctions: Fact<[PCIFunctions]>
-    let deviceFiles: [DieID]
-    let scan: ProcessScan
-    let roceAddresses: Fact<[RoCEAddress]>
-    let driver: Fact<String>
-    let firmware: Fact<String>
-    let cann: [CANNInstallation]
-    let hccl: Fact<String>
-    let nnal: Fact<String>
-    let interfaces: [HostInterface]
-    let ownAddressesInHosts: [String]
-    let firewall: Firewall
-    let sharedMemoryBytes: Fact<Int>
-    let openFiles: Fact<ResourceLimit>
-    let lockedMemory: Fact<ResourceLimit>
-    let kernel: KernelState
-    let weights: Fact<WeightsDigest>
-}
-
 struct HostReader: Sendable {
     let files: NodeFiles
     let environment: [String: String]
     let request: InventoryRequest
 
-    func read() -> HostReading {
-        let software = SoftwareReader(files: files, environment: environment)
-        let cann = software.installations()
+    /// An inventory without the facts that tools provide.
+    func read() -> NodeInventory {
         let scan = ProcessScan(files)
-        let name = files.word("/proc/sys/kernel/hostname").value ?? ""
-        return HostReading(
-            hostName: name, pciFunctions: pciFunctions(), deviceFiles: deviceFiles(), scan: scan,
-            roceAddresses: roceAddresses(), driver: software.driver, firmware: software.firmware,
-            cann: cann, hccl: software.hccl(cann.first), nnal: software.nnal,
-            interfaces: interfaces(), ownAddressesInHosts: ownAddresses(name),
-            firewall: firewall(scan), sharedMemoryBytes: sharedMemoryBytes(),
-            openFiles: limit("Max open files"), lockedMemory: limit("Max locked memory"),
-            kernel: kernel(), weights: weights())
+        var found = NodeInventory()
+        found.hostName = files.word("/proc/sys/kernel/hostname").value ?? ""
+        found.pciFunctions = pciFunctions()
+        found.deviceFiles = (files.names("/dev").value ?? []).compactMap(DieID.init(deviceName:))
+            .sorted()
+        found.holders = scan.holders
+        found.roceAddresses = roceAddresses()
+        found.interfaces = interfaces()
+        found.ownAddressesInHosts = HostFiles.addresses(
+            of: found.hostName, hosts: files.text("/etc/hosts").value ?? "")
+        found.sharedMemoryBytes = sharedMemoryBytes()
+        found.openFiles = limit("Max open files")
+        found.lockedMemory = limit("Max locked memory")
+        found.weights = weights()
+        SoftwareReader(files: files, environment: environment).read(into: &found.software)
+        read(scan, into: &found.firewall)
+        read(into: &found.kernel)
+        return found
     }
 
     // MARK: - Devices
@@ -66,11 +52,6 @@ struct HostReader: Sendable {
         }
     }
 
-    private func deviceFiles() -> [DieID] {
-        (files.names("/dev").value ?? []).filter { $0.hasPrefix("davinci") }
-            .compactMap { Int($0.dropFirst("davinci".count)) }.sorted().map { DieID($0) }
-    }
-
     private func roceAddresses() -> Fact<[RoCEAddress]> {
         files.text("/etc/hccn.conf").map { text in
             HCCNOutput.configuredAddresses(text).sorted { $0.key < $1.key }
@@ -85,19 +66,14 @@ struct HostReader: Sendable {
         HostFacts.current().interfaces.map { link in
             let place = "/sys/class/net/\(link.name)"
             let speed = files.word("\(place)/speed").value.flatMap { Int($0) }
-            return HostInterface(
-                name: link.name, addresses: link.addresses, isUp: link.isUp,
-                isLoopback: link.isLoopback,
-                mtuBytes: files.word("\(place)/mtu").value.flatMap { Int($0) },
-                speedMegabits: speed.flatMap { $0 > 0 ? $0 : nil })
+            var link = link
+            link.mtuBytes = files.word("\(place)/mtu").value.flatMap { Int($0) }
+            link.speedMegabits = speed.flatMap { $0 > 0 ? $0 : nil }
+            return link
         }
     }
 
-    private func ownAddresses(_ name: String) -> [String] {
-        HostFiles.addresses(of: name, hosts: files.text("/etc/hosts").value ?? "")
-    }
-
-    private func firewall(_ scan: ProcessScan) -> Firewall {
+    private func read(_ scan: ProcessScan, into firewall: inout Firewall) {
         let isSwitchedOn = VersionFile(files.text("/etc/ufw/ufw.conf").value ?? "")["ENABLED"]
         let units = ["multi-user", "sysinit", "network-pre", "basic"]
             .flatMap { files.names("/etc/systemd/system/\($0).target.wants").value ?? [] }
@@ -105,9 +81,8 @@ struct HostReader: Sendable {
         let starting = units.filter { $0.hasSuffix(".service") }
             .map { String($0.dropLast(".service".count)) }
             .filter { filters.contains($0) }
-        return Firewall(
-            running: scan.firewalls + (isSwitchedOn?.lowercased() == "yes" ? ["ufw"] : []),
-            startingAtBoot: Set(starting).sorted())
+        firewall.running = scan.firewalls + (isSwitchedOn?.lowercased() == "yes" ? ["ufw"] : [])
+        firewall.startingAtBoot = Set(starting).sorted()
     }
 
     // MARK: - Limits
@@ -133,21 +108,23 @@ struct HostReader: Sendable {
 
     // MARK: - Kernel
 
-    private func kernel() -> KernelState {
-        let names = Set(KernelParameter.watched + request.parameters).sorted()
-        return KernelState(
-            release: files.word("/proc/sys/kernel/osrelease"),
-            parameters: names.map { KernelParameter(name: $0, value: parameter($0)) },
-            reservedPorts: files.read("/proc/sys/net/ipv4/ip_local_reserved_ports") {
-                text throws(ParseError) in try PortRange.list(text)
-            },
-            ephemeralPorts: files.read("/proc/sys/net/ipv4/ip_local_port_range") {
-                text throws(ParseError) in try PortRange.pair(text)
-            },
-            governors: governors(),
-            transparentHugePages: files.read("/sys/kernel/mm/transparent_hugepage/enabled") {
-                text throws(ParseError) in try HostFiles.chosen(in: text)
-            }, virtualization: hypervisor())
+    private func read(into kernel: inout KernelState) {
+        kernel.release = files.word("/proc/sys/kernel/osrelease")
+        kernel.parameters = KernelParameter.watched.map {
+            KernelParameter(name: $0, value: parameter($0))
+        }
+        kernel.reservedPorts = files.read(
+            "/proc/sys/net/ipv4/ip_local_reserved_ports", PortRange.list)
+        kernel.ephemeralPorts = files.read("/proc/sys/net/ipv4/ip_local_port_range", PortRange.pair)
+        kernel.governors = files.governorFiles.flatMap { paths in
+            let found = Set(paths.compactMap { files.word($0).value }).sorted()
+            return found.isEmpty
+                ? .unknown(Gap(.notInstalled, "CPU governor", "no CPU here has one"))
+                : .known(found)
+        }
+        kernel.transparentHugePages = files.read(
+            "/sys/kernel/mm/transparent_hugepage/enabled", HostFiles.chosen)
+        kernel.virtualization = hypervisor()
     }
 
     private func hypervisor() -> Fact<String> {
@@ -166,20 +143,6 @@ struct HostReader: Sendable {
         }
     }
 
-    private func governors() -> Fact<[String]> {
-        let directory = "/sys/devices/system/cpu"
-        switch files.names(directory) {
-        case .unknown(let gap): return .unknown(gap)
-        case .known(let names):
-            let found = names.filter { $0.hasPrefix("cpu") && Int($0.dropFirst(3)) != nil }
-                .compactMap { files.word("\(directory)/\($0)/cpufreq/scaling_governor").value }
-            guard !found.isEmpty else {
-                return .unknown(Gap(.notInstalled, "CPU governor", "no CPU here has one"))
-            }
-            return .known(Set(found).sorted())
-        }
-    }
-
     // MARK: - Weights
 
     private func weights() -> Fact<WeightsDigest> {
@@ -192,16 +155,12 @@ struct HostReader: Sendable {
             }
             return WeightsDigest(
                 path: path, files: listed,
-                configurationHash: files.text("\(path)/config.json").map { SHA256.hex($0.utf8) })
+                configurationHash: files.text("\(path)/config.json").map(sha256))
         }
     }
 
     /// The size of a file; nil for anything else. Links are followed, as the caches of model hubs consist of links.
     private func fileBytes(_ path: String) -> Int? {
-        var status = stat()
-        guard stat(files.root.path(path), &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
-            return nil
-        }
-        return Int(status.st_size)
+        FileStatus(files.root.path(path)).flatMap { $0.isRegular ? $0.bytes : nil }
     }
 }

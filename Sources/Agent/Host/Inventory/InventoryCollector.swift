@@ -13,8 +13,6 @@ public struct InventoryRequest: Hashable, Sendable {
     public var python: String
     /// The scripts that set the engines' environment. An empty list leaves the environment out.
     public var sources: [String]
-    /// Kernel parameters in addition to ``Ascend/KernelParameter/watched``, by dotted name.
-    public var parameters: [String]
     /// How old a cached answer of npu-smi may be.
     public var maxAge: Duration
     /// How much to collect.
@@ -31,13 +29,12 @@ public struct InventoryRequest: Hashable, Sendable {
 
     public init(
         weights: String? = nil, python: String = "python3",
-        sources: [String] = AscendEnvironment.standardScripts, parameters: [String] = [],
+        sources: [String] = AscendEnvironment.standardScripts,
         maxAge: Duration = .zero, scope: Scope = .whole
     ) {
         self.weights = weights
         self.python = python
         self.sources = sources
-        self.parameters = parameters
         self.maxAge = maxAge
         self.scope = scope
     }
@@ -45,22 +42,16 @@ public struct InventoryRequest: Hashable, Sendable {
 
 /// Collects inventories of one node. An agent has only one collector, as npu-smi allows only one caller.
 public final class InventoryCollector {
-    /// For other calls of npu-smi. All of them must use this object.
-    public let npu: NPUTool
+    private let npu: NPUTool
     /// For pings over the HCCS fabric.
     public let fabric: FabricTool
     /// The environment from which engines start.
     public let engines: AscendEnvironment
 
-    private let filter: FilterTool
     private let runner: CommandRunner
     private let queue: FileQueue
 
-    /// - Parameters:
-    ///   - loop: the loop of the collector.
-    ///   - root: the root of the node's file system.
-    ///   - environment: the environment of the tools. They are found on its `PATH`.
-    ///   - toolLimit: the timeout of one call of npu-smi.
+    /// The tools run in `environment` and are found on its `PATH`. `toolLimit` is the timeout of one call of npu-smi.
     public init(
         _ loop: Loop, root: HostRoot = HostRoot(), environment: [String: String],
         toolLimit: Duration = .seconds(20)
@@ -68,105 +59,64 @@ public final class InventoryCollector {
         runner = CommandRunner(loop, root: root, environment: environment)
         npu = NPUTool(runner, limit: toolLimit)
         fabric = FabricTool(runner)
-        filter = FilterTool(runner)
         engines = AscendEnvironment(runner)
         queue = FileQueue(loop)
     }
 
-    /// Collects an inventory. This takes some seconds on a node with NPUs.
-    /// - Parameters:
-    ///   - request: what to collect.
-    ///   - completion: called once, after this call has returned.
+    /// Collects an inventory. This takes some seconds on a node with NPUs. The completion is called after this call has
+    /// returned.
     public func collect(
         _ request: InventoryRequest = InventoryRequest(),
         completion: @escaping (NodeInventory) -> Void
     ) {
-        let collection = InventoryCollection(npu: npu, fabric: fabric, request)
-        let join = Join { completion(collection.inventory()) }
-        join.begin()
+        let join = Join()
+        var found = NodeInventory()
+        var (environment, python, rules) = (
+            found.environment, found.software.python, found.firewall.rules
+        )
+        let readFiles = { [self] (variables: [String: String]?) in
+            let reader = HostReader(
+                files: NodeFiles(root: runner.root), environment: variables ?? runner.environment,
+                request: request)
+            queue.compute({ reader.read() }, then: join.awaiting { found = $0 })
+        }
         if request.scope == .dies {
-            read(request, runner.environment) {
-                collection.reading = $0
-                join.end()
-            }
+            readFiles(nil)
         } else {
             // The environment comes first. If several versions of CANN are installed, it shows which one the engines
             // use.
-            engines.make(from: request.sources) { [self] made in
-                collection.environment = made.map(\.snapshot)
-                askPython(request.python, made.value, join) { collection.python = $0 }
-                read(request, made.value?.byName ?? runner.environment) {
-                    collection.reading = $0
-                    join.end()
-                }
+            let next = join.awaiting { [self] (made: Fact<EngineEnvironment>) in
+                environment = made.map(\.snapshot)
+                askPython(request.python, made.value?.byName, join.awaiting { python = $0 })
+                readFiles(made.value?.byName)
             }
+            engines.make(from: request.sources, completion: next)
         }
-        if request.scope == .whole {
-            join.begin()
-            filter.ask {
-                collection.filterRules = $0
-                join.end()
-            }
+        if request.scope == .whole { runner.filterRules(join.awaiting { rules = $0 }) }
+        let tools = InventoryCollection(npu: npu, fabric: fabric, request, join)
+        join.then {
+            tools.complete(&found)
+            found.environment = environment
+            found.software.python = python
+            found.firewall.rules = rules
+            completion(found)
         }
-        collection.askTools(join)
-        join.end()
-    }
-
-    /// Reads the files of the node on another thread.
-    private func read(
-        _ request: InventoryRequest, _ environment: [String: String],
-        told: @escaping (HostReading?) -> Void
-    ) {
-        let reader = HostReader(
-            files: NodeFiles(root: runner.root), environment: environment, request: request)
-        queue.run(
-            { () throws(UVError) in reader.read() }, completion: { told(try? $0.get()) })
     }
 
     /// Asks Python for package versions. It runs in the engines' environment, which determines where Python looks.
     private func askPython(
-        _ name: String, _ engine: EngineEnvironment?, _ join: Join,
-        _ told: @escaping (Fact<[PackageVersion]>) -> Void
+        _ name: String, _ environment: [String: String]?,
+        _ completion: @escaping (Fact<[PackageVersion]>) -> Void
     ) {
-        let environment = engine?.byName
         guard let python = runner.find(name, in: environment) else {
-            told(.unknown(Gap(.notInstalled, name, "not on PATH")))
-            return
+            return completion(.unknown(Gap(.notInstalled, name, "not on PATH")))
         }
-        join.begin()
         let arguments = ["-c", PythonPackages.program] + PythonPackages.names
-        runner.run(python, arguments, within: .seconds(20), environment: environment) { result in
-            switch result {
-            case .success(let result):
-                told(
-                    Fact("versions told by \(name)", result.text) { text throws(ParseError) in
-                        try PythonPackages.parse(text)
-                    })
-            case .failure(let gap):
-                told(.unknown(Gap(gap.kind, "versions told by \(name)", gap.detail)))
-            }
-            join.end()
+        let subject = "versions told by \(name)"
+        runner.run(python, arguments, as: subject, within: .seconds(20), environment: environment) {
+            completion($0.map(\.text).parsed(subject, PythonPackages.parse))
         }
     }
 }
 
 @available(*, unavailable) extension InventoryCollector: Sendable {}
-
-/// Counts running tasks and calls back when the last one ends. The creator's own task counts from the start.
-final class Join {
-    private var count = 1
-    private let onEnd: () -> Void
-
-    init(_ onEnd: @escaping () -> Void) {
-        self.onEnd = onEnd
-    }
-
-    func begin() { count += 1 }
-
-    func end() {
-        count -= 1
-        if count == 0 { onEnd() }
-    }
-}
-
-@available(*, unavailable) extension Join: Sendable {}

@@ -26,9 +26,7 @@ struct NodeFiles: Sendable {
     func read<Value>(
         _ path: String, _ parse: (String) throws(ParseError) -> Value
     ) -> Fact<Value> {
-        switch text(path) {
-        case .unknown(let gap): return .unknown(gap)
-        case .known(let text):
+        text(path).flatMap { text in
             do throws(ParseError) {
                 return .known(try parse(text))
             } catch {
@@ -43,6 +41,15 @@ struct NodeFiles: Sendable {
             return .known(try Files.list(root.path(path)).map(\.name))
         } catch {
             return .unknown(gap(path, error))
+        }
+    }
+
+    /// The governor file of each CPU that has one.
+    var governorFiles: Fact<[String]> {
+        let directory = "/sys/devices/system/cpu"
+        return names(directory).map { names in
+            names.filter { $0.hasPrefix("cpu") && Int($0.dropFirst(3)) != nil }
+                .map { "\(directory)/\($0)/cpufreq/scaling_governor" }.filter(root.exists)
         }
     }
 

@@ -64,15 +64,10 @@ struct ProcessScan: Sendable {
                     return nil
                 }
                 let name = String(target.dropFirst("/dev/".count))
-                return isDevice(name) ? name : nil
+                return managerDevices.contains(name) || DieID(deviceName: name) != nil ? name : nil
             }
             return Set(names).sorted()
         }
-    }
-
-    private static func isDevice(_ name: String) -> Bool {
-        managerDevices.contains(name)
-            || name.hasPrefix("davinci") && Int(name.dropFirst("davinci".count)) != nil
     }
 
     private static func commandLine(of processID: Int32, _ files: NodeFiles) -> String {

@@ -3,7 +3,6 @@
 // sets the engines' environment decides which one is used.
 
 import Ascend
-import Glibc
 
 struct SoftwareReader: Sendable {
     let files: NodeFiles
@@ -12,9 +11,13 @@ struct SoftwareReader: Sendable {
 
     private static let base = "/usr/local/Ascend"
 
-    var driver: Fact<String> { version("\(driverBase)/driver/version.info") }
-    var firmware: Fact<String> { version("\(driverBase)/firmware/version.info") }
-    var nnal: Fact<String> { version("\(Self.base)/nnal/atb/latest/version.info") }
+    func read(into software: inout SoftwareVersions) {
+        software.driver = version("\(driverBase)/driver/version.info")
+        software.firmware = version("\(driverBase)/firmware/version.info")
+        software.nnal = version("\(Self.base)/nnal/atb/latest/version.info")
+        software.cann = installations()
+        software.hccl = hccl(software.cann.first)
+    }
 
     /// The installation that the environment names comes first. Without one, the older layout comes first.
     func installations() -> [CANNInstallation] {
@@ -70,9 +73,5 @@ struct SoftwareReader: Sendable {
         files.read(path) { text throws(ParseError) in try VersionFile(text).version() }
     }
 
-    private func realPath(_ path: String) -> String? {
-        guard let resolved = realpath(files.root.path(path), nil) else { return nil }
-        defer { free(resolved) }
-        return String(cString: resolved)
-    }
+    private func realPath(_ path: String) -> String? { resolvedPath(files.root.path(path)) }
 }

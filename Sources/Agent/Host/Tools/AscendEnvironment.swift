@@ -19,9 +19,7 @@ public struct EngineEnvironment: Hashable, Sendable {
     public let snapshot: EnvironmentSnapshot
 
     /// The environment as a dictionary, for starting programs.
-    public var byName: [String: String] {
-        Dictionary(variables.map { ($0.name, $0.value) }, uniquingKeysWith: { $1 })
-    }
+    public var byName: [String: String] { variables.byName }
 }
 
 /// Builds the environment of the engines. An agent has one of these.
@@ -44,9 +42,7 @@ public final class AscendEnvironment {
         "HOME", "LANG", "LC_ALL", "LC_CTYPE", "LOGNAME", "PATH", "SHELL", "TMPDIR", "TZ", "USER",
     ]
 
-    /// - Parameters:
-    ///   - runner: starts the shell. Its environment is the agent's.
-    ///   - limit: the timeout. It is long because NNAL's script starts Python to look at torch.
+    /// The timeout is long because NNAL's script starts Python to look at torch.
     init(_ runner: CommandRunner, limit: Duration = .seconds(60)) {
         self.runner = runner
         self.limit = limit
@@ -69,7 +65,8 @@ public final class AscendEnvironment {
 
     private func next() {
         guard let asked = waiting.first else { return }
-        let (scripts, missing) = resolve(asked.sources)
+        let scripts = asked.sources.compactMap { Self.place(of: $0, on: runner.root) }.uniqued
+        let missing = asked.sources.filter { Self.place(of: $0, on: runner.root) == nil }
         let identity = asked.sources + scripts.map(identity)
         if let known, known.identity == identity { return answer(known.answer) }
         if let own = missing.first(where: { !Self.ofVendor.contains($0) }) {
@@ -84,10 +81,9 @@ public final class AscendEnvironment {
             return answer(.unknown(gap))
         }
         let clean = runner.environmentOfAgent.filter { Self.handedOn.contains($0.key) }
-        runner.run(
-            "/bin/bash", ["-c", Self.script] + ["bash"] + scripts.map { runner.root.path($0) },
-            within: limit, environment: clean
-        ) { [weak self] result in
+        let command = SourcedCommand(["/usr/bin/env", "-0"], source: scripts.map(runner.root.path))
+        runner.run(command.executable, command.arguments, within: limit, environment: clean) {
+            [weak self] result in
             let fact = Self.read(
                 result, sources: asked.sources, scripts: scripts, missing: missing, clean: clean)
             // Failures are not cached, as the next attempt may succeed.
@@ -101,15 +97,6 @@ public final class AscendEnvironment {
         if !waiting.isEmpty { runner.loop.soon { [weak self] in self?.next() } }
     }
 
-    /// NNAL's script reads its arguments, so they are cleared. The output of the scripts is dropped.
-    private static let script = """
-        files=("$@")
-        set --
-        for file in "${files[@]}"; do source "$file" >/dev/null 2>&1; done
-        unset files file
-        exec /usr/bin/env -0
-        """
-
     private static func read(
         _ result: Result<CommandResult, Gap>, sources: [String], scripts: [String],
         missing: [String], clean: [String: String]
@@ -122,7 +109,7 @@ public final class AscendEnvironment {
                 return .unknown(Gap(.refused, subject, "the shell \(result.exit)"))
             }
             let after = EnvironmentSnapshot.variables(result.text)
-            let before = clean.sorted { $0.key < $1.key }.map { Variable($0.key, $0.value) }
+            let before = [Variable](byName: clean)
             return .known(
                 EngineEnvironment(
                     sources: sources, missing: missing,
@@ -137,20 +124,6 @@ public final class AscendEnvironment {
     /// The path of the script, in either layout of CANN; nil if it does not exist.
     public static func place(of source: String, on root: HostRoot) -> String? {
         VendorScripts.places(of: source).first { root.exists($0) }
-    }
-
-    /// The scripts that exist, without duplicates, and those that are missing.
-    private func resolve(_ sources: [String]) -> (scripts: [String], missing: [String]) {
-        var scripts: [String] = []
-        var missing: [String] = []
-        for source in sources {
-            guard let place = Self.place(of: source, on: runner.root) else {
-                missing.append(source)
-                continue
-            }
-            if !scripts.contains(place) { scripts.append(place) }
-        }
-        return (scripts, missing)
     }
 
     /// A text that changes whenever the file is replaced, written, or linked elsewhere.

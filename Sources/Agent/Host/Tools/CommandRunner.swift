@@ -3,30 +3,27 @@
 
 import Ascend
 import Base
-public import EventLoop
+import EventLoop
 import Glibc
 
 /// The output and the exit status of a tool.
-public struct CommandResult: Hashable, Sendable {
-    public let exit: ChildExit
+struct CommandResult: Hashable, Sendable {
+    let exit: ChildExit
     /// Standard output, then standard error.
-    public let text: String
+    let text: String
 }
 
 /// Runs tools with one environment and collects their output.
-public final class CommandRunner {
+final class CommandRunner {
     let loop: Loop
-    public let root: HostRoot
-    public let environment: [String: String]
+    let root: HostRoot
+    let environment: [String: String]
     /// The given environment. `environment` also sets the language.
     let environmentOfAgent: [String: String]
     private var running: [ObjectIdentifier: RunningCommand] = [:]
 
-    /// - Parameters:
-    ///   - loop: the loop that watches the tools.
-    ///   - root: the root of the node's file system.
-    ///   - environment: the whole environment of the tools. They are found on its `PATH`.
-    public init(_ loop: Loop, root: HostRoot, environment: [String: String]) {
+    /// `environment` is the whole environment of the tools. They are found on its `PATH`.
+    init(_ loop: Loop, root: HostRoot, environment: [String: String]) {
         self.loop = loop
         self.root = root
         environmentOfAgent = environment
@@ -34,13 +31,9 @@ public final class CommandRunner {
         self.environment = environment.merging(["LC_ALL": "C"]) { $1 }
     }
 
-    /// Finds a tool.
-    /// - Parameters:
-    ///   - name: a name on `PATH`, or an absolute path.
-    ///   - places: paths on the node to try after that.
-    ///   - environment: the environment with the `PATH` to search; nil for the runner's own.
-    /// - Returns: the path to start; nil if the tool is not installed.
-    public func find(
+    /// Finds a tool by its absolute path, or on the `PATH` of the environment, or at one of the `places` on the node.
+    /// Returns nil if the tool is not installed.
+    func find(
         _ name: String, orAt places: [String] = [], in environment: [String: String]? = nil
     ) -> String? {
         let path = (environment ?? self.environment)["PATH"] ?? ""
@@ -60,6 +53,7 @@ public final class CommandRunner {
     /// - Parameters:
     ///   - executable: the path from ``find(_:orAt:)``.
     ///   - arguments: the arguments after the name.
+    ///   - subject: the name of the call in messages; nil for its command line.
     ///   - limit: the timeout. Then the tool and all its children are killed, and the result is a gap.
     ///   - environment: the environment of this tool; nil for the runner's own.
     ///   - kept: descriptors that the tool and its children inherit as number 3 and up.
@@ -67,7 +61,8 @@ public final class CommandRunner {
     ///     completion.
     ///   - completion: called once, after this call has returned.
     func run(
-        _ executable: String, _ arguments: [String], within limit: Duration,
+        _ executable: String, _ arguments: [String], as subject: String? = nil,
+        within limit: Duration,
         environment: [String: String]? = nil, keeping kept: [Int32] = [],
         onGone: @escaping () -> Void = {},
         completion: @escaping (Result<CommandResult, Gap>) -> Void
@@ -79,7 +74,7 @@ public final class CommandRunner {
             isDetached: true)
         let name = executable.split(separator: "/").last.map(String.init) ?? executable
         let command = RunningCommand(
-            ([name] + arguments).joined(separator: " "), onGone, completion)
+            subject ?? ([name] + arguments).joined(separator: " "), onGone, completion)
         do throws(UVError) {
             try command.start(loop, specification, within: limit)
             running[ObjectIdentifier(command)] = command
@@ -188,5 +183,17 @@ extension Double {
     /// Seconds for people, such as `2` or `0.5`.
     fileprivate var formatted: String {
         self == rounded() ? String(Int(self)) : String(self)
+    }
+}
+
+typealias Parser<Value> = (String) throws(ParseError) -> Value
+
+extension Result<String, Gap> {
+    /// The fact in the output of a tool. `subject` names the call in messages.
+    func parsed<Value>(_ subject: String, _ parse: Parser<Value>) -> Fact<Value> {
+        switch self {
+        case .success(let text): Fact(subject, text, parse)
+        case .failure(let gap): .unknown(gap)
+        }
     }
 }

@@ -8,7 +8,8 @@ import EventLoop
 /// Runs hccn_tool. An agent has one of these.
 public final class FabricTool {
     private let runner: CommandRunner
-    private let limit: Duration
+    /// The timeout of one call.
+    private let limit = Duration.seconds(10)
     private var waiting: [() -> Void] = []
     private var runningCount = 0
 
@@ -18,23 +19,13 @@ public final class FabricTool {
         "/usr/local/Ascend/driver/tools/hccn_tool", "/usr/local/bin/hccn_tool",
     ]
 
-    /// - Parameters:
-    ///   - runner: starts the tool.
-    ///   - limit: the timeout of one call.
-    public init(_ runner: CommandRunner, limit: Duration = .seconds(10)) {
+    init(_ runner: CommandRunner) {
         self.runner = runner
-        self.limit = limit
     }
 
-    /// Asks about one die.
-    /// - Parameters:
-    ///   - die: the die.
-    ///   - arguments: the arguments after `hccn_tool -i N`.
-    ///   - parse: parses the output.
-    ///   - completion: called with the fact after this call has returned.
-    public func ask<Value>(
-        _ die: DieID, _ arguments: [String],
-        parse: @escaping (String) throws(ParseError) -> Value,
+    /// Runs `hccn_tool -i DIE` with the arguments. The completion is called after this call has returned.
+    func ask<Value>(
+        _ die: DieID, _ arguments: [String], parse: @escaping Parser<Value>,
         completion: @escaping (Fact<Value>) -> Void
     ) {
         guard let executable = runner.find("hccn_tool", orAt: Self.places) else {
@@ -49,10 +40,7 @@ public final class FabricTool {
             runner.run(executable, arguments, within: limit) { result in
                 self?.runningCount -= 1
                 self?.startNext()
-                switch result {
-                case .success(let result): completion(Fact(line, result.text, parse))
-                case .failure(let gap): completion(.unknown(gap))
-                }
+                completion(result.map(\.text).parsed(line, parse))
             }
         }
         startNext()
@@ -64,8 +52,7 @@ public final class FabricTool {
     ) {
         ask(
             die, ["-hccs_ping", "-g", "address", vnicAddress],
-            parse: { text throws(ParseError) in try HCCNOutput.ping(text) },
-            completion: completion)
+            parse: HCCNOutput.ping, completion: completion)
     }
 
     private func startNext() {

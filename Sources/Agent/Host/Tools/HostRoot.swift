@@ -15,9 +15,7 @@ public struct HostRoot: Hashable, Sendable {
         self.prefix = String(prefix)
     }
 
-    /// The path on this machine for a path of the node.
-    /// - Parameter absolute: a path that begins with a slash.
-    /// - Returns: a path that can be opened.
+    /// The path on this machine for an absolute path of the node.
     public func path(_ absolute: String) -> String { prefix + absolute }
 
     /// Whether the path exists. A dangling link does not count.

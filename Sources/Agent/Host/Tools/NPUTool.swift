@@ -4,7 +4,7 @@
 // A call that hangs in the driver cannot be killed. As long as its process exists, no other call starts, and callers
 // get an error at once.
 
-public import Ascend
+import Ascend
 import Base
 import EventLoop
 import Glibc
@@ -14,40 +14,32 @@ public final class NPUTool {
     private let runner: CommandRunner
     private let limit: Duration
     private var waiting: [Question] = []
-    private var asked: Question?
+    /// The number of the call whose process exists; nil if there is none.
+    private var asked: Int?
+    private var calls = 0
     /// The call that hangs in the driver; nil if none does.
     private var hanging: String?
-    private var answers: [[String]: Answer] = [:]
+    private var answers: [[String]: (text: String, at: Instant)] = [:]
     /// Since when another process of this host has held the lock; nil if none does.
     private var othersSince: Instant?
     private var timer: LoopTimer?
     private var graceTimer: LoopTimer?
 
-    private final class Question {
+    private struct Question {
         let arguments: [String]
         /// When an optional question is dropped; nil for a required one.
         var deadline: Instant?
         var completions: [(Result<String, Gap>) -> Void]
 
-        init(
-            _ arguments: [String], _ deadline: Instant?,
-            _ completion: @escaping (Result<String, Gap>) -> Void
-        ) {
-            self.arguments = arguments
-            self.deadline = deadline
-            completions = [completion]
+        var line: String { "npu-smi " + arguments.joined(separator: " ") }
+
+        func answer(_ result: Result<String, Gap>) {
+            for completion in completions { completion(result) }
         }
     }
 
-    private struct Answer {
-        let text: String
-        let at: Instant
-    }
-
-    /// - Parameters:
-    ///   - runner: starts the tool.
-    ///   - limit: the timeout of one call.
-    public init(_ runner: CommandRunner, limit: Duration = .seconds(20)) {
+    /// `limit` is the timeout of one call.
+    init(_ runner: CommandRunner, limit: Duration = .seconds(20)) {
         self.runner = runner
         self.limit = limit
     }
@@ -59,18 +51,21 @@ public final class NPUTool {
     ///   - patience: nil for a required question. Otherwise the question waits until no required one is left, and is
     ///     dropped after this time.
     ///   - completion: called with the output, which may be an error message, after this call has returned.
-    public func ask(
+    func ask(
         _ arguments: [String], maxAge: Duration = .zero, patience: Duration? = nil,
         completion: @escaping (Result<String, Gap>) -> Void
     ) {
         let now = runner.loop.now
         if let answer = answers[arguments], now - answer.at <= maxAge {
             runner.loop.soon { completion(.success(answer.text)) }
-        } else if let same = waiting.first(where: { $0.arguments == arguments }) {
-            same.completions.append(completion)
-            if patience == nil { same.deadline = nil }
+        } else if let same = waiting.firstIndex(where: { $0.arguments == arguments }) {
+            waiting[same].completions.append(completion)
+            if patience == nil { waiting[same].deadline = nil }
         } else {
-            waiting.append(Question(arguments, patience.map { now + $0 }, completion))
+            waiting.append(
+                Question(
+                    arguments: arguments, deadline: patience.map { now + $0 },
+                    completions: [completion]))
             runner.loop.soon { [weak self] in self?.startNext() }
         }
     }
@@ -91,62 +86,53 @@ public final class NPUTool {
         giveUpLate()
         guard !waiting.isEmpty else { return }
         if let hanging {
-            let gap = Gap(
-                .timedOut, "npu-smi",
-                "\"\(hanging)\" hangs in the driver and cannot be stopped; see dmesg")
-            for question in takeAll() { tell(question, .failure(gap)) }
-            return
+            return failAll(
+                .timedOut, "\"\(hanging)\" hangs in the driver and cannot be stopped; see dmesg")
         }
         guard let executable = runner.find("npu-smi", orAt: Self.places) else {
-            let gap = Gap(
-                .notInstalled, "npu-smi", "not on PATH, and not in the directory of the driver")
-            for question in takeAll() { tell(question, .failure(gap)) }
-            return
+            return failAll(.notInstalled, "not on PATH, and not in the directory of the driver")
         }
-        let lock: HostLock?
         switch HostLock.attempt(runner.root.path(Self.lockPath)) {
-        case .taken(let taken): lock = taken
-        case .impossible: lock = nil
-        case .busy:
-            waitForOthers()
-            return
+        case .taken(let lock): start(executable, lock)
+        case .impossible: start(executable, nil)
+        case .busy: waitForOthers()
         }
-        start(executable, lock)
     }
 
     private func start(_ executable: String, _ lock: HostLock?) {
         othersSince = nil
         let question = waiting.remove(at: waiting.firstIndex { $0.deadline == nil } ?? 0)
-        asked = question
+        calls += 1
+        asked = calls
         // The child inherits the lock when it starts. Until then this process must hold it.
         withExtendedLifetime(lock) {
             runner.run(
                 executable, question.arguments, within: limit,
                 keeping: lock.map { [$0.descriptor] } ?? [],
                 onGone: { [weak self] in self?.isGone() },
-                completion: { [weak self] result in self?.answered(question, result) })
+                completion: { [weak self, calls] in self?.answered(question, call: calls, $0) })
         }
     }
 
-    private func answered(_ question: Question, _ result: Result<CommandResult, Gap>) {
+    private func answered(_ question: Question, call: Int, _ result: Result<CommandResult, Gap>) {
         if case .success(let result) = result {
-            answers[question.arguments] = Answer(text: result.text, at: runner.loop.now)
-        } else if asked === question {
-            giveItTimeToEnd("npu-smi " + question.arguments.joined(separator: " "))
+            answers[question.arguments] = (text: result.text, at: runner.loop.now)
+        } else if asked == call {
+            giveItTimeToEnd(question.line)
         }
         var told = [question]
         // If one call hangs, the next would hang too. So all waiting questions fail at once.
         if case .failure(let gap) = result, gap.kind == .timedOut { told += takeAll() }
-        for question in told { tell(question, result.map(\.text)) }
+        for question in told { question.answer(result.map(\.text)) }
     }
 
     private func giveUpLate() {
         let now = runner.loop.now
-        let late = waiting.filter { question in question.deadline.map { $0 <= now } ?? false }
-        waiting.removeAll { question in late.contains { $0 === question } }
+        let isLate = { (question: Question) in question.deadline.map { $0 <= now } ?? false }
+        let late = waiting.filter(isLate)
+        waiting.removeAll(where: isLate)
         for question in late {
-            let line = "npu-smi " + question.arguments.joined(separator: " ")
-            tell(question, .failure(Gap(.timedOut, line, "earlier calls took too long")))
+            question.answer(.failure(Gap(.timedOut, question.line, "earlier calls took too long")))
         }
     }
 
@@ -156,9 +142,7 @@ public final class NPUTool {
         othersSince = since
         guard now - since < limit else {
             othersSince = nil
-            let gap = Gap(.timedOut, "npu-smi", "another process is running it, and does not end")
-            for question in takeAll() { tell(question, .failure(gap)) }
-            return
+            return failAll(.timedOut, "another process is running it, and does not end")
         }
         timer = runner.loop.after(.milliseconds(50)) { [weak self] in self?.startNext() }
     }
@@ -185,8 +169,8 @@ public final class NPUTool {
         return waiting
     }
 
-    private func tell(_ question: Question, _ result: Result<String, Gap>) {
-        for completion in question.completions { completion(result) }
+    private func failAll(_ kind: Gap.Kind, _ detail: String) {
+        for question in takeAll() { question.answer(.failure(Gap(kind, "npu-smi", detail))) }
     }
 }
 

@@ -6,11 +6,9 @@ public import EventLoop
 
 /// Asks Python which parts of SGLang are installed.
 public final class SGLangFinder {
-    private let runner: CommandRunner
+    let runner: CommandRunner
 
-    /// - Parameters:
-    ///   - loop: the loop that watches Python.
-    ///   - environment: the whole environment before the scripts are sourced.
+    /// `environment` is the whole environment before the scripts are sourced.
     public init(_ loop: Loop, environment: [String: String]) {
         runner = CommandRunner(loop, root: HostRoot(), environment: environment)
     }
@@ -30,7 +28,10 @@ public final class SGLangFinder {
         python: String, source: [String], within limit: Duration,
         completion: @escaping (Result<String, Failure>) -> Void
     ) {
-        ask(python, Self.question, source, limit) { completion(Self.version($0)) }
+        ask(python, Self.question, source, limit, completion) { result in
+            guard result.exit == .exited(code: 0) else { return nil }
+            return result.text.split(separator: "\n").first.map(String.init)
+        }
     }
 
     /// Finds out whether `sglang_router` is installed. The parameters are those of ``find``. A broken package counts as
@@ -39,14 +40,32 @@ public final class SGLangFinder {
         python: String, source: [String], within limit: Duration,
         completion: @escaping (Result<Bool, Failure>) -> Void
     ) {
-        ask(python, Self.routerQuestion, source, limit) { completion(Self.hasRouter($0)) }
+        let answers: [ChildExit: Bool] = [
+            .exited(code: 0): true, .exited(code: Self.missingCode): false,
+        ]
+        ask(python, Self.routerQuestion, source, limit, completion) { answers[$0.exit] }
     }
 
-    private func ask(
+    private func ask<Value>(
         _ python: String, _ question: String, _ source: [String], _ limit: Duration,
+        _ completion: @escaping (Result<Value, Failure>) -> Void,
+        read: @escaping (CommandResult) -> Value?
+    ) {
+        run([python, "-c", question], source, limit) { result in
+            switch result {
+            case .failure(let gap): completion(.failure(Failure(description: "\(gap)")))
+            case .success(let result):
+                let failure = Failure(description: "python \(result.ending)")
+                completion(read(result).map { .success($0) } ?? .failure(failure))
+            }
+        }
+    }
+
+    func run(
+        _ words: [String], _ source: [String], _ limit: Duration,
         completion: @escaping (Result<CommandResult, Gap>) -> Void
     ) {
-        let command = SourcedCommand([python, "-c", question], source: source)
+        let command = SourcedCommand(words, source: source)
         runner.run(command.executable, command.arguments, within: limit) { [self] result in
             // The caller may drop this object at once, but the runner must live until here.
             _ = runner
@@ -67,36 +86,11 @@ public final class SGLangFinder {
         sys.exit(0 if found and found.origin else \(missingCode))
         """
 
-    private static func version(_ result: Result<CommandResult, Gap>) -> Result<String, Failure> {
-        switch result {
-        case .failure(let gap): return .failure(Failure(description: "\(gap)"))
-        case .success(let result):
-            guard result.exit == .exited(code: 0),
-                let line = result.text.split(separator: "\n").first
-            else { return .failure(Failure(result)) }
-            return .success(String(line))
-        }
-    }
-
-    private static func hasRouter(_ result: Result<CommandResult, Gap>) -> Result<Bool, Failure> {
-        switch result {
-        case .failure(let gap): return .failure(Failure(description: "\(gap)"))
-        case .success(let result):
-            switch result.exit {
-            case .exited(code: 0): return .success(true)
-            case .exited(code: missingCode): return .success(false)
-            default: return .failure(Failure(result))
-            }
-        }
-    }
 }
 
-extension SGLangFinder.Failure {
-    /// The last line that Python prints names the error.
-    fileprivate init(_ result: CommandResult) {
-        let last = result.text.split(separator: "\n").last.map { ": \($0)" } ?? ""
-        self.init(description: "python \(result.exit)\(last)")
-    }
+extension CommandResult {
+    /// The exit status and the last line, in which Python names its error.
+    var ending: String { "\(exit)" + (text.split(separator: "\n").last.map { ": \($0)" } ?? "") }
 }
 
 @available(*, unavailable) extension SGLangFinder: Sendable {}

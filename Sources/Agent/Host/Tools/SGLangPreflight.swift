@@ -2,27 +2,12 @@
 // and environment. No engine starts. The check takes as long as the import of SGLang.
 
 public import Ascend
-public import EventLoop
+import EventLoop
 
-/// Lets SGLang parse engine commands.
-public final class SGLangPreflight {
-    private let runner: CommandRunner
-
-    /// - Parameters:
-    ///   - loop: the loop that watches Python.
-    ///   - environment: the whole environment of the engine.
-    public init(_ loop: Loop, environment: [String: String]) {
-        runner = CommandRunner(loop, root: HostRoot(), environment: environment)
-    }
-
-    /// Checks a command.
-    /// - Parameters:
-    ///   - argv: the engine's command: `python3 -m sglang.launch_server …`.
-    ///   - source: shell scripts to source first.
-    ///   - limit: the timeout.
-    ///   - completion: called once, after this call has returned, with SGLang's error message; nil if it accepts the
-    ///     command.
-    public func read(
+extension SGLangFinder {
+    /// Lets SGLang parse an engine's command: `python3 -m sglang.launch_server …`. The result is SGLang's error message, or
+    /// nil if it accepts the command.
+    public func preflight(
         _ argv: [String], source: [String], within limit: Duration,
         completion: @escaping (Fact<String?>) -> Void
     ) {
@@ -30,11 +15,7 @@ public final class SGLangPreflight {
             let gap = Gap(.notAsked, "the command", "it does not start sglang.launch_server")
             return runner.loop.soon { completion(.unknown(gap)) }
         }
-        let command = SourcedCommand(
-            [python, "-c", Self.program] + argv.dropFirst(3), source: source)
-        runner.run(command.executable, command.arguments, within: limit) { [self] result in
-            // The caller may drop this object at once, but the runner must live until here.
-            _ = runner
+        run([python, "-c", Self.program] + argv.dropFirst(3), source, limit) { result in
             completion(Self.fact(result, python))
         }
     }
@@ -79,10 +60,7 @@ public final class SGLangPreflight {
                 let text = line.dropFirst(mark.count)
                 return .known(text.isEmpty ? nil : String(text))
             }
-            let last = lines.last.map { ": \($0)" } ?? ""
-            return .known("\(python) \(result.exit)\(last)")
+            return .known("\(python) \(result.ending)")
         }
     }
 }
-
-@available(*, unavailable) extension SGLangPreflight: Sendable {}

@@ -17,9 +17,10 @@ public struct SourcedCommand: Hashable, Sendable {
 
     private static let script = """
         files=("${@:2:$1}")
-        command=("${@:$1 + 2}")
+        glm_command=("${@:$1 + 2}")
         set --
         for file in "${files[@]}"; do source "$file" >/dev/null 2>&1; done
-        exec "${command[@]}"
+        unset files file
+        exec "${glm_command[@]}"
         """
 }

@@ -7,17 +7,9 @@ public struct DieProcess: Codable, Hashable, Sendable {
     /// The name as npu-smi prints it: shortened, and empty if npu-smi cannot read it.
     public let name: String
     public let memoryMegabytes: Int
-    /// The process ID inside the process's container. Nil if the process runs outside a container.
+    /// The process ID inside the process's container. Nil if the process runs outside a container or npu-smi is older
+    /// than 26.x.
     public let containerProcessID: Int32?
-
-    public init(
-        processID: Int32, name: String, memoryMegabytes: Int, containerProcessID: Int32? = nil
-    ) {
-        self.processID = processID
-        self.name = name
-        self.memoryMegabytes = memoryMegabytes
-        self.containerProcessID = containerProcessID
-    }
 
     enum CodingKeys: String, CodingKey {
         case processID = "pid"
@@ -33,23 +25,13 @@ public struct DieProcess: Codable, Hashable, Sendable {
 
 /// The network state of the NPU, as hccn_tool reports it.
 public struct DieFabric: Codable, Hashable, Sendable {
-    public let vnic: Fact<VirtualNIC>
+    public var vnic: Fact<VirtualNIC> = .notAsked("hccn_tool")
     /// Must be the same on all dies of all nodes.
-    public let isTLSEnabled: Fact<Bool>
+    public var isTLSEnabled: Fact<Bool> = .notAsked("hccn_tool")
     /// The link of the RoCE port. DOWN is normal on an A3, so this value is only informative there.
-    public let link: Fact<LinkState>
+    public var link: Fact<LinkState> = .notAsked("hccn_tool")
     /// The health of the RoCE port, as printed. It is only informative on an A3.
-    public let netHealth: Fact<String>
-
-    public init(
-        vnic: Fact<VirtualNIC>, isTLSEnabled: Fact<Bool>, link: Fact<LinkState>,
-        netHealth: Fact<String>
-    ) {
-        self.vnic = vnic
-        self.isTLSEnabled = isTLSEnabled
-        self.link = link
-        self.netHealth = netHealth
-    }
+    public var netHealth: Fact<String> = .notAsked("hccn_tool")
 
     enum CodingKeys: String, CodingKey {
         case vnic
@@ -58,56 +40,27 @@ public struct DieFabric: Codable, Hashable, Sendable {
         case netHealth = "roce_net_health"
     }
 
-    /// All values are unknown for the same reason.
-    public init(unknown gap: Gap) {
-        self.init(
-            vnic: .unknown(gap), isTLSEnabled: .unknown(gap), link: .unknown(gap),
-            netHealth: .unknown(gap))
-    }
 }
 
 public struct Die: Codable, Hashable, Sendable {
-    public let id: DieID
+    public var id: DieID
     public let address: ChipAddress
     public let name: String
     public let busID: String
     public let health: DieHealth
     /// Hexadecimal codes. A brief inventory reads them only if the health is not OK.
-    public let errorCodes: Fact<[String]>
+    public var errorCodes: Fact<[String]> = .notAsked("npu-smi")
     /// The meaning of the error codes, one sentence per code.
-    public let errorInformation: [String]
+    public var errorInformation: [String] = []
     /// The ECC counters of the die's memory. A brief inventory does not read them.
-    public let ecc: Fact<ECCCounts>
+    public var ecc: Fact<ECCCounts> = .notAsked("npu-smi")
     public let temperatureCelsius: Int?
     public let coreUsePercent: Int?
     /// Nil if npu-smi could not read it.
     public let memory: MemoryUse?
-    public let processes: [DieProcess]
-    public let place: Fact<FabricPlace>
-    public let fabric: DieFabric
-
-    public init(
-        id: DieID, address: ChipAddress, name: String, busID: String, health: DieHealth,
-        errorCodes: Fact<[String]>, errorInformation: [String],
-        ecc: Fact<ECCCounts> = .unknown(Gap(.notAsked, "npu-smi info -t ecc", "")),
-        temperatureCelsius: Int?, coreUsePercent: Int?, memory: MemoryUse?, processes: [DieProcess],
-        place: Fact<FabricPlace>, fabric: DieFabric
-    ) {
-        self.id = id
-        self.address = address
-        self.name = name
-        self.busID = busID
-        self.health = health
-        self.errorCodes = errorCodes
-        self.errorInformation = errorInformation
-        self.ecc = ecc
-        self.temperatureCelsius = temperatureCelsius
-        self.coreUsePercent = coreUsePercent
-        self.memory = memory
-        self.processes = processes
-        self.place = place
-        self.fabric = fabric
-    }
+    public var processes: [DieProcess] = []
+    public var place: Fact<FabricPlace> = .notAsked("npu-smi")
+    public var fabric = DieFabric()
 
     enum CodingKeys: String, CodingKey {
         case id, address, name

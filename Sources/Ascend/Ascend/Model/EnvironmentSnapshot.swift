@@ -26,7 +26,7 @@ public struct EnvironmentSnapshot: Codable, Hashable, Sendable {
     public init(scripts: [String], variables: [Variable]) {
         self.scripts = scripts
         self.variables = variables
-        hash = SHA256.hex(variables.map { "\($0.name)=\($0.value)\0" }.joined().utf8)
+        hash = sha256(variables.map { "\($0.name)=\($0.value)\0" }.joined())
     }
 
     enum CodingKeys: String, CodingKey {
@@ -35,7 +35,7 @@ public struct EnvironmentSnapshot: Codable, Hashable, Sendable {
         case variables
     }
 
-    /// The hash is told for readers: it follows from the variables.
+    /// The hash is calculated again from the variables.
     public init(from decoder: any Decoder) throws {
         let members = try decoder.container(keyedBy: CodingKeys.self)
         self.init(
@@ -43,13 +43,9 @@ public struct EnvironmentSnapshot: Codable, Hashable, Sendable {
             variables: try members.decode([Variable].self, forKey: .variables))
     }
 
-    /// Finds the differences between two environments.
-    /// - Parameters:
-    ///   - scripts: the scripts that were sourced.
-    ///   - before: the environment of the clean shell.
-    ///   - after: the environment that `env -0` printed after the scripts.
+    /// Finds the differences between the environment of the clean shell and the environment after the scripts.
     public init(scripts: [String], from before: [Variable], to after: [Variable]) {
-        let known = Dictionary(before.map { ($0.name, $0.value) }, uniquingKeysWith: { $1 })
+        let known = before.byName
         let changed = after.filter { variable in
             !Self.ofEveryShell.contains(variable.name) && known[variable.name] != variable.value
         }
@@ -79,5 +75,16 @@ public struct EnvironmentSnapshot: Codable, Hashable, Sendable {
 
     public func value(of name: String) -> String? {
         variables.first { $0.name == name }?.value
+    }
+}
+
+extension [Variable] {
+    /// The variables of an environment, sorted by name.
+    public init(byName environment: [String: String]) {
+        self = environment.sorted { $0.key < $1.key }.map { Variable($0.key, $0.value) }
+    }
+
+    public var byName: [String: String] {
+        Dictionary(map { ($0.name, $0.value) }, uniquingKeysWith: { $1 })
     }
 }

@@ -12,18 +12,6 @@ public struct SDID: JSONScalar, Hashable, Sendable, CustomStringConvertible {
         self.value = value
     }
 
-    /// Returns nil if a number does not fit its bits.
-    /// - Parameters:
-    ///   - serverIndex: 0 to 1023. A super pod uses 48 of them.
-    ///   - chip: 0 to 15. A node has 8.
-    ///   - die: 0 to 3. A chip has 2.
-    public init?(serverIndex: Int, chip: Int, die: Int) {
-        guard (0..<1024).contains(serverIndex), (0..<16).contains(chip), (0..<4).contains(die)
-        else { return nil }
-        let device = UInt32(chip * 2 + die)
-        value = UInt32(serverIndex) << 22 | UInt32(chip) << 18 | UInt32(die) << 16 | device
-    }
-
     /// Bits 31 to 22: the index of the node in its super pod.
     public var serverIndex: Int { Int(value >> 22) }
     /// Bits 21 to 18.
@@ -54,14 +42,7 @@ public struct FabricPlace: Codable, Hashable, Sendable {
     public let superPodID: Int
     /// Must be different on all nodes of a super pod.
     public let serverIndex: Int
-    /// What follows from the SDID, for readers.
-    private let vnicAddress: String?
+    /// The address that follows from the SDID, for readers of the JSON form.
+    let vnicAddress: String?
 
-    public init(sdid: SDID, superPodSize: Int, superPodID: Int, serverIndex: Int) {
-        self.sdid = sdid
-        self.superPodSize = superPodSize
-        self.superPodID = superPodID
-        self.serverIndex = serverIndex
-        vnicAddress = sdid.vnicAddress
-    }
 }

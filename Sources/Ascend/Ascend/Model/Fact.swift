@@ -9,6 +9,8 @@ public enum Fact<Value: Hashable & Sendable>: Hashable, Sendable {
     case known(Value)
     case unknown(Gap)
 
+    public static func notAsked(_ subject: String) -> Fact { .unknown(Gap(.notAsked, subject, "")) }
+
     /// Nil if the fact is unknown.
     public var value: Value? {
         if case .known(let value) = self { value } else { nil }
@@ -20,9 +22,13 @@ public enum Fact<Value: Hashable & Sendable>: Hashable, Sendable {
     }
 
     /// Converts the value. An unknown fact stays unknown for the same reason.
-    public func map<Other: Hashable & Sendable>(_ transform: (Value) -> Other) -> Fact<Other> {
+    public func map<Other>(_ transform: (Value) -> Other) -> Fact<Other> {
+        flatMap { .known(transform($0)) }
+    }
+
+    public func flatMap<Other>(_ transform: (Value) -> Fact<Other>) -> Fact<Other> {
         switch self {
-        case .known(let value): .known(transform(value))
+        case .known(let value): transform(value)
         case .unknown(let gap): .unknown(gap)
         }
     }
@@ -103,11 +109,7 @@ public struct Gap: Error, Codable, Hashable, Sendable, CustomStringConvertible {
 
 extension Fact {
     /// Parses the output of a tool. If parsing fails and the output contains an error message of the tool, that message
-    /// becomes the reason.
-    /// - Parameters:
-    ///   - subject: the command line, for messages.
-    ///   - text: the tool's stdout and stderr.
-    ///   - parse: parses a successful output.
+    /// becomes the reason. `subject` is the command line, for messages.
     public init(
         _ subject: String, _ text: String, _ parse: (String) throws(ParseError) -> Value
     ) {

@@ -24,32 +24,24 @@ public struct DeviceHolder: Codable, Hashable, Sendable {
     }
 
     /// The dies that the process uses. A tool that only queries the driver opens a manager device and no die.
-    public var dies: [DieID] {
-        devices.compactMap { name in
-            name.hasPrefix("davinci") ? Int(name.dropFirst("davinci".count)).map { DieID($0) } : nil
-        }
-    }
+    public var dies: [DieID] { devices.compactMap(DieID.init(deviceName:)) }
 }
 
 public struct HostInterface: Codable, Hashable, Sendable {
     public let name: String
+    /// IPv4 and IPv6 addresses without prefix length or zone, in the kernel's order.
     public let addresses: [String]
     public let isUp: Bool
     public let isLoopback: Bool
-    public let mtuBytes: Int?
+    public var mtuBytes: Int?
     /// Nil if the driver does not report it.
-    public let speedMegabits: Int?
+    public var speedMegabits: Int?
 
-    public init(
-        name: String, addresses: [String], isUp: Bool, isLoopback: Bool, mtuBytes: Int?,
-        speedMegabits: Int?
-    ) {
+    public init(name: String, addresses: [String], isUp: Bool, isLoopback: Bool) {
         self.name = name
         self.addresses = addresses
         self.isUp = isUp
         self.isLoopback = isLoopback
-        self.mtuBytes = mtuBytes
-        self.speedMegabits = speedMegabits
     }
 
     enum CodingKeys: String, CodingKey {
@@ -65,24 +57,12 @@ public struct HostInterface: Codable, Hashable, Sendable {
 /// it.
 public struct Firewall: Codable, Hashable, Sendable {
     /// The running firewall daemons, and `ufw` if it is enabled.
-    public let running: [String]
+    public var running: [String] = []
     /// The firewall services that start at boot. A firewall that was stopped by hand returns at the next boot.
-    public let startingAtBoot: [String]
+    public var startingAtBoot: [String] = []
     /// The rules of nft and iptables that drop or reject packets. A brief inventory does not read them.
-    public let rules: Fact<[FilterRule]>
+    public var rules: Fact<[FilterRule]> = .notAsked("packet filter")
 
-    public init(
-        running: [String], startingAtBoot: [String],
-        rules: Fact<[FilterRule]> = .unknown(Gap(.notAsked, "packet filter", ""))
-    ) {
-        self.running = running
-        self.startingAtBoot = startingAtBoot
-        self.rules = rules
-    }
-
-    public func with(_ rules: Fact<[FilterRule]>) -> Firewall {
-        Firewall(running: running, startingAtBoot: startingAtBoot, rules: rules)
-    }
 }
 
 public struct KernelParameter: Codable, Hashable, Sendable {
@@ -96,7 +76,7 @@ public struct KernelParameter: Codable, Hashable, Sendable {
         self.value = value
     }
 
-    /// The parameters that deployments set or depend on. The parameters of the profile are read too.
+    /// The parameters that deployments set or depend on.
     public static let watched = [
         "fs.inotify.max_user_instances", "fs.inotify.max_user_watches",
         "kernel.numa_balancing", "kernel.sched_migration_cost_ns", "net.core.somaxconn",
@@ -107,32 +87,19 @@ public struct KernelParameter: Codable, Hashable, Sendable {
 /// The kernel and its settings.
 public struct KernelState: Codable, Hashable, Sendable {
     /// For example `5.10.0-216.0.0.115.oe2203sp4.aarch64`.
-    public let release: Fact<String>
+    public var release: Fact<String> = .notAsked("kernel")
     /// Sorted by name.
-    public let parameters: [KernelParameter]
+    public var parameters: [KernelParameter] = []
     /// `net.ipv4.ip_local_reserved_ports`: the kernel never uses these ports for outgoing connections.
-    public let reservedPorts: Fact<[PortRange]>
+    public var reservedPorts: Fact<[PortRange]> = .notAsked("kernel")
     /// `net.ipv4.ip_local_port_range`: the kernel uses these ports for outgoing connections.
-    public let ephemeralPorts: Fact<PortRange>
+    public var ephemeralPorts: Fact<PortRange> = .notAsked("kernel")
     /// The distinct frequency governors of all CPUs, sorted.
-    public let governors: Fact<[String]>
-    public let transparentHugePages: Fact<String>
+    public var governors: Fact<[String]> = .notAsked("kernel")
+    public var transparentHugePages: Fact<String> = .notAsked("kernel")
     /// The hypervisor of the host. `none` on a physical machine.
-    public let virtualization: Fact<String>
+    public var virtualization: Fact<String> = .notAsked("kernel")
 
-    public init(
-        release: Fact<String>, parameters: [KernelParameter], reservedPorts: Fact<[PortRange]>,
-        ephemeralPorts: Fact<PortRange>, governors: Fact<[String]>,
-        transparentHugePages: Fact<String>, virtualization: Fact<String>
-    ) {
-        self.release = release
-        self.parameters = parameters
-        self.reservedPorts = reservedPorts
-        self.ephemeralPorts = ephemeralPorts
-        self.governors = governors
-        self.transparentHugePages = transparentHugePages
-        self.virtualization = virtualization
-    }
 }
 
 /// Identifies a copy of the weights without reading half a terabyte.

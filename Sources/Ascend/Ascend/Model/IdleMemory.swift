@@ -2,20 +2,19 @@
 // learns it by measuring dies that no process uses. The agent can then detect 1 GB of memory that a stopped engine did
 // not free. One fixed limit for all dies could only detect 2 GB.
 
-import Base
-
 /// The lowest memory use seen on each idle die of a node.
-public struct IdleMemory: Hashable, Sendable {
-    private(set) var leastMegabytes: [DieID: Int] = [:]
+public struct IdleMemory: Codable, Hashable, Sendable {
+    private struct IdleDie: Codable, Hashable {
+        let die: DieID
+        let usedMegabytes: Int
+    }
+
+    private var least: [IdleDie] = []
 
     /// How much more than its lowest use an idle die may use, because drivers sometimes keep some memory.
     private static let marginMegabytes = 1024
 
     public init() {}
-
-    init(leastMegabytes: [DieID: Int]) {
-        self.leastMegabytes = leastMegabytes
-    }
 
     /// Records the memory use of all dies that no process uses.
     public mutating func learn(from inventory: NodeInventory) {
@@ -28,32 +27,17 @@ public struct IdleMemory: Hashable, Sendable {
             guard let used = die.memory?.usedMegabytes, used < Die.idleLimitMegabytes else {
                 continue
             }
-            leastMegabytes[die.id] = min(used, leastMegabytes[die.id] ?? used)
+            if least.contains(where: { $0.die == die.id && $0.usedMegabytes <= used }) { continue }
+            least.removeAll { $0.die == die.id }
+            least.append(IdleDie(die: die.id, usedMegabytes: used))
         }
     }
 
     /// Whether only the firmware uses memory of the die. Nil if the memory use is unknown.
     public func isIdle(_ die: Die) -> Bool? {
-        let limit = leastMegabytes[die.id].map {
-            min($0 + Self.marginMegabytes, Die.idleLimitMegabytes)
+        let limit = least.first { $0.die == die.id }.map {
+            min($0.usedMegabytes + Self.marginMegabytes, Die.idleLimitMegabytes)
         }
         return die.memory.map { $0.usedMegabytes < limit ?? Die.idleLimitMegabytes }
-    }
-}
-
-extension IdleMemory: Codable {
-    private struct IdleDie: Codable {
-        let die: DieID
-        let usedMb: Int
-    }
-
-    public func encode(to encoder: any Encoder) throws {
-        try leastMegabytes.sorted { $0.key < $1.key }.map { IdleDie(die: $0.key, usedMb: $0.value) }
-            .encode(to: encoder)
-    }
-
-    public init(from decoder: any Decoder) throws {
-        let dies = try [IdleDie](from: decoder).map { ($0.die, $0.usedMb) }
-        self.init(leastMegabytes: Dictionary(dies, uniquingKeysWith: min))
     }
 }

@@ -86,5 +86,5 @@ extension NodeInventory {
 
 /// The first 64 bits of the document's SHA-256.
 private func shortHash(_ json: JSONValue) -> String {
-    String(SHA256.hex(json.compact.utf8).prefix(16))
+    String(sha256(json.compact).prefix(16))
 }

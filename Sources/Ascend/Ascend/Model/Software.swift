@@ -22,26 +22,14 @@ public struct CANNInstallation: Codable, Hashable, Sendable {
 
 /// The versions of all software that must be equal on all ranks.
 public struct SoftwareVersions: Codable, Hashable, Sendable {
-    public let driver: Fact<String>
-    public let firmware: Fact<String>
+    public var driver: Fact<String> = .notAsked("driver")
+    public var firmware: Fact<String> = .notAsked("firmware")
     /// In the order in which an engine finds them. The engine uses the first one.
-    public let cann: [CANNInstallation]
-    public let hccl: Fact<String>
-    public let nnal: Fact<String>
+    public var cann: [CANNInstallation] = []
+    public var hccl: Fact<String> = .notAsked("hccl")
+    public var nnal: Fact<String> = .notAsked("nnal")
     /// The interpreter under the name `python`, then the packages of ``PythonPackages/names``.
-    public let python: Fact<[PackageVersion]>
-
-    public init(
-        driver: Fact<String>, firmware: Fact<String>, cann: [CANNInstallation],
-        hccl: Fact<String>, nnal: Fact<String>, python: Fact<[PackageVersion]>
-    ) {
-        self.driver = driver
-        self.firmware = firmware
-        self.cann = cann
-        self.hccl = hccl
-        self.nnal = nnal
-        self.python = python
-    }
+    public var python: Fact<[PackageVersion]> = .notAsked("python")
 
     /// The version of a Python package. Nil if it is not installed or unknown.
     public func package(_ name: String) -> String? {

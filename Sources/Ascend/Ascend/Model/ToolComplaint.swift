@@ -26,8 +26,6 @@ public struct ToolComplaint: Error, Hashable, Sendable, CustomStringConvertible 
     }
 
     public let kind: Kind
-    /// The number after `ret is`. Nil if there is none.
-    public let code: Int?
     /// The line with the error message.
     public let line: String
 
@@ -46,7 +44,6 @@ public struct ToolComplaint: Error, Hashable, Sendable, CustomStringConvertible 
         guard let found else { return nil }
         kind = found.kind
         line = quotable(found.line)
-        code = Self.code(in: found.line.lowercased())
     }
 
     private static func kind(of line: String) -> Kind? {
@@ -63,14 +60,8 @@ public struct ToolComplaint: Error, Hashable, Sendable, CustomStringConvertible 
         return signs.first { line.contains($0.0) }?.1
     }
 
-    private static func code(in line: String) -> Int? {
-        guard let sign = line.range(of: "ret is ") else { return nil }
-        return Int(line[sign.upperBound...].prefix { $0 == "-" || ($0.isASCII && $0.isNumber) })
-    }
-
     public var description: String { "\"\(line)\"" }
 
-    public var remedy: String { kind.remedy }
 }
 
 extension ToolComplaint.Kind {
@@ -89,9 +80,4 @@ extension ToolComplaint.Kind {
         case .other: "read this line and dmesg"
         }
     }
-}
-
-extension String {
-    /// Finds the first occurrence of a text without Foundation.
-    fileprivate func range(of text: String) -> Range<Index>? { firstRange(of: text) }
 }

@@ -11,6 +11,14 @@ public struct DieID: JSONScalar, Hashable, Comparable, Sendable, CustomStringCon
         self.value = value
     }
 
+    /// The die of a device file such as `davinci3`. Nil for any other name.
+    public init?(deviceName name: String) {
+        guard name.hasPrefix("davinci"), let value = Int(name.dropFirst("davinci".count)) else {
+            return nil
+        }
+        self.value = value
+    }
+
     public static func < (left: DieID, right: DieID) -> Bool { left.value < right.value }
     public var description: String { String(value) }
 
@@ -42,13 +50,8 @@ public enum DieHealth: JSONScalar, Hashable, Sendable, CustomStringConvertible {
 
     /// - Parameter word: the word that npu-smi prints, in upper or lower case.
     public init(word: String) {
-        switch word.lowercased() {
-        case "ok": self = .ok
-        case "warning": self = .warning
-        case "alarm": self = .alarm
-        case "critical": self = .critical
-        default: self = .other(word)
-        }
+        let known: [Self] = [.ok, .warning, .alarm, .critical]
+        self = known.first { $0.description.lowercased() == word.lowercased() } ?? .other(word)
     }
 
     public var description: String {
@@ -71,11 +74,7 @@ public enum LinkState: JSONScalar, Hashable, Sendable, CustomStringConvertible {
 
     /// - Parameter word: the word that hccn_tool prints, in upper or lower case.
     public init(word: String) {
-        switch word.lowercased() {
-        case "up": self = .up
-        case "down": self = .down
-        default: self = .other(word)
-        }
+        self = [Self.up, .down].first { $0.description == word.uppercased() } ?? .other(word)
     }
 
     public var description: String {
@@ -103,8 +102,10 @@ public struct PortRange: Codable, Hashable, Sendable, CustomStringConvertible {
     }
 
     public init(from decoder: any Decoder) throws {
-        let json = try JSONValue(from: decoder)
-        let range = PortRange(first: try json.read("first"), last: try json.read("last"))
+        let members = try decoder.container(keyedBy: CodingKeys.self)
+        let range = PortRange(
+            first: try members.decode(UInt16.self, forKey: .first),
+            last: try members.decode(UInt16.self, forKey: .last))
         guard let range else { throw JSONMismatch("two ports in order") }
         self = range
     }

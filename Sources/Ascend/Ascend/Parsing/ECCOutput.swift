@@ -13,12 +13,6 @@ public struct ECCCounts: Codable, Hashable, Sendable {
     /// Memory pages that were disabled because of double-bit errors. Nil if npu-smi does not report them.
     public let isolatedPages: Int?
 
-    public init(corrected: Int, uncorrected: Int, uncorrectedEver: Int?, isolatedPages: Int?) {
-        self.corrected = corrected
-        self.uncorrected = uncorrected
-        self.uncorrectedEver = uncorrectedEver
-        self.isolatedPages = isolatedPages
-    }
 }
 
 extension NPUOutput {
@@ -36,7 +30,7 @@ extension NPUOutput {
         guard let uncorrected = sum("doublebit", "errorcount") else {
             throw ParseError(
                 expected: "a line \"HBM Double Bit Error Count : …\"",
-                line: lines(of: text).first { !trimmed($0).isEmpty } ?? "")
+                line: firstLine(of: text))
         }
         return ECCCounts(
             corrected: sum("singlebit", "errorcount") ?? 0, uncorrected: uncorrected,

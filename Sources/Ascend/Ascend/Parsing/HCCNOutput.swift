@@ -8,19 +8,12 @@ public struct VirtualNIC: Codable, Hashable, Sendable {
     public let address: String
     public let netmask: String
 
-    public init(link: LinkState, address: String, netmask: String) {
-        self.link = link
-        self.address = address
-        self.netmask = netmask
-    }
 }
 
 /// The result of a ping over the HCCS fabric, from `hccn_tool -hccs_ping -g`.
 public struct FabricPing: Hashable, Sendable {
     public let sent: Int
     public let received: Int
-    /// Nil if no packet came back.
-    public let averageMicroseconds: Double?
     /// One result per packet. 0 means that the L1 plane works.
     public let planeResults: [Int]
 
@@ -59,7 +52,7 @@ public enum HCCNOutput {
             let start = line.firstRange(of: "tls switch[")?.upperBound
         else {
             throw ParseError(
-                expected: expected, line: lines(of: text).first { !trimmed($0).isEmpty } ?? "")
+                expected: expected, line: firstLine(of: text))
         }
         switch line[start...].prefix(while: { $0 != "]" }) {
         case "0": return false
@@ -74,7 +67,7 @@ public enum HCCNOutput {
         guard let summary = all.first(where: { $0.contains("packets transmitted") }) else {
             throw ParseError(
                 expected: "a line \"N packets transmitted, N received\"",
-                line: all.last { !trimmed($0).isEmpty } ?? "")
+                line: lastLine(of: text))
         }
         let parts = summary.split(separator: ",").map { words(of: $0) }
         guard parts.count >= 2, let sent = parts[0].first.flatMap({ Int($0) }),
@@ -82,11 +75,8 @@ public enum HCCNOutput {
         else {
             throw ParseError(expected: "the numbers of packets sent and received", line: summary)
         }
-        let average = all.first { $0.contains("average time") }.flatMap { line in
-            words(of: line).last.flatMap { Double($0.prefix { $0.isNumber || $0 == "." }) }
-        }
         return FabricPing(
-            sent: sent, received: received, averageMicroseconds: received > 0 ? average : nil,
+            sent: sent, received: received,
             planeResults: all.filter { $0.contains("plane check result") }.compactMap { line in
                 words(of: line).last.flatMap { Int($0.dropFirst(2), radix: 16) }
             })

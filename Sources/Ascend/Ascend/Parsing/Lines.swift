@@ -10,6 +10,13 @@ func lines(of text: String) -> [Substring] {
         .map { Substring($0) }
 }
 
+/// The first line that is not empty, for error messages.
+func firstLine(of text: String) -> Substring {
+    lines(of: text).first { !trimmed($0).isEmpty } ?? ""
+}
+
+func lastLine(of text: String) -> Substring { lines(of: text).last { !trimmed($0).isEmpty } ?? "" }
+
 /// The text without white space at both ends.
 func trimmed(_ text: some StringProtocol) -> Substring {
     var rest = Substring(text).utf8
@@ -57,26 +64,20 @@ struct Entry {
     }
 }
 
-/// All `Name : value` lines of an output, and its first line for error messages.
+/// All `Name : value` lines of an output.
 struct Entries {
     private let entries: [Entry]
-    private let firstLine: Substring
+    private let text: String
 
     init(_ text: String) {
-        let all = lines(of: text)
-        entries = all.compactMap { Entry($0) }
-        firstLine = all.first { !trimmed($0).isEmpty } ?? ""
-    }
-
-    /// The value of the first entry with that name. Nil if there is none.
-    subscript(name: String) -> Substring? {
-        let folded = Entry.folded(name)
-        return entries.first { $0.name == folded }?.value
+        self.text = text
+        entries = lines(of: text).compactMap { Entry($0) }
     }
 
     func value(_ name: String) throws(ParseError) -> Substring {
-        guard let value = self[name] else {
-            throw ParseError(expected: "a line \"\(name) : …\"", line: firstLine)
+        let folded = Entry.folded(name)
+        guard let value = entries.first(where: { $0.name == folded })?.value else {
+            throw ParseError(expected: "a line \"\(name) : …\"", line: firstLine(of: text))
         }
         return value
     }

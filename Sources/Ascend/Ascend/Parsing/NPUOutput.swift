@@ -1,11 +1,4 @@
-// Parses the other outputs of npu-smi: lines `Name : value`, in one block per chip, and the table of IDs. In the output
-// of `-t usages` the chip number ends a block. In the output of `-t health` it starts a block.
-
-/// A card and its number of chips, from `npu-smi info -l`.
-public struct CardListing: Hashable, Sendable {
-    public let card: Int
-    public let chipCount: Int
-}
+// Parses the other outputs of npu-smi: lines `Name : value`, in one block per chip, and the table of IDs.
 
 /// One row of `npu-smi info -m`. Rows of management controllers are omitted.
 public struct ChipMapping: Hashable, Sendable {
@@ -27,18 +20,10 @@ public struct HealthReport: Hashable, Sendable {
     public let information: [String]
 }
 
-/// The use of a chip, from `npu-smi info -t usages` or `-t memory`. Values that this version does not print are nil.
-public struct ChipUsage: Hashable, Sendable {
-    public let chip: Int
-    public let capacityMegabytes: Int?
-    public let memoryUsePercent: Int?
-    public let coreUsePercent: Int?
-}
-
 /// Parsers for the output of npu-smi.
 public enum NPUOutput {
     /// Parses `info -l`.
-    public static func cards(_ text: String) throws(ParseError) -> [CardListing] {
+    public static func cardCount(_ text: String) throws(ParseError) -> Int {
         let entries = lines(of: text).compactMap { Entry($0) }
         let total = try Entries(text).integer("Total Count")
         let ids = entries.filter { $0.name == "npuid" }
@@ -49,7 +34,7 @@ public enum NPUOutput {
                 expected: "an id and a chip count for each of \(total) cards",
                 line: ids.last.map { "NPU ID : \($0.value)" } ?? "")
         }
-        return zip(cards, counts).map { CardListing(card: $0, chipCount: $1) }
+        return total
     }
 
     /// Parses `info -m`. The column titles contain spaces, and there are no bars between the columns.
@@ -98,34 +83,9 @@ public enum NPUOutput {
         guard !reports.isEmpty else {
             throw ParseError(
                 expected: "a line \"Health : …\"",
-                line: lines(of: text).first { !trimmed($0).isEmpty } ?? "")
+                line: firstLine(of: text))
         }
         return reports
-    }
-
-    /// Parses `info -t usages -i N` and `info -t memory -i N`.
-    public static func usages(_ text: String) throws(ParseError) -> [ChipUsage] {
-        var usages: [ChipUsage] = []
-        var block: [String: Substring] = [:]
-        for entry in lines(of: text).compactMap({ Entry($0) }) {
-            block[entry.name] = entry.value
-            guard entry.name == "chipid" else { continue }
-            guard let chip = Int(entry.value) else {
-                throw ParseError(expected: "the number of a chip", line: entry.value)
-            }
-            usages.append(
-                ChipUsage(
-                    chip: chip, capacityMegabytes: block["hbmcapacitymb"].flatMap { Int($0) },
-                    memoryUsePercent: block["hbmusagerate"].flatMap { Int($0) },
-                    coreUsePercent: block["aicoreusagerate"].flatMap { Int($0) }))
-            block = [:]
-        }
-        guard !usages.isEmpty else {
-            throw ParseError(
-                expected: "blocks that end with a line \"Chip ID : …\"",
-                line: lines(of: text).first { !trimmed($0).isEmpty } ?? "")
-        }
-        return usages
     }
 
     /// Parses `info -t spod-info -i N -c C`.
@@ -138,7 +98,7 @@ public enum NPUOutput {
         return FabricPlace(
             sdid: SDID(sdid), superPodSize: try entries.integer("Super Pod Size"),
             superPodID: try entries.integer("Super Pod ID"),
-            serverIndex: try entries.integer("Server Index"))
+            serverIndex: try entries.integer("Server Index"), vnicAddress: SDID(sdid).vnicAddress)
     }
 
     /// Splits the entries into one block per chip. A new block starts at one of `names` if the current block already

@@ -7,27 +7,11 @@ public struct NPUTable: Hashable, Sendable {
     /// The version of npu-smi, which equals the version of the driver package.
     public let version: String
     /// In the order of the table.
-    public let dies: [NPUTableRow]
-    public let processes: [NPUTableProcess]
+    public let dies: [Die]
+    /// If the table has no column for physical IDs, each die has the number of its card as its ID.
+    public let hasPhysicalIDs: Bool
     /// Rows of the process table that could not be parsed. The dies and the other rows remain valid.
     public let unreadRows: [ParseError]
-}
-
-/// The two rows of one die.
-public struct NPUTableRow: Hashable, Sendable {
-    public let address: ChipAddress
-    /// Nil if the table of this machine has no such column.
-    public let physicalID: DieID?
-    /// `Ascend910` on both A2 and A3.
-    public let name: String
-    public let health: DieHealth
-    public let busID: String
-    /// Nil if the die has no sensor of its own. The second die of a card has none.
-    public let powerWatts: Double?
-    public let temperatureCelsius: Int?
-    public let coreUsePercent: Int?
-    /// Nil if npu-smi could not read it.
-    public let memory: MemoryUse?
 }
 
 /// Memory of a die in MiB (2^20 bytes).
@@ -35,28 +19,10 @@ public struct MemoryUse: Codable, Hashable, Sendable {
     public let usedMegabytes: Int
     public let totalMegabytes: Int
 
-    public init(usedMegabytes: Int, totalMegabytes: Int) {
-        self.usedMegabytes = usedMegabytes
-        self.totalMegabytes = totalMegabytes
-    }
-
     enum CodingKeys: String, CodingKey {
         case usedMegabytes = "used_mb"
         case totalMegabytes = "total_mb"
     }
-}
-
-/// A row of the process table.
-public struct NPUTableProcess: Hashable, Sendable {
-    public let address: ChipAddress
-    /// The process ID on the host.
-    public let processID: Int32
-    /// The name as npu-smi prints it: shortened, and empty if npu-smi cannot read it.
-    public let name: String
-    public let memoryMegabytes: Int
-    /// The process ID inside the process's container. Nil if the process runs outside a container or npu-smi is older
-    /// than 26.x.
-    public let containerProcessID: Int32?
 }
 
 extension NPUTable {
@@ -76,14 +42,15 @@ private struct TableReader {
 
     private var part = Part.title
     private var version: String?
-    private var dies: [NPUTableRow] = []
-    private var processes: [NPUTableProcess] = []
+    private var dies: [Die] = []
     private var unreadRows: [ParseError] = []
     /// The cells of a die's first row, stored until its second row is read.
     private var upper: [Substring]?
     private var upperHeader: [Substring] = []
     private var lowerHeader: [Substring] = []
     private var processHeader: [Substring] = []
+
+    private var hasPhysicalIDs: Bool { words(of: lowerHeader.first ?? "").contains("Phy-ID") }
 
     mutating func take(_ cells: [Substring], _ line: Substring) throws(ParseError) {
         if version == nil, let text = cells.first, text.hasPrefix("npu-smi") {
@@ -98,7 +65,7 @@ private struct TableReader {
             try takeDie(cells, line)
         } else if part == .processes, cells.count > 1 {
             do throws(ParseError) {
-                processes.append(try process(cells, line))
+                try takeProcess(cells, line)
             } catch {
                 unreadRows.append(error)
             }
@@ -106,7 +73,7 @@ private struct TableReader {
     }
 
     func finished(_ text: String) throws(ParseError) -> NPUTable {
-        let first = lines(of: text).first { !trimmed($0).isEmpty } ?? ""
+        let first = firstLine(of: text)
         guard let version else {
             throw ParseError(expected: "the table of npu-smi with its version", line: first)
         }
@@ -121,7 +88,7 @@ private struct TableReader {
             throw ParseError(expected: "the table of processes below that of the dies", line: first)
         }
         return NPUTable(
-            version: version, dies: dies, processes: processes, unreadRows: unreadRows)
+            version: version, dies: dies, hasPhysicalIDs: hasPhysicalIDs, unreadRows: unreadRows)
     }
 
     private mutating func takeDie(_ cells: [Substring], _ line: Substring) throws(ParseError) {
@@ -135,7 +102,7 @@ private struct TableReader {
 
     private func die(
         _ upper: [Substring], _ lower: [Substring], _ line: Substring
-    ) throws(ParseError) -> NPUTableRow {
+    ) throws(ParseError) -> Die {
         let names = words(of: upper.first ?? "")
         let places = words(of: lower.first ?? "")
         guard let card = names.first.flatMap({ Int($0) }),
@@ -146,20 +113,17 @@ private struct TableReader {
         guard let health = cell("Health", of: upper, upperHeader), !health.isEmpty,
             let bus = cell("Bus-Id", of: lower, lowerHeader)
         else { throw ParseError(expected: "health and bus id of the die", line: line) }
-        let hasPhysicalID = words(of: lowerHeader.first ?? "").contains("Phy-ID")
-        let physicalID = places.dropFirst().first.flatMap { Int($0) }.map { DieID($0) }
-        if hasPhysicalID, physicalID == nil {
+        guard let id = hasPhysicalIDs ? places.dropFirst().first.flatMap({ Int($0) }) : card else {
             throw ParseError(expected: "chip and physical id", line: line)
         }
         let sensors = figures(of: upper.last ?? "", under: upperHeader.last ?? "")
         let use = figures(of: lower.last ?? "", under: lowerHeader.last ?? "")
         // The table of machines without HBM has only the `Memory-Usage` column.
         let memory = use["HBM-Usage"] ?? use["Memory-Usage"] ?? []
-        return NPUTableRow(
-            address: ChipAddress(card: card, chip: chip),
-            physicalID: hasPhysicalID ? physicalID : nil,
-            name: names.dropFirst().joined(separator: " "), health: DieHealth(word: String(health)),
-            busID: String(bus), powerWatts: sensors["Power"]?.first.flatMap { Double($0) },
+        return Die(
+            id: DieID(id), address: ChipAddress(card: card, chip: chip),
+            name: names.dropFirst().joined(separator: " "), busID: String(bus),
+            health: DieHealth(word: String(health)),
             temperatureCelsius: sensors["Temp"]?.first.flatMap { Int($0) },
             coreUsePercent: use["AICore"]?.first.flatMap { Int($0) },
             memory: memoryUse(memory))
@@ -170,9 +134,7 @@ private struct TableReader {
         return MemoryUse(usedMegabytes: used, totalMegabytes: total)
     }
 
-    private func process(
-        _ cells: [Substring], _ line: Substring
-    ) throws(ParseError) -> NPUTableProcess {
+    private mutating func takeProcess(_ cells: [Substring], _ line: Substring) throws(ParseError) {
         // A bar in a process name creates additional cells. Join them again.
         var cells = cells
         let surplus = cells.count - processHeader.count
@@ -188,12 +150,16 @@ private struct TableReader {
         else {
             throw ParseError(expected: "card, chip, process id, name and memory", line: line)
         }
-        return NPUTableProcess(
-            address: ChipAddress(card: place[0], chip: place[1]), processID: id,
+        let process = DieProcess(
+            processID: id,
             name: String(cell("process name", of: cells, processHeader) ?? ""),
             memoryMegabytes: memory,
             containerProcessID: cell("process id in container", of: cells, processHeader)
                 .flatMap { Int32($0) })
+        let address = ChipAddress(card: place[0], chip: place[1])
+        for index in dies.indices where dies[index].address == address {
+            dies[index].processes.append(process)
+        }
     }
 
     private func cell(

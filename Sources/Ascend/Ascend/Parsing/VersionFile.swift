@@ -5,11 +5,11 @@
 public struct VersionFile: Hashable, Sendable {
     /// The values by name. Names are in lower case without spaces and punctuation.
     private let values: [String: String]
-    private let firstLine: String
+    private let beginning: String
 
     public init(_ text: String) {
         let all = lines(of: text)
-        firstLine = quotable(all.first { !trimmed($0).isEmpty } ?? "")
+        beginning = quotable(firstLine(of: text))
         values = Dictionary(
             all.compactMap { Entry($0, separator: { $0 == "=" || $0 == ":" }) }
                 .map { ($0.name, String($0.value)) },
@@ -26,7 +26,7 @@ public struct VersionFile: Hashable, Sendable {
         for name in ["Version", "Ascend-cann-atb Version", "Ascend-cann-atb", "package_version"] {
             if let value = self[name] { return value }
         }
-        throw ParseError(expected: "a line \"Version=…\"", line: firstLine)
+        throw ParseError(expected: "a line \"Version=…\"", line: beginning)
     }
 }
 
@@ -61,7 +61,7 @@ public enum PythonPackages {
         guard !packages.isEmpty else {
             throw ParseError(
                 expected: "lines \"glm-package NAME VERSION\"",
-                line: lines(of: text).last { !trimmed($0).isEmpty } ?? "")
+                line: lastLine(of: text))
         }
         return packages
     }
@@ -72,8 +72,4 @@ public struct PackageVersion: Codable, Hashable, Sendable {
     /// Nil if the package is not installed.
     public let version: String?
 
-    public init(name: String, version: String?) {
-        self.name = name
-        self.version = version
-    }
 }

@@ -4,16 +4,16 @@
 import Ascend
 import Base
 
-extension Diagnosis {
-    mutating func checkHolders(_ cluster: ClusterExamination) -> String {
-        for (node, found) in cluster.told { checkHolders(node, found) }
+extension Checker {
+    mutating func checkHolders() -> String {
+        for (node, found) in told { checkHolders(node, found) }
         return "only processes of running engines use the dies"
     }
 
     private mutating func checkHolders(_ node: NodeID, _ found: NodeExamination) {
         let inventory = found.inventory
         for left in found.abandoned { report(left, node) }
-        if let gap = inventory.holders.gap { report(.holders, node, gap: gap) }
+        if let gap = inventory.holders.gap { report(node, gap: gap) }
         let own = Set(found.ownProcesses)
         let dies = inventory.dies.value ?? []
         // Device files show who uses a die even if npu-smi does not list the process.
@@ -27,7 +27,7 @@ extension Diagnosis {
                     continue
                 }
                 report(
-                    .holders, .error, node, die: id, "held by \(holder.text)",
+                    .error, node, die: id, "held by \(holder.text)",
                     remedy:
                         "find out what it is (ps -fp \(holder.id)), and end it if nobody needs it")
             }
@@ -35,21 +35,21 @@ extension Diagnosis {
         }
         checkManagers(node, inventory, own.union(found.abandoned.flatMap(\.processes)))
         // These findings come last, because the processes found above are more useful than an unreadable table row.
-        for gap in inventory.unreadProcesses { report(.holders, node, gap: gap) }
-        reportUnlisted(.holders, node, inventory)
+        for gap in inventory.unreadProcesses { report(node, gap: gap) }
+        reportUnlisted(node, inventory)
     }
 
     private mutating func checkMemory(
         _ node: NodeID, _ die: Die, _ found: NodeExamination, _ own: Set<Int32>
     ) {
         guard let memory = die.memory else {
-            return report(.holders, .unknown, node, die: die.id, "its memory cannot be read")
+            return report(.unknown, node, die: die.id, "its memory cannot be read")
         }
         guard !die.processes.contains(where: { own.contains($0.processID) }),
             found.idle.isIdle(die) == false
         else { return }
         report(
-            .holders, .error, node, die: die.id,
+            .error, node, die: die.id,
             "\(memory.usedMegabytes) MB of memory are in use, but no process owns them",
             remedy: "look for the process as root (fuser -v /dev/davinci\(die.id)), also in "
                 + "containers")
@@ -64,7 +64,7 @@ extension Diagnosis {
         for holder in inventory.holders.value ?? []
         where holder.dies.isEmpty && !own.contains(holder.processID) {
             report(
-                .holders, isAnswered ? .info : .warning, node,
+                isAnswered ? .info : .warning, node,
                 "\(holder.devices.joined(separator: ", ")) held by process \(holder.processID) "
                     + "(\(holder.name)), which has no die",
                 remedy: isAnswered
@@ -75,13 +75,13 @@ extension Diagnosis {
 
     /// Reports why npu-smi lists no dies. If device files exist, the same problem also stops the engines.
     private mutating func reportUnlisted(
-        _ check: Check, _ node: NodeID, _ inventory: NodeInventory
+        _ node: NodeID, _ inventory: NodeInventory
     ) {
         guard let gap = inventory.dies.gap else { return }
         let stops: Set<ToolComplaint.Kind> = [.notInitialized, .deviceUsed, .noSuchCard]
         let isStopped = gap.kind == .timedOut || gap.complaint.map(stops.contains) == true
         report(
-            check, node, gap: gap,
+            node, gap: gap,
             as: isStopped && !inventory.deviceFiles.isEmpty ? .error : .unknown)
     }
 
@@ -90,7 +90,7 @@ extension Diagnosis {
     private mutating func report(_ left: AbandonedShard, _ node: NodeID, die: DieID? = nil) {
         let processes = left.processes.count > 1 ? " and \(left.processes.count - 1) more" : ""
         report(
-            .holders, .error, node, die: die,
+            .error, node, die: die,
             "\(left.shard) still runs (process \(left.processes.first ?? 0)\(processes)), and the agent "
                 + "that started it has no record of it",
             remedy: "end it yourself: \(left.command)")
@@ -130,16 +130,16 @@ extension Diagnosis {
 
     // MARK: - Check 8: health of the dies
 
-    mutating func checkDies(_ cluster: ClusterExamination) -> String {
-        for (node, found) in cluster.told { checkDies(node, found) }
-        let counts = Set(cluster.told.compactMap { $0.found.inventory.dies.value?.count })
+    mutating func checkDies() -> String {
+        for (node, found) in told { checkDies(node, found) }
+        let counts = Set(told.compactMap { $0.found.inventory.dies.value?.count })
         return counts.sorted().map { "\($0)" }.joined(separator: " or ") + " dies a node, all OK"
     }
 
     private mutating func checkDies(_ node: NodeID, _ found: NodeExamination) {
         let inventory = found.inventory
         guard let dies = inventory.dies.value else {
-            return reportUnlisted(.dies, node, inventory)
+            return reportUnlisted(node, inventory)
         }
         checkCount(node, inventory, dies)
         for die in dies { checkMemoryErrors(node, die) }
@@ -147,22 +147,19 @@ extension Diagnosis {
             guard let codes = die.errorCodes.value, !codes.isEmpty else { continue }
             let told = (codes + die.errorInformation).joined(separator: ", ")
             report(
-                .dies, .warning, node, die: die.id, "health is OK, but npu-smi reports: \(told)",
+                .warning, node, die: die.id, "health is OK, but npu-smi reports: \(told)",
                 remedy: Self.dieRemedy)
         }
         for die in dies where die.health != .ok {
-            let codes = die.errorCodes.value ?? []
-            let told = (codes + die.errorInformation).joined(separator: ", ")
-            let evidence = "health is \(die.health)" + (told.isEmpty ? "" : ": \(told)")
-            switch die.health {
-            case .ok: break
-            case .warning:
-                report(.dies, .warning, node, die: die.id, evidence, remedy: Self.dieRemedy)
-            case .alarm, .critical:
-                report(.dies, .error, node, die: die.id, evidence, remedy: Self.dieRemedy)
-            case .other:
-                report(.dies, .unknown, node, die: die.id, evidence, remedy: Self.dieRemedy)
-            }
+            let codes = ((die.errorCodes.value ?? []) + die.errorInformation).joined(
+                separator: ", ")
+            let evidence = "health is \(die.health)" + (codes.isEmpty ? "" : ": \(codes)")
+            let severities: [DieHealth: Severity] = [
+                .warning: .warning, .alarm: .error, .critical: .error,
+            ]
+            report(
+                severities[die.health] ?? .unknown, node, die: die.id, evidence,
+                remedy: Self.dieRemedy)
         }
     }
 
@@ -171,7 +168,7 @@ extension Diagnosis {
         switch die.ecc {
         case .known(let counts) where counts.uncorrected > 0:
             report(
-                .dies, .warning, node, die: die.id,
+                .warning, node, die: die.id,
                 "since the boot, ECC could not correct \(counts.uncorrected) memory errors",
                 remedy:
                     "reboot the host, so that the driver isolates the pages; if new errors appear, the "
@@ -181,12 +178,12 @@ extension Diagnosis {
             let pages = counts.isolatedPages ?? 0
             guard ever > 0 || pages > 0 else { return }
             report(
-                .dies, .info, node, die: die.id,
+                .info, node, die: die.id,
                 "before this boot, ECC could not correct \(ever) memory errors; "
                     + "\(pages) pages isolated")
         case .unknown(let gap) where gap.kind == .notAsked: break
         case .unknown(let gap):
-            report(.dies, .info, node, die: die.id, "ECC counts are unknown: \(gap.detail)")
+            report(.info, node, die: die.id, "ECC counts are unknown: \(gap.detail)")
         }
     }
 
@@ -206,7 +203,7 @@ extension Diagnosis {
         let missing = (0..<expected).map { DieID($0) }.filter { !listed.contains($0) }
         for die in missing {
             report(
-                .dies, .error, node, die: die,
+                .error, node, die: die,
                 "npu-smi lists \(dies.count) dies instead of \(expected)",
                 remedy:
                     "look for the card with lspci and in dmesg; if it fell off the bus, the server "

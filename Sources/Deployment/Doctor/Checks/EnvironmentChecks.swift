@@ -5,11 +5,11 @@ import Ascend
 import Base
 import Profiles
 
-extension Diagnosis {
-    mutating func checkEnvironment(_ cluster: ClusterExamination) -> String {
-        for (node, found) in cluster.told { checkEnvironment(node, found) }
-        compareInherited(cluster)
-        compareSourced(cluster)
+extension Checker {
+    mutating func checkEnvironment() -> String {
+        for (node, found) in told { checkEnvironment(node, found) }
+        compareInherited()
+        compareSourced()
         return "no misspelt name, no proxy, equal on every node"
     }
 
@@ -17,7 +17,7 @@ extension Diagnosis {
         for variable in found.environment { checkName(node, variable.name, "the agent's") }
         for variable in found.inherited where variable.name.lowercased().hasSuffix("_proxy") {
             report(
-                .environment, .warning, node, "\(variable.name) is set to \(variable.value)",
+                .warning, node, "\(variable.name) is set to \(variable.value)",
                 remedy:
                     "unset it for the agent: otherwise engines send their requests to each other through this proxy"
             )
@@ -37,7 +37,7 @@ extension Diagnosis {
             let nearest = KnownEnvironment.nearest(to: name)
         else { return }
         report(
-            .environment, .warning, node,
+            .warning, node,
             "\(name) in \(whose) environment is an unknown name; \(nearest) is known",
             remedy: "write \(nearest), if you meant that")
     }
@@ -52,7 +52,7 @@ extension Diagnosis {
         let matched = found.inventory.interfaces.map(\.name).filter { $0.hasPrefix(name) }
         guard matched.count > 1 else { return }
         report(
-            .environment, .warning, node,
+            .warning, node,
             "HCCL_SOCKET_IFNAME=\(name) is a prefix, and matches \(matched.joined(separator: ", "))",
             remedy: "write =\(name)")
     }
@@ -64,7 +64,7 @@ extension Diagnosis {
         let limit = found.value(of: "HCCL_EXEC_TIMEOUT", in: shard)
         if mode == "AIV", let limit, let seconds = Int(limit), seconds == 0 || seconds > 1091 {
             report(
-                .environment, .warning, node,
+                .warning, node,
                 "HCCL_EXEC_TIMEOUT=\(limit) with HCCL_OP_EXPANSION_MODE=AIV means 1091 s",
                 remedy: "give a number from 1 to 1091")
         }
@@ -72,46 +72,41 @@ extension Diagnosis {
             !(120...7200).contains(Int(connect) ?? 0)
         {
             report(
-                .environment, .error, node,
+                .error, node,
                 "HCCL_CONNECT_TIMEOUT=\(connect) is not within 120 to 7200 s",
                 remedy: "give a number within")
         }
     }
 
     /// Compares the environments of the agents, which the engines inherit. The variables in the plan are always equal.
-    private mutating func compareInherited(_ cluster: ClusterExamination) {
-        let told = cluster.told
+    private mutating func compareInherited() {
         let all = Set(told.flatMap { $0.found.inherited.map(\.name) })
         // The variables of the vendor's scripts are compared separately.
         let sourced = told.flatMap { $0.found.inventory.environment.value?.variables ?? [] }
         let own = all.subtracting(sourced.map(\.name)).subtracting(Self.ownToNode)
         for name in own.sorted() {
             compare(
-                .environment, .warning, "\(name) of the agent",
-                told.map { told in
-                    (
-                        told.node,
-                        told.found.inherited.last { $0.name == name }?.value ?? "not set"
-                    )
-                }, shown: { $0 }, remedy: "use the same environment for the agent on every node")
+                .warning, "\(name) of the agent",
+                values { $0.inherited.byName[name] ?? "not set" },
+                remedy: "use the same environment for the agent on every node")
         }
     }
 
     /// The vendor's scripts must set the same variables on all nodes.
-    private mutating func compareSourced(_ cluster: ClusterExamination) {
+    private mutating func compareSourced() {
         var snapshots: [(node: NodeID, value: EnvironmentSnapshot)] = []
         var without: [NodeID] = []
-        for (node, found) in cluster.told {
+        for (node, found) in told {
             switch found.inventory.environment {
             case .known(let snapshot): snapshots.append((node, snapshot))
             case .unknown(let gap) where gap.kind == .notInstalled: without.append(node)
             case .unknown(let gap) where gap.kind == .notAsked: break
-            case .unknown(let gap): report(.environment, node, gap: gap)
+            case .unknown(let gap): report(node, gap: gap)
             }
         }
         for node in without {
             report(
-                .environment, snapshots.isEmpty ? .info : .warning, node,
+                snapshots.isEmpty ? .info : .warning, node,
                 "there is no set_env.sh: engines inherit the environment of the agent",
                 remedy: snapshots.isEmpty ? "" : "install CANN and NNAL as on the other nodes")
         }
@@ -135,7 +130,7 @@ extension Diagnosis {
                 .joined(separator: "; ")
             let others = odd.dropFirst().map(\.0).joined(separator: ", ")
             report(
-                .environment, .warning, node,
+                .warning, node,
                 "\(name), sourced: \(detail)" + (others.isEmpty ? "" : "; also \(others)"),
                 remedy: remedy)
         }
@@ -164,36 +159,34 @@ extension Diagnosis {
 
     // MARK: - Check 10: transfer store
 
-    mutating func checkStore(_ cluster: ClusterExamination) -> String {
+    mutating func checkStore() -> String {
         let name = "ASCEND_MF_STORE_URL"
-        if cluster.isLocal { reportLocal(.store, "only the agents know the plan") }
-        var values: [(node: NodeID, value: String)] = []
-        for (node, found) in cluster.told {
-            for shard in found.shards {
-                guard let value = found.value(of: name, in: shard) else { continue }
-                values.append((node, value))
+        if cluster.isLocal { reportLocal("only the agents know the plan") }
+        let values = told.flatMap { node, found in
+            found.shards.compactMap { found.value(of: name, in: $0) }.map {
+                (node: node, value: $0)
             }
         }
         guard let first = values.first?.value else { return "no shard has one" }
         compare(
-            .store, .error, name, values, shown: { $0 },
+            .error, name, values,
             remedy: "give prefill and decode the same store")
         guard let port = first.split(separator: ":").last.flatMap({ UInt16($0) }),
             let start = first.firstRange(of: "://")?.upperBound
         else {
             report(
-                .store, .error, nil, "\(name)=\(first) has no port",
+                .error, nil, "\(name)=\(first) has no port",
                 remedy: "write tcp://ADDRESS:PORT of the first prefill node")
             return ""
         }
         // If only one group is examined, the transfer store may run in another prefill group.
         if !cluster.isOneGroup {
             let host = String(first[start...].dropLast("\(port)".count + 1))
-            checkStoreOwner(first, at: host, cluster)
+            checkStoreOwner(first, at: host)
         }
         if (15000...25000).contains(port) {
             report(
-                .store, .info, nil,
+                .info, nil,
                 "port \(port) is in 15000-25000, where MemFabric uses random ports; a start may "
                     + "find it taken")
         }
@@ -203,19 +196,19 @@ extension Diagnosis {
     /// Reports an error if the address of the transfer store does not belong to a prefill node. It uses the address
     /// that each node reports about itself.
     private mutating func checkStoreOwner(
-        _ url: String, at address: String, _ cluster: ClusterExamination
+        _ url: String, at address: String
     ) {
-        let prefills = cluster.told.filter { $0.found.shards.contains { $0.role == .prefill } }
+        let prefills = told.filter { $0.found.shards.contains { $0.role == .prefill } }
         guard !prefills.contains(where: { $0.found.address == address }) else { return }
         let silent = cluster.silent
-        if !silent.isEmpty, !cluster.told.contains(where: { $0.found.address == address }) {
+        if !silent.isEmpty, !told.contains(where: { $0.found.address == address }) {
             report(
-                .store, .unknown, nil,
+                .unknown, nil,
                 "it is unknown whether \(url) is on a prefill node: \(names(silent)) did not answer",
                 remedy: "solve the problem of check 0 first")
         } else if !prefills.isEmpty {
             report(
-                .store, .error, nil, "\(url) is not on a prefill node",
+                .error, nil, "\(url) is not on a prefill node",
                 remedy: "the store runs in the first prefill group: name its node")
         }
     }

@@ -4,36 +4,35 @@
 import Ascend
 import Base
 
-extension Diagnosis {
-    mutating func checkFabric(_ cluster: ClusterExamination) -> String {
-        checkPods(cluster)
-        for (node, found) in cluster.told {
-            for die in found.inventory.dies.value ?? [] { checkVNIC(node, die) }
-            if let gap = found.inventory.dies.gap { report(.fabric, node, gap: gap) }
+extension Checker {
+    mutating func checkFabric() -> String {
+        checkPods()
+        for (node, found) in told {
+            for die in known(found.inventory.dies, on: node) ?? [] { checkVNIC(node, die) }
         }
         let failed = cluster.pings.filter { $0.isSound == .known(false) }
         for ping in failed {
             report(
-                .fabric, .error, ping.from, die: ping.die,
+                .error, ping.from, die: ping.die,
                 "ping of \(ping.address) on \(ping.to): \(ping.text)",
                 remedy:
                     "try hccn_tool -i \(ping.die) -hccs_ping -g address \(ping.address); then look "
                     + "at the L1 switch and the optical link")
         }
         for ping in cluster.pings {
-            if let gap = ping.isSound.gap { report(.fabric, ping.from, die: ping.die, gap: gap) }
+            if let gap = ping.isSound.gap { report(ping.from, die: ping.die, gap: gap) }
         }
-        let places = cluster.told.filter { $0.found.inventory.place != nil }
+        let places = told.filter { $0.found.inventory.place != nil }
         if places.count > 1 && cluster.pings.isEmpty {
-            report(.fabric, .unknown, nil, "no die was pinged", remedy: "ask through an agent")
+            report(.unknown, nil, "no die was pinged", remedy: "ask through an agent")
         }
         return "one super pod, every virtual NIC is up, \(cluster.pings.count) pings were answered"
     }
 
-    private mutating func checkPods(_ cluster: ClusterExamination) {
+    private mutating func checkPods() {
         var pods: [(node: NodeID, value: Int)] = []
         var servers: [Int: [NodeID]] = [:]
-        for (node, found) in cluster.told {
+        for (node, found) in told {
             guard let dies = found.inventory.dies.value else { continue }
             guard let place = found.inventory.place else {
                 reportNoPlace(node, dies)
@@ -43,14 +42,14 @@ extension Diagnosis {
             servers[place.serverIndex, default: []].append(node)
         }
         compare(
-            .fabric, .error, "super pod", pods, shown: { "\($0)" },
+            .error, "super pod", pods,
             remedy: "use nodes of one super pod: HCCS does not connect two super pods")
         for (server, nodes) in servers.sorted(by: { $0.key < $1.key }) where nodes.count > 1 {
             let pod = Set(pods.filter { nodes.contains($0.node) }.map(\.value))
             guard pod.count < nodes.count else { continue }
             for node in nodes {
                 report(
-                    .fabric, .error, node, "\(names(nodes)) have the same server index \(server)",
+                    .error, node, "\(names(nodes)) have the same server index \(server)",
                     remedy: "set distinct server indices in the BMC")
             }
         }
@@ -59,17 +58,20 @@ extension Diagnosis {
     private mutating func reportNoPlace(_ node: NodeID, _ dies: [Die]) {
         let gaps = dies.filter { $0.place.gap != nil }
         for die in gaps {
-            guard let gap = die.place.gap else { continue }
-            // The full text of the gap names the die. Without that name, equal findings of several dies become one.
-            report(
-                .fabric, .unknown, node, die: die.id, "super pod is unknown: \(gap.detail)",
-                remedy: gap.complaint?.remedy ?? "")
+            if let gap = die.place.gap { reportUnknown("super pod", node, die, gap) }
         }
         if gaps.isEmpty && !dies.isEmpty {
             report(
-                .fabric, .error, node, "its dies report different super pods or servers",
+                .error, node, "its dies report different super pods or servers",
                 remedy: "check npu-smi info -t spod-info, and the BMC")
         }
+    }
+
+    /// The full text of the gap names the die. Without that name, equal findings of several dies become one.
+    private mutating func reportUnknown(_ subject: String, _ node: NodeID, _ die: Die, _ gap: Gap) {
+        report(
+            .unknown, node, die: die.id, "\(subject) is unknown: \(gap.detail)",
+            remedy: gap.complaint?.remedy ?? "")
     }
 
     private mutating func checkVNIC(_ node: NodeID, _ die: Die) {
@@ -79,36 +81,31 @@ extension Diagnosis {
             guard let computed = die.place.value?.sdid.vnicAddress, computed != vnic.address
             else { return }
             report(
-                .fabric, .warning, node, die: die.id,
+                .warning, node, die: die.id,
                 "virtual NIC has \(vnic.address), but its SDID requires \(computed)",
                 remedy: "compare npu-smi info -t spod-info with hccn_tool -vnic -g: driver and "
                     + "firmware may have different releases")
         case .known(let vnic):
             report(
-                .fabric, .error, node, die: die.id, "virtual NIC is \(vnic.link)",
+                .error, node, die: die.id, "virtual NIC is \(vnic.link)",
                 remedy:
                     "look at the HCCS link of the card and at its L1 switch; then the server needs "
                     + "service")
         case .unknown(let gap):
-            report(
-                .fabric, .unknown, node, die: die.id, "virtual NIC is unknown: \(gap.detail)",
-                remedy: gap.complaint?.remedy ?? "")
+            reportUnknown("virtual NIC", node, die, gap)
         }
     }
 
     // MARK: - Check 6: TLS
 
-    mutating func checkTLS(_ cluster: ClusterExamination) -> String {
+    mutating func checkTLS() -> String {
         var switches: [(node: NodeID, die: DieID, isOn: Bool)] = []
-        for (node, found) in cluster.told {
-            if let gap = found.inventory.dies.gap { report(.tls, node, gap: gap) }
-            for die in found.inventory.dies.value ?? [] {
+        for (node, found) in told {
+            for die in known(found.inventory.dies, on: node) ?? [] {
                 switch die.fabric.isTLSEnabled {
                 case .known(let isOn): switches.append((node, die.id, isOn))
                 case .unknown(let gap):
-                    report(
-                        .tls, .unknown, node, die: die.id, "TLS switch is unknown: \(gap.detail)",
-                        remedy: gap.complaint?.remedy ?? "")
+                    reportUnknown("TLS switch", node, die, gap)
                 }
             }
         }
@@ -121,7 +118,7 @@ extension Diagnosis {
         let usual = on > switches.count - on
         for (node, die, isOn) in switches where isOn != usual {
             report(
-                .tls, .error, node, die: die,
+                .error, node, die: die,
                 "TLS switch is \(isOn ? "on" : "off"), while most dies have it "
                     + "\(usual ? "on" : "off")",
                 remedy:

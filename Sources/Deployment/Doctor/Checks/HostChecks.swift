@@ -3,61 +3,41 @@
 import Ascend
 import Base
 
-extension Diagnosis {
-    mutating func checkLimits(_ cluster: ClusterExamination) -> String {
-        for (node, found) in cluster.told {
-            checkSharedMemory(node, found.inventory.sharedMemoryBytes)
-            checkOpenFiles(node, found.inventory.openFiles)
-            checkLockedMemory(node, found.inventory.lockedMemory)
+extension Checker {
+    mutating func checkLimits() -> String {
+        for (node, found) in told {
+            if let bytes = known(found.inventory.sharedMemoryBytes, on: node), bytes < 64 << 30 {
+                report(
+                    bytes < 8 << 30 ? .error : .warning, node, "/dev/shm has \(bytes >> 30) GiB",
+                    remedy:
+                        "mount -o remount,size=128G /dev/shm; in a container, --ipc=host or --shm-size"
+                )
+            }
+            if let soft = known(found.inventory.openFiles, on: node)?.soft, soft < 100_000 {
+                report(
+                    .warning, node, "open files are limited to \(soft)",
+                    remedy: "LimitNOFILE=1048576 in the agent's unit, or ulimit -n")
+            }
+            if let soft = known(found.inventory.lockedMemory, on: node)?.soft {
+                report(
+                    .warning, node, "locked memory is limited to \(soft) bytes",
+                    remedy: "LimitMEMLOCK=infinity in the agent's unit, or ulimit -l unlimited")
+            }
             if let text = found.inventory.parameter("fs.inotify.max_user_instances"),
                 let instances = Int(text), instances < 512
             {
                 report(
-                    .limits, .warning, node, "fs.inotify.max_user_instances is \(instances)",
+                    .warning, node, "fs.inotify.max_user_instances is \(instances)",
                     remedy: "sysctl -w fs.inotify.max_user_instances=8192")
             }
         }
         return "enough on every node"
     }
 
-    private mutating func checkSharedMemory(_ node: NodeID, _ fact: Fact<Int>) {
-        guard let bytes = fact.value else {
-            if let gap = fact.gap { report(.limits, node, gap: gap) }
-            return
-        }
-        let gibibytes = bytes >> 30
-        guard gibibytes < 64 else { return }
-        report(
-            .limits, gibibytes < 8 ? .error : .warning, node, "/dev/shm has \(gibibytes) GiB",
-            remedy: "mount -o remount,size=128G /dev/shm; in a container, --ipc=host or --shm-size")
-    }
-
-    private mutating func checkOpenFiles(_ node: NodeID, _ fact: Fact<ResourceLimit>) {
-        guard let limit = fact.value else {
-            if let gap = fact.gap { report(.limits, node, gap: gap) }
-            return
-        }
-        guard let soft = limit.soft, soft < 100_000 else { return }
-        report(
-            .limits, .warning, node, "open files are limited to \(soft)",
-            remedy: "LimitNOFILE=1048576 in the agent's unit, or ulimit -n")
-    }
-
-    private mutating func checkLockedMemory(_ node: NodeID, _ fact: Fact<ResourceLimit>) {
-        guard let limit = fact.value else {
-            if let gap = fact.gap { report(.limits, node, gap: gap) }
-            return
-        }
-        guard let soft = limit.soft else { return }
-        report(
-            .limits, .warning, node, "locked memory is limited to \(soft) bytes",
-            remedy: "LimitMEMLOCK=infinity in the agent's unit, or ulimit -l unlimited")
-    }
-
     // MARK: - Check 13: kernel settings
 
-    mutating func checkSettings(_ cluster: ClusterExamination) -> String {
-        for (node, found) in cluster.told {
+    mutating func checkSettings() -> String {
+        for (node, found) in told {
             checkMachine(node, found.inventory.kernel)
             guard let untuned = found.untuned else {
                 checkSettings(node, found.inventory)
@@ -65,38 +45,37 @@ extension Diagnosis {
             }
             for setting in untuned {
                 report(
-                    .settings, setting.isSettable ? .warning : .info, node,
+                    setting.isSettable ? .warning : .info, node,
                     "\(setting.wanted): \(setting.found)",
                     remedy: setting.isSettable ? Self.tuningRemedy : "")
             }
         }
-        checkHugePages(cluster)
+        checkHugePages()
         compare(
-            .settings, .info, "kernel",
-            cluster.told.compactMap { told in
-                told.found.inventory.kernel.release.value.map { (node: told.node, value: $0) }
-            }, shown: { $0 }, remedy: "nothing, if the driver supports both")
+            .info, "kernel",
+            values(\.inventory.kernel.release.value), remedy: "nothing, if the driver supports both"
+        )
         return "as in the publication, and no virtual machine"
     }
 
     /// Neither the publication nor any profile sets transparent huge pages. Nodes with different settings have
     /// different speeds.
-    private mutating func checkHugePages(_ cluster: ClusterExamination) {
+    private mutating func checkHugePages() {
         var values: [(node: NodeID, value: String)] = []
-        for (node, found) in cluster.told {
+        for (node, found) in told {
             switch found.inventory.kernel.transparentHugePages {
             case .known(let value): values.append((node, value))
             // This kernel does not support transparent huge pages.
             case .unknown(let gap) where gap.kind == .notInstalled: values.append((node, "none"))
-            case .unknown(let gap): report(.settings, node, gap: gap)
+            case .unknown(let gap): report(node, gap: gap)
             }
         }
         compare(
-            .settings, .warning, "transparent huge pages", values, shown: { $0 },
+            .warning, "transparent huge pages", values,
             remedy: "write one word into /sys/kernel/mm/transparent_hugepage/enabled everywhere")
         for (node, value) in values where value == "never" {
             report(
-                .settings, .info, node,
+                .info, node,
                 "transparent huge pages are off: access to large buffers of the host is slower")
         }
     }
@@ -108,21 +87,18 @@ extension Diagnosis {
     private mutating func checkMachine(_ node: NodeID, _ kernel: KernelState) {
         if let release = kernel.release.value, Self.isOld(release) {
             report(
-                .settings, .warning, node, "kernel \(release) is older than 5.10",
+                .warning, node, "kernel \(release) is older than 5.10",
                 remedy: "install a newer kernel that the driver supports")
         }
-        switch kernel.virtualization {
-        case .known("none"): break
-        case .known(let hypervisor):
+        if let hypervisor = known(kernel.virtualization, on: node), hypervisor != "none" {
             report(
-                .settings, .warning, node,
+                .warning, node,
                 hypervisor == "unnamed"
                     ? "this is a virtual machine with an unknown hypervisor"
                     : "this is a virtual machine (\(hypervisor))",
                 remedy:
                     "run glm-agent on the physical machine: under a hypervisor, the fabric and the pinning "
                     + "of threads do not work as expected")
-        case .unknown(let gap): report(.settings, node, gap: gap)
         }
     }
 
@@ -131,22 +107,22 @@ extension Diagnosis {
         switch inventory.kernel.governors {
         case .known(let governors) where governors != ["performance"]:
             report(
-                .settings, .warning, node,
+                .warning, node,
                 "CPU governor is \(governors.joined(separator: ", "))",
                 remedy: "\(remedy); or cpupower frequency-set -g performance")
         case .known: break
         case .unknown(let gap) where gap.kind == .notInstalled:
-            report(.settings, .info, node, "no CPU has a governor, so none can be set")
-        case .unknown(let gap): report(.settings, node, gap: gap)
+            report(.info, node, "no CPU has a governor, so none can be set")
+        case .unknown(let gap): report(node, gap: gap)
         }
         for (name, limit) in [("vm.swappiness", 10), ("kernel.numa_balancing", 0)] {
             guard let text = inventory.parameter(name), let value = Int(text) else {
-                report(.settings, .unknown, node, "\(name) cannot be read")
+                report(.unknown, node, "\(name) cannot be read")
                 continue
             }
             if value > limit {
                 report(
-                    .settings, .warning, node, "\(name) is \(value)",
+                    .warning, node, "\(name) is \(value)",
                     remedy: "\(remedy); or sysctl -w \(name)=0")
             }
         }

@@ -4,39 +4,37 @@
 import Ascend
 import Base
 
-extension Diagnosis {
-    mutating func checkInterface(_ cluster: ClusterExamination) -> String {
-        for (node, found) in cluster.told { checkInterface(node, found) }
+extension Checker {
+    mutating func checkInterface() -> String {
+        for (node, found) in told { checkInterface(node, found) }
         compare(
-            .interface, .info, "interface of HCCL and Gloo",
-            cluster.told.compactMap { told in
-                told.found.interface.map { (node: told.node, value: $0) }
-            }, shown: { $0 }, remedy: "nothing, if the hosts are connected in this way")
+            .info, "interface of HCCL and Gloo",
+            values(\.interface), remedy: "nothing, if the hosts are connected in this way")
         return "every address is on its interface, which is up"
     }
 
     private mutating func checkInterface(_ node: NodeID, _ found: NodeExamination) {
         guard let address = found.address else {
-            return reportLocal(.interface, "only the agents know the address that engines use")
+            return reportLocal("only the agents know the address that engines use")
         }
         let carriers = found.inventory.interfaces.filter { $0.addresses.contains(address) }
         // All addresses in 127.0.0.0/8 belong to the loopback interface, even if it does not list them.
         let isLoopback = address.hasPrefix("127.") || address == "::1"
         if carriers.isEmpty && !isLoopback {
             report(
-                .interface, .error, node, "no interface has the address \(address)",
+                .error, node, "no interface has the address \(address)",
                 remedy:
                     "give this address to an interface, or correct the node's entry in agent.yaml")
         }
         for carrier in carriers where !carrier.isUp {
             report(
-                .interface, .error, node, "\(carrier.name), which has \(address), is down",
+                .error, node, "\(carrier.name), which has \(address), is down",
                 remedy: "ip link set \(carrier.name) up")
         }
         guard let name = found.interface, !isLoopback else { return }
         if !carriers.isEmpty, !carriers.contains(where: { $0.name == name }) {
             report(
-                .interface, .error, node,
+                .error, node,
                 "engines use the interface \(name), but \(address) is on \(carriers[0].name)",
                 remedy: "correct `interface` in agent.yaml, or remove it")
         }
@@ -44,39 +42,39 @@ extension Diagnosis {
 
     // MARK: - Check 3: TCP connections
 
-    mutating func checkReachability(_ cluster: ClusterExamination) -> String {
+    mutating func checkReachability() -> String {
         for dial in cluster.dials {
             guard let failure = dial.failure else { continue }
-            let searched = cluster.told.first { $0.node == dial.to }?.found.ports
+            let searched = told.first { $0.node == dial.to }?.found.ports
                 .first { $0.endpoint == dial.endpoint }?.searched
             let filter = "a packet filter on \(dial.to) and between"
             report(
-                .reachability, .error, dial.from,
+                .error, dial.from,
                 "cannot reach \(dial.endpoint) of \(dial.to)"
                     + (searched.map { " (\($0))" } ?? "") + ": \(failure)",
                 remedy: searched.map { "look for \(filter): all of \($0.range) must be open" }
                     ?? "look for \(filter), and check the route")
         }
-        for (node, found) in cluster.told {
+        for (node, found) in told {
             let firewall = found.inventory.firewall
             if !firewall.running.isEmpty {
                 report(
-                    .reachability, .warning, node,
+                    .warning, node,
                     "packet filters run: \(firewall.running.joined(separator: ", "))",
                     remedy: "open the planned ports, or stop it (systemctl disable --now)")
             } else if !firewall.startingAtBoot.isEmpty {
                 report(
-                    .reachability, .warning, node,
+                    .warning, node,
                     "will run after a boot: \(firewall.startingAtBoot.joined(separator: ", "))",
                     remedy: "systemctl disable it, or open the planned ports")
             }
             checkRules(node, firewall.rules)
         }
         guard cluster.dials.isEmpty else { return "\(cluster.dials.count) connections succeeded" }
-        if cluster.isLocal { reportLocal(.reachability, "only the agents know the other nodes") }
+        if cluster.isLocal { reportLocal("only the agents know the other nodes") }
         if cluster.nodes.count < 2 { return "there is only one node" }
         report(
-            .reachability, .unknown, nil, "no port was tested, because there is no plan yet",
+            .unknown, nil, "no port was tested, because there is no plan yet",
             remedy: "run the doctor again when there is a plan")
         return ""
     }
@@ -88,42 +86,37 @@ extension Diagnosis {
         case .known(let rules):
             for rule in rules {
                 report(
-                    .reachability, rule.isForAll ? .warning : .info, node,
+                    rule.isForAll ? .warning : .info, node,
                     "a packet filter rejects packets: \(rule.text)",
                     remedy: rule.isForAll
                         ? "add a rule before it that accepts the planned ports" : "")
             }
         case .unknown(let gap) where [.notAsked, .notInstalled].contains(gap.kind): break
         case .unknown(let gap):
-            report(.reachability, .info, node, "packet filter is unknown: \(gap)")
+            report(.info, node, "packet filter is unknown: \(gap)")
         }
     }
 
     // MARK: - Check 4: ports
 
-    mutating func checkPorts(_ cluster: ClusterExamination) -> String {
-        for (node, found) in cluster.told {
+    mutating func checkPorts() -> String {
+        for (node, found) in told {
             for port in found.ports where port.state == .taken {
                 report(
-                    .ports, .error, node, "\(port.endpoint) \(port.reason)",
+                    .error, node, "\(port.endpoint) \(port.reason)",
                     remedy: "end this process, or use other ports in the profile")
             }
             checkReservedPorts(node, found)
         }
-        if cluster.isLocal { reportLocal(.ports, "only the agents know the plan") }
-        let count = cluster.told.reduce(0) { $0 + $1.found.ports.count }
+        if cluster.isLocal { reportLocal("only the agents know the plan") }
+        let count = told.reduce(0) { $0 + $1.found.ports.count }
         return count == 0 ? "no ports are planned here" : "\(count) ports"
     }
 
     private mutating func checkReservedPorts(_ node: NodeID, _ found: NodeExamination) {
-        let kernel = found.inventory.kernel
-        guard let ephemeral = kernel.ephemeralPorts.value, let reserved = kernel.reservedPorts.value
-        else {
-            for gap in [kernel.ephemeralPorts.gap, kernel.reservedPorts.gap].compactMap({ $0 }) {
-                report(.ports, node, gap: gap)
-            }
-            return
-        }
+        let ephemeral = known(found.inventory.kernel.ephemeralPorts, on: node)
+        let reserved = known(found.inventory.kernel.reservedPorts, on: node)
+        guard let ephemeral, let reserved else { return }
         // Without a plan, assume that HCCL listens on its default ports.
         let usual = [PortRange(first: 60000, last: 60031)].compactMap { $0 }
         let claimed = found.address == nil ? usual : found.shards.flatMap(\.reservedPorts)
@@ -131,7 +124,7 @@ extension Diagnosis {
             .subtracting(PortSet(reserved))
         guard !atRisk.isEmpty else { return }
         report(
-            .ports, .warning, node,
+            .warning, node,
             "any outgoing connection may take \(atRisk): the ephemeral range is \(ephemeral)",
             remedy: "host_tuning: apply in agent.yaml reserves them; or sysctl -w "
                 + "net.ipv4.ip_local_reserved_ports=\(PortSet(reserved).union(atRisk))")
@@ -139,23 +132,23 @@ extension Diagnosis {
 
     // MARK: - Check 15: host name
 
-    mutating func checkHostName(_ cluster: ClusterExamination) -> String {
-        for (node, found) in cluster.told {
+    mutating func checkHostName() -> String {
+        for (node, found) in told {
             let name = found.inventory.hostName
             let addresses = found.inventory.ownAddressesInHosts
             let loopback = addresses.filter { $0.hasPrefix("127.") }
             if !loopback.isEmpty {
                 report(
-                    .hostName, .warning, node,
+                    .warning, node,
                     "/etc/hosts gives \(name) the address \(loopback.joined(separator: ", "))",
                     remedy:
                         "write the address of the node there; otherwise Gloo may use the loopback interface"
                 )
             } else if addresses.isEmpty {
-                report(.hostName, .info, node, "/etc/hosts does not contain \(name)")
+                report(.info, node, "/etc/hosts does not contain \(name)")
             } else if let own = found.address, !own.hasPrefix("127."), !addresses.contains(own) {
                 report(
-                    .hostName, .info, node,
+                    .info, node,
                     "/etc/hosts gives \(name) \(addresses.joined(separator: ", ")), not \(own)")
             }
         }

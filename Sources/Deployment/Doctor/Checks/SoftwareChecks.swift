@@ -4,8 +4,8 @@
 import Ascend
 import Base
 
-extension Diagnosis {
-    mutating func checkVersions(_ cluster: ClusterExamination) -> String {
+extension Checker {
+    mutating func checkVersions() -> String {
         let subjects: [(String, (SoftwareVersions) -> Fact<String>)] = [
             ("driver", { $0.driver }), ("firmware", { $0.firmware }), ("CANN", { $0.cannInUse }),
             ("HCCL", { $0.hccl }), ("NNAL", { $0.nnal }),
@@ -14,45 +14,45 @@ extension Diagnosis {
             ("sglang", { $0.version(of: "sglang") }),
             ("memfabric-hybrid", { $0.version(of: "memfabric-hybrid") }),
         ]
-        var told: [String] = []
+        var summary: [String] = []
         var missing: [String] = []
         for (name, version) in subjects {
             var values: [(node: NodeID, value: String)] = []
-            for (node, found) in cluster.told {
+            for (node, found) in told {
                 switch version(found.inventory.software) {
                 case .known(let value): values.append((node, value))
                 case .unknown(let gap) where gap.kind == .notInstalled:
                     values.append((node, Self.notInstalled))
                 case .unknown(let gap):
                     report(
-                        .versions, .unknown, node, "\(name): \(gap)",
+                        .unknown, node, "\(name): \(gap)",
                         remedy: gap.complaint?.remedy ?? "")
                 }
             }
             compare(
-                .versions, name == "python" ? .warning : .error, name, values, shown: { $0 },
+                name == "python" ? .warning : .error, name, values,
                 remedy: "install the version of the other nodes; driver and firmware must match")
             if !values.isEmpty, values.allSatisfy({ $0.value == Self.notInstalled }) {
                 missing.append(name)
             }
-            if let first = values.first?.value { told.append("\(name) \(first)") }
+            if let first = values.first?.value { summary.append("\(name) \(first)") }
         }
-        let place = cluster.told.count == 1 ? "" : " on any node"
-        if cluster.told.contains(where: { $0.found.engine == .sglang }),
+        let place = told.count == 1 ? "" : " on any node"
+        if told.contains(where: { $0.found.engine == .sglang }),
             let sglang = missing.firstIndex(of: "sglang")
         {
             missing.remove(at: sglang)
             report(
-                .versions, .error, nil,
+                .error, nil,
                 "sglang was not found\(place), and the engine is sglang",
                 remedy:
                     "install it for the Python in the command of the profile, or name a Python that has it "
                     + "there (command: in a profile_file)")
         }
         reportMissing(missing, place)
-        for (node, found) in cluster.told { checkDriver(node, found) }
-        checkCommands(cluster)
-        return told.joined(separator: ", ")
+        for (node, found) in told { checkDriver(node, found) }
+        checkCommands()
+        return summary.joined(separator: ", ")
     }
 
     private static let notInstalled = "not installed"
@@ -66,20 +66,20 @@ extension Diagnosis {
         guard let text = found.inventory.software.driver.value else { return }
         guard let version = HDKVersion(text) else {
             return report(
-                .versions, .info, node,
+                .info, node,
                 "driver \(text): it is unknown whether this version is new enough")
         }
         let hasStore = found.shards.contains { $0.value(of: "ASCEND_MF_STORE_URL") != nil }
         if let oldest = Self.oldestForTransfer, version < oldest {
             report(
-                .versions, hasStore ? .error : .warning, node,
+                hasStore ? .error : .warning, node,
                 "driver \(text) is too old: the transfer between prefill and decode needs \(oldest)",
                 remedy:
                     "install a newer HDK, driver and firmware together (25.5.2 is what SGLang documents)"
             )
         } else if let oldest = Self.oldestThatNamesTLS, version < oldest {
             report(
-                .versions, .info, node,
+                .info, node,
                 "driver \(text) is older than \(oldest): HCCL cannot report which TLS switch differs"
             )
         }
@@ -91,7 +91,7 @@ extension Diagnosis {
         guard let last = names.last else { return }
         let others = names.dropLast().joined(separator: ", ")
         report(
-            .versions, .unknown, nil,
+            .unknown, nil,
             others.isEmpty
                 ? "\(last) was not found\(place)" : "\(others) and \(last) were not found\(place)",
             remedy:
@@ -101,35 +101,35 @@ extension Diagnosis {
 
     // MARK: - Check 12: weights
 
-    mutating func checkWeights(_ cluster: ClusterExamination) -> String {
+    mutating func checkWeights() -> String {
         var digests: [(node: NodeID, value: WeightsDigest)] = []
-        for (node, found) in cluster.told {
+        for (node, found) in told {
             switch found.inventory.weights {
             case .known(let digest): digests.append((node, digest))
             case .unknown(let gap) where gap.kind == .notInstalled:
                 reportMissingWeights(node, gap.subject, isNeeded: found.engine != .rehearsal)
             case .unknown(let gap) where gap.kind == .notAsked:
                 report(
-                    .weights, .unknown, node, "no directory was named",
+                    .unknown, node, "no directory was named",
                     remedy: "name it with --model")
-            case .unknown(let gap): report(.weights, node, gap: gap)
+            case .unknown(let gap): report(node, gap: gap)
             }
         }
         for (node, digest) in digests where digest.files.isEmpty {
             report(
-                .weights, .error, node, "\(digest.path) is empty",
+                .error, node, "\(digest.path) is empty",
                 remedy: "copy the weights there")
         }
         let remedy =
             "compare glm-agent inventory --model DIR --json, and copy the different files again"
         compare(
-            .weights, .error, "config.json",
+            .error, "config.json",
             digests.map { ($0.node, $0.value.configurationHash.value ?? "not readable") },
             shown: { String($0.prefix(16)) }, remedy: remedy)
         compare(
-            .weights, .error, "files",
-            digests.map { ($0.node, Files(count: $0.value.files.count, list: $0.value.files)) },
-            shown: { "\($0.count) with \($0.bytes) bytes" }, remedy: remedy)
+            .error, "files",
+            digests.map { ($0.node, $0.value.files) },
+            shown: { "\($0.count) with \($0.map(\.bytes).reduce(0, +)) bytes" }, remedy: remedy)
         guard let first = digests.first?.value else { return "" }
         return "\(first.path): \(first.files.count) files, \(first.totalBytes) bytes"
     }
@@ -139,35 +139,28 @@ extension Diagnosis {
     ) {
         guard isNeeded else {
             return report(
-                .weights, .info, node,
+                .info, node,
                 "there is no \(path), but the rehearsal engine needs no weights")
         }
         report(
-            .weights, .error, node, "the directory of the weights is missing: \(path)",
+            .error, node, "the directory of the weights is missing: \(path)",
             remedy:
                 "copy or mount the weights there, or correct model_path in agent.yaml on every node"
         )
     }
 
-    private struct Files: Hashable {
-        let count: Int
-        let list: [WeightsDigest.File]
-
-        var bytes: Int { list.reduce(0) { $0 + $1.bytes } }
-    }
-
     // MARK: - Check 14: clocks
 
     /// Equal clocks matter for comparing the logs of several nodes and for certificates, which have dates.
-    mutating func checkClocks(_ cluster: ClusterExamination) -> String {
+    mutating func checkClocks() -> String {
         let offsets = cluster.nodes.compactMap { examined in
             examined.clockAhead.map { (node: examined.node, ahead: $0) }
         }
         let sorted = offsets.map(\.ahead).sorted()
         guard sorted.count > 1 else {
-            if cluster.isLocal { reportLocal(.clock, "only the agents know the other nodes") }
+            if cluster.isLocal { reportLocal("only the agents know the other nodes") }
             if cluster.nodes.count < 2 { return "one node" }
-            report(.clock, .unknown, nil, "the clocks were not compared")
+            report(.unknown, nil, "the clocks were not compared")
             return ""
         }
         // The median hardly changes if one clock is wrong, even if it is the clock of the asking node.
@@ -178,7 +171,7 @@ extension Diagnosis {
             guard size >= .seconds(1) else { continue }
             let direction = difference < .zero ? "behind" : "ahead of"
             report(
-                .clock, .warning, node,
+                .warning, node,
                 "its clock is \(size.components.seconds) s \(direction) the others",
                 remedy: "let chronyd or ntpd set it (chronyc tracking)")
         }
@@ -192,14 +185,7 @@ extension SoftwareVersions {
         cann.first?.version ?? .unknown(Gap(.notInstalled, "CANN", "no toolkit was found"))
     }
 
-    fileprivate func version(of package: String) -> Fact<String> {
-        switch python {
-        case .unknown(let gap): return .unknown(gap)
-        case .known(let packages):
-            guard let version = packages.first(where: { $0.name == package })?.version else {
-                return .unknown(Gap(.notInstalled, package, ""))
-            }
-            return .known(version)
-        }
+    fileprivate func version(of name: String) -> Fact<String> {
+        package(name).map { .known($0) } ?? .unknown(python.gap ?? Gap(.notInstalled, name, ""))
     }
 }

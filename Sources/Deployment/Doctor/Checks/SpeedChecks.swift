@@ -4,25 +4,21 @@
 import Ascend
 import Base
 
-extension Diagnosis {
-    mutating func checkSpeed(_ cluster: ClusterExamination) -> String {
+extension Checker {
+    mutating func checkSpeed() -> String {
         guard !cluster.speeds.isEmpty else {
-            report(.speed, .info, nil, "not asked", remedy: "run it with --stress")
+            report(.info, nil, "not asked", remedy: "run it with --stress")
             return ""
         }
-        var measures: [(node: NodeID, measure: SpeedMeasure)] = []
-        for speed in cluster.speeds {
-            switch speed.measure {
-            case .known(let measure): measures.append((speed.node, measure))
-            case .unknown(let gap): report(.speed, speed.node, gap: gap)
-            }
+        let measures = cluster.speeds.compactMap { speed in
+            known(speed.measure, on: speed.node).map { (node: speed.node, measure: $0) }
         }
         compareSpeeds(
             "one thread", "million steps/s",
             measures.map { ($0.node, $0.measure.millionStepsPerSecond) })
         compareSpeeds(
             "memory", "MB/s", measures.map { ($0.node, $0.measure.memoryMegabytesPerSecond) })
-        report(.speed, .info, nil, "only processors and memory were measured, not the dies")
+        report(.info, nil, "only processors and memory were measured, not the dies")
         return ""
     }
 
@@ -33,10 +29,10 @@ extension Diagnosis {
         guard let slowest = sorted.first, let fastest = sorted.last else { return }
         // For an even number of nodes this is the higher middle value. So with two nodes, the slower one is reported.
         let middle = sorted[sorted.count / 2]
-        report(.speed, .ok, nil, "\(subject): \(slowest) to \(fastest) \(unit)")
+        report(.ok, nil, "\(subject): \(slowest) to \(fastest) \(unit)")
         for (node, value) in values where value * 5 < middle * 4 {
             report(
-                .speed, .warning, node,
+                .warning, node,
                 "\(subject): \(value) \(unit), while the median of all nodes is \(middle)",
                 remedy:
                     "check the governor, the temperature, missing memory (dmidecode -t memory) and "
