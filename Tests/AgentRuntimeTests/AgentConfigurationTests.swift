@@ -464,10 +464,9 @@ import YAML
 
 @Suite struct OwnNodeTests {
     static let host = HostFacts(
-        hostName: "h",
         interfaces: [
-            NetworkInterface(name: "lo", addresses: ["127.0.0.1"], isUp: true, isLoopback: true),
-            NetworkInterface(name: "eth0", addresses: ["10.0.0.2"], isUp: true, isLoopback: false),
+            HostInterface(name: "lo", addresses: ["127.0.0.1"], isUp: true, isLoopback: true),
+            HostInterface(name: "eth0", addresses: ["10.0.0.2"], isUp: true, isLoopback: false),
         ])
 
     private func configuration(_ nodes: String, _ more: String = "") throws -> AgentConfiguration {
@@ -510,4 +509,8 @@ import YAML
         #expect(error?.description.contains(message) == true)
         #expect(error?.description.contains("`nodes`") == true)
     }
+}
+
+extension ConfigurationFile {
+    init(_ text: String, mode: UInt32 = 0o600) { self.init(bytes: Array(text.utf8), mode: mode) }
 }

@@ -47,15 +47,13 @@ import WireProtocol
     }
 
     private func allPorts(_ shard: ShardOfPlan) throws -> [PlannedPort] {
-        let own = NodeExaminer.Own(
-            node: ConfiguredNode(node: NodeID("node-1"), address: endpoint.host), interface: "lo",
-            stateDirectory: node.directory, engine: .sglang, shards: [shard], untuned: nil,
-            troubles: [])
         var found: NodeExamination?
-        examiner.examine(own, weights: "/data/glm-5.1") { found = $0 }
+        examiner.examine(
+            [shard], at: endpoint.host, stateDirectory: node.directory, weights: "/data/glm-5.1"
+        ) { found = $0 }
         #expect(loop.run(within: .seconds(30)) { found != nil })
         let told = try #require(found)
-        #expect(told.engine == .sglang)
+        #expect(told.address == endpoint.host)
         return told.ports
     }
 
@@ -78,7 +76,7 @@ import WireProtocol
         // The examiner listens on the port of a planned shard until the shard is launched.
         #expect(try ports(.planned).map(\.state) == [.free])
         #expect(throws: UVError.self) { try StreamListener(loop, on: endpoint) { $0.close() } }
-        examiner.letGo(of: [endpoint])
+        examiner.listeners.letGo(of: [endpoint])
         let launched = try StreamListener(loop, on: endpoint) { $0.close() }
         launched.close()
     }
@@ -109,7 +107,7 @@ import WireProtocol
             }
         }
         #expect(try allPorts(planned).filter { $0.searched != nil } == found, "and not another")
-        examiner.letGo()
+        examiner.listeners.letGo()
         for port: UInt16 in 23000...23002 {
             let endpoint = Endpoint(host: endpoint.host, port: port)
             strangers.append(try StreamListener(loop, on: endpoint) { $0.close() })
@@ -144,24 +142,24 @@ import WireProtocol
             node: NodeID("node-1"), endpoint: Endpoint(host: "10.0.0.1", port: 24670))
         let own = DialTarget(node: NodeID("node-3"), endpoint: endpoint)
         var asked: [DialTarget] = []
-        var outcome: DoctorRound.Outcome?
-        DoctorRound(
+        var diagnosis: Diagnosis?
+        let survey = NodeSurvey(
             loop, nodes: [NodeID("node-3")],
-            purpose: .launch(GroupName("decode-0"), reaching: [store, own], hasPreflight: false),
             ask: { node, question, answer in
                 guard case .reach(let targets, _) = question else {
-                    return answer(.document(of: ["examination": facts.json, "accepted": []]))
+                    return answer(.document(of: FactsAnswer(examination: facts)))
                 }
                 asked += targets
                 let dials = targets.map {
                     Dial(from: node, to: $0.node, endpoint: $0.endpoint, failure: "timed out")
                 }
-                answer(.document(of: ["dials": dials.json, "pings": []]))
+                answer(.document(of: ReachAnswer(dials: dials)))
             },
-            clockAhead: { _ in nil }, onProgress: { _ in }, completion: { outcome = $0 }
-        ).start()
+            onProgress: { _ in })
+        let scope = DoctorRound.Scope(group: GroupName("decode-0"), served: [store, own])
+        DoctorRound(survey, scope) { found, _ in diagnosis = found }.start { _ in nil }
         #expect(asked == [store])
-        let blocking = (outcome?.diagnosis.gate() ?? []).filter { $0.standing == .blocks }
+        let blocking = (diagnosis?.gate() ?? []).filter { $0.standing == .blocks }
         #expect(
             blocking.map(\.evidence) == ["cannot reach 10.0.0.1:24670 of node-1: timed out"])
     }

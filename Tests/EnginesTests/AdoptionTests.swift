@@ -150,7 +150,7 @@ extension EnginesTests {
             // The first agent observes the hang.
             bench.shim?.send(signal: SIGKILL)
             #expect(bench.run { bench.events.contains(.lingers(processIDs: [hung])) })
-            #expect(bench.end == nil && bench.host.stuckProcesses(of: bench.shard) == [hung])
+            #expect(bench.end == nil)
             // The second agent finds the process already hanging.
             try bench.replaceHost()
             bench.host.lingerLimit = .milliseconds(600)
@@ -228,10 +228,10 @@ extension EnginesTests {
             let bench = try Workbench()
             let launch = ShardLaunch(
                 shard: bench.shard, spec: bench.spec(["/bin/true"]), engine: .command([]),
-                stateDirectory: bench.state, launcher: [Workbench.helper], grace: .seconds(1),
+                stateDirectory: bench.state, launcher: [Workbench.helper], graceMilliseconds: 1000,
                 logLimits: .standard)
             try Files.makeDirectories(bench.directory.path)
-            try launch.write(to: bench.directory)
+            try Record(launch).write(to: bench.directory.launchFile)
             #expect(try bench.host.adoptAll() == [launch])
             #expect(bench.runToEnd())
             #expect(bench.end == .exited(.unknown, logTail: []))
@@ -257,7 +257,7 @@ extension EnginesTests {
             }
             for shard in (1...5).map({ generation($0, bench) }) { bench.host.forget(shard) }
             let kept = (3...5).map { generation($0, bench) } + [other]
-            #expect(bench.run { LogReader.shards(in: bench.state) == kept })
+            #expect(bench.run { shardsWithLog(in: bench.state) == kept })
         }
 
         private func generation(_ value: Int, _ bench: Workbench) -> ShardID {
@@ -272,4 +272,11 @@ extension EnginesTests {
 
 extension EndTime {
     fileprivate var milliseconds: Int64 { microsecondsSinceEpoch / 1000 }
+}
+
+private func shardsWithLog(in state: String) -> [ShardID] {
+    let entries = (try? Files.list(ShardDirectory.all(in: state))) ?? []
+    return entries.compactMap { ShardID(directoryName: $0.name) }.sorted().filter {
+        Files.exists(EngineLog.current(in: ShardDirectory(state: state, shard: $0).logDirectory))
+    }
 }

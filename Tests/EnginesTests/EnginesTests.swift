@@ -124,7 +124,7 @@ final class Workbench {
     var directory: ShardDirectory { ShardDirectory(state: state, shard: shard) }
 
     var shim: ProcessIdentity? {
-        if case .shim(let identity) = ShimClaim.read(from: directory) { identity } else { nil }
+        ShimClaim.read(from: directory)?.shim
     }
 }
 

@@ -2,12 +2,12 @@
 
 import Base
 import Glibc
-import Host
 import Planning
 import Supervision
 import Testing
 
 @testable import Engines
+@testable import Host
 
 extension EnginesTests {
     @Suite struct Forms {
@@ -34,21 +34,21 @@ extension EnginesTests {
                     EnvironmentVariable("A", "1"), EnvironmentVariable("A", "ü\"\n"),
                 ],
                 unset: ["x"], source: ["/s.sh"], argv: ["python3", "", "-m"],
-                host: HostTuning(
+                host: Planning.HostTuning(
                     sysctl: [EnvironmentVariable("vm.x", "0")], governor: "performance")
             )
             let launch = ShardLaunch(
                 shard: shard, spec: spec, engine: engine, stateDirectory: "/var/lib/x",
-                launcher: ["/usr/bin/glm-agent"], grace: .milliseconds(1500),
+                launcher: ["/usr/bin/glm-agent"], graceMilliseconds: 1500,
                 logLimits: LogLimits(fileBytes: 10, files: 2))
-            let text = ShimRecord(launch).json.pretty
+            let text = Record(launch).json.pretty
             #expect(try read(text) == launch)
             let newer = text.split(separator: "\"version\": 1").joined(separator: "\"version\": 2")
             #expect(throws: JSONMismatch.self) { try read(newer) as ShardLaunch }
         }
 
         private func read<Value: JSONInlined>(_ text: String) throws -> Value {
-            try ShimRecord(json: JSONValue(parsing: text)).value
+            try Record(json: JSONValue(parsing: text)).value
         }
 
         @Test(arguments: [
@@ -64,10 +64,10 @@ extension EnginesTests {
             status.engine = exit == nil ? engine : nil
             status.remaining = [1, 2]
             status.isStopRequested = exit == .unknown
-            #expect(try read(ShimRecord(status).json.compact) == status)
+            #expect(try read(Record(status).json.compact) == status)
         }
 
-        @Test(arguments: ["{}", "[]", #"{"stop":{}}"#, #"{"stop":{"graceMilliseconds":-1}}"#])
+        @Test(arguments: ["{}", "[]", #"{"stop":{}}"#, #"{"stop_within_milliseconds":-1}"#])
         func `an invalid request to the shim is refused`(text: String) throws {
             #expect(throws: JSONMismatch.self) { try ShimRequest(json: JSONValue(parsing: text)) }
         }
@@ -77,9 +77,9 @@ extension EnginesTests {
             let directory = ShardDirectory(path: bench.state)
             #expect(ShimClaim.read(from: directory) == nil)
             let identity = try #require(ProcessIdentity.current)
-            try ShimClaim.shim(identity).make(in: directory)
+            try ShimClaim(shim: identity).make(in: directory)
             #expect(throws: (any Error).self) { try ShimClaim.abandoned.make(in: directory) }
-            #expect(ShimClaim.read(from: directory) == .shim(identity))
+            #expect(ShimClaim.read(from: directory) == ShimClaim(shim: identity))
         }
 
         @Test func `a state directory whose path is too long for a socket is refused`() throws {

@@ -60,32 +60,6 @@ extension EnginesTests {
             #expect(read.allSatisfy { $0.utf8.count <= limits.fileBytes }, "seed \(seed)")
         }
 
-        @Test func `a reader that follows a log receives each line once, across rotations`() throws
-        {
-            let bench = try Workbench()
-            let limits = LogLimits(fileBytes: 300, files: 50)
-            let log = try RotatingLog(directory: bench.directory.logDirectory, limits: limits)
-            for number in 1...10 { log.write(Array("line \(number)\n".utf8)) }
-            var lines: [String] = []
-            let follower = try LogReader(bench.directory).follow(bench.loop, lines: 3) {
-                lines += $0
-            }
-            var next = 11
-            let writer = bench.loop.every(.milliseconds(20)) {
-                guard next <= 400 else { return }
-                // The log rotates several times between two reads.
-                for _ in 0..<10 {
-                    log.write(Array("line \(next)".utf8))
-                    log.write(Array("\n".utf8))
-                    next += 1
-                }
-            }
-            let wanted = (8...400).map { "line \($0)" }
-            #expect(bench.run { lines.count >= wanted.count })
-            #expect(lines == wanted)
-            withExtendedLifetime((follower, writer)) {}
-        }
-
         @Test func `the log says how many bytes could not be written to the disk`() throws {
             let bench = try Workbench()
             let directory = bench.directory.logDirectory

@@ -1,6 +1,7 @@
 // Which processes with this agent's mark belong to a known shard.
 
 import Base
+import Doctor
 import EventLoop
 import Glibc
 import Host

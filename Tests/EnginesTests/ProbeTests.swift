@@ -4,6 +4,7 @@ import Base
 import EventLoop
 import Glibc
 import HTTP
+import Supervision
 import Testing
 
 @testable import Engines
@@ -15,7 +16,7 @@ extension EnginesTests {
         /// Probes a server that answers with the given status, or not at all.
         private func ask(
             _ question: ProbeQuestion, status: HTTPStatus?
-        ) throws -> (answer: ProbeAnswer?, request: HTTPRequest?) {
+        ) throws -> (answer: ProbeResult?, request: HTTPRequest?) {
             let loop = try Loop()
             var request: HTTPRequest?
             var held: HTTPResponder?
@@ -29,7 +30,7 @@ extension EnginesTests {
             }
             let endpoint = try #require(server.boundEndpoint)
             let probe = EngineProbe(try HTTPClient(loop), timeLimit: .milliseconds(300))
-            var answer: ProbeAnswer?
+            var answer: ProbeResult?
             probe.probe(question, endpoint) { answer = $0 }
             _ = loop.run(within: patience) { answer != nil }
             withExtendedLifetime(held) {}
@@ -68,11 +69,11 @@ extension EnginesTests {
             let listener = try StreamListener(loop, on: anyPort) { $0.close() }
             let endpoint = try #require(listener.endpoint)
             listener.close()
-            var answer: ProbeAnswer?
+            var answer: ProbeResult?
             let probe = EngineProbe(try HTTPClient(loop), timeLimit: .seconds(5))
             probe.probe(.readiness, endpoint) { answer = $0 }
             #expect(loop.run(within: patience) { answer != nil })
-            #expect(answer == .refused)
+            #expect(answer == .unreachable("does not listen yet"))
         }
 
         @Test func `the process that holds a port is named`() throws {

@@ -84,12 +84,11 @@ extension Agent {
                 .warning,
                 "\(configuration.controlSocket) was removed; the agent listens there again")
         } catch {
-            let parts = error.description.split(separator: "\n  ", maxSplits: 1).map(String.init)
             note(
                 .socket,
                 AgentTrouble(
-                    "the control socket was removed, and the agent cannot create it again: \(parts[0])",
-                    remedy: parts.count > 1 ? parts[1] : ""))
+                    "the control socket was removed, and the agent cannot create it again: \(error.problem)",
+                    remedy: error.remedy ?? ""))
         }
     }
 

@@ -2,6 +2,7 @@
 
 import Ascend
 public import Base
+import ClusterState
 public import ControlAPI
 import Doctor
 import EventLoop
@@ -18,11 +19,9 @@ extension Agent {
         case .strike(let strike): self.strike(strike, completion: completion)
         case .preflight(let group): tellPreflight(launchOf: group, completion: completion)
         case .speed:
-            examiner.measureSpeed { completion(.document(of: ["speed": $0.json])) }
+            examiner.measureSpeed { completion(.document(of: $0)) }
         case .reach(let dials, let pings):
-            examiner.reach(dials, pings, from: own) { dials, pings in
-                completion(.document(of: ["dials": dials.json, "pings": pings.json]))
-            }
+            examiner.reach(dials, pings, from: own) { completion(.document(of: $0)) }
         }
     }
 
@@ -32,24 +31,26 @@ extension Agent {
     private func tellFacts(
         launchOf group: GroupName?, completion: @escaping (PeerAnswer) -> Void
     ) {
-        var accepted: [AcceptedFinding]?
+        var accepted: [AcceptedFinding] = []
         if group != nil {
             guard case .check(let accepting, _) = configuration.launchGate else {
-                return loop.soon { completion(.document(of: ["examination": nil])) }
+                return loop.soon { completion(.document(of: FactsAnswer())) }
             }
             accepted = accepting
         }
         let shards = shardsOfPlan().filter { group == nil || $0.spec.group == group }
         findUntuned { [self] untuned in
-            let own = NodeExaminer.Own(
-                node: own, interface: interface, stateDirectory: configuration.stateDirectory,
-                engine: engine, shards: shards, untuned: untuned,
-                troubles: NoteSubject.allCases.compactMap { troubles[$0] })
             examiner.examine(
-                own, weights: configuration.modelPath, isBeforeLaunch: group != nil
-            ) { examination in
-                completion(
-                    .document(of: ["examination": examination.json, "accepted": accepted.json]))
+                shards, at: own.address, stateDirectory: configuration.stateDirectory,
+                weights: configuration.modelPath, isBeforeLaunch: group != nil
+            ) { [self] in
+                var found = $0
+                found.interface = interface
+                found.untuned = untuned
+                found.troubles = NoteSubject.allCases.compactMap { troubles[$0] }
+                found.engine =
+                    engine == .sglang ? .sglang : engine == .rehearsal ? .rehearsal : .command
+                completion(.document(of: FactsAnswer(examination: found, accepted: accepted)))
             }
         }
     }
@@ -58,17 +59,11 @@ extension Agent {
     func examineGroup(
         _ group: GroupName, _ nodes: [NodeID], reaching served: [DialTarget], round: UInt64
     ) {
-        DoctorRound(
-            loop, nodes: nodes,
-            purpose: .launch(
-                group, reaching: served, hasPreflight: configuration.preflight == .check),
-            ask: { [weak self] in self?.ask($0, $1, completion: $2) },
-            clockAhead: { [weak self] in self?.clockAhead(of: $0) }, onProgress: { _ in },
-            completion: { [weak self] outcome in
-                let findings = outcome.diagnosis.gate(accepting: outcome.accepted)
-                self?.give(.groupExamined(group, round: round, findings))
-            }
-        ).start()
+        let scope = DoctorRound.Scope(
+            group: group, served: served, hasPreflight: configuration.preflight == .check)
+        DoctorRound(survey(of: nodes) { _ in }, scope) { [weak self] diagnosis, accepted in
+            self?.give(.groupExamined(group, round: round, diagnosis.gate(accepting: accepted)))
+        }.start { [weak self] in self?.clockAhead(of: $0) }
     }
 
     /// The host settings that differ from the profile; nil if there is no plan or host tuning is off.
@@ -96,42 +91,56 @@ extension Agent {
         visitors[visit, default: []].append(visitor)
         // Only one examination of each kind runs at a time. Further callers get its result too.
         guard visitors[visit]?.count == 1 else { return }
-        let round = DoctorRound(
-            loop, nodes: members,
-            purpose: .visit(visit),
-            ask: { [weak self] in self?.ask($0, $1, completion: $2) },
-            clockAhead: { [weak self] in self?.clockAhead(of: $0) },
-            onProgress: { [weak self] text in
-                for visitor in self?.visitors[visit] ?? [] { visitor.onProgress(text) }
-            },
-            completion: { [weak self] outcome in
-                guard let self else { return }
-                var diagnosis = outcome.diagnosis
-                diagnosis.failedGroups = self.failedGroups
-                let told = self.visitors.removeValue(forKey: visit) ?? []
-                for visitor in told { visitor.completion(diagnosis.json) }
-            })
-        round.start()
+        let survey = survey(of: members) { [weak self] text in
+            for visitor in self?.visitors[visit] ?? [] { visitor.onProgress(text) }
+        }
+        let scope = DoctorRound.Scope(
+            hasPreflight: visit.hasPreflight, isStressing: visit.isStressing)
+        DoctorRound(survey, scope) { [weak self] diagnosis, _ in
+            guard let self else { return }
+            var diagnosis = diagnosis
+            diagnosis.failedGroups = failedGroups
+            for visitor in visitors.removeValue(forKey: visit) ?? [] {
+                visitor.completion(diagnosis.json)
+            }
+        }.start { [weak self] in self?.clockAhead(of: $0) }
     }
-}
 
-extension Agent {
+    /// Collects the inventories of all nodes, with the same question as the doctor.
     public func takeInventories(
         onProgress: @escaping (String) -> Void, completion: @escaping (JSONValue) -> Void
     ) {
-        InventoryRound(
-            loop, nodes: members,
-            ask: { [weak self] in self?.ask($0, $1, completion: $2) },
-            recall: { [weak self] in self?.operate(.inventory($0), completion: $1) },
-            onProgress: onProgress, completion: completion
-        ).start()
+        survey(of: members, onProgress: onProgress).put(members, for: FactsAnswer.self) { _ in
+            .facts(launchOf: nil)
+        } then: { [weak self] answers in
+            guard let self else { return }
+            answers.gather(inventory) { completion(InventoriesAnswer(nodes: $0).json) }
+        }
     }
 
-    /// Asks this or another node.
-    private func ask(
-        _ node: NodeID, _ question: NodeQuestion, completion: @escaping (PeerAnswer) -> Void
+    /// For a node that does not answer, the result has the reason and the last inventory that the leader knows.
+    private func inventory(
+        of asked: (node: NodeID, answer: Result<FactsAnswer, NoDocument>),
+        completion: @escaping (InventoriesAnswer.Node) -> Void
     ) {
-        operate(.examine(node, question), completion: completion)
+        var result = InventoriesAnswer.Node(asked.node)
+        do {
+            result.inventory = try asked.answer.get().examination?.inventory.json
+            completion(result)
+        } catch {
+            result.error = "\(asked.node): \(error)"
+            operate(.inventory(asked.node)) {
+                result.lastKnown = try? $0.decoded(as: InventoryAnswer.self).get()
+                completion(result)
+            }
+        }
+    }
+
+    private func survey(of nodes: [NodeID], onProgress: @escaping (String) -> Void) -> NodeSurvey {
+        NodeSurvey(
+            loop, nodes: nodes,
+            ask: { [weak self] in self?.operate(.examine($0, $1), completion: $2) },
+            onProgress: onProgress)
     }
 }
 
@@ -139,18 +148,4 @@ extension Agent {
 struct DoctorVisitor {
     let onProgress: (String) -> Void
     let completion: (JSONValue) -> Void
-}
-
-extension PeerAnswer {
-    /// The size limit in bytes. An answer must fit into a frame.
-    private static let documentLimitBytes = 3 << 20
-
-    static func document(of json: JSONValue) -> PeerAnswer {
-        let text = json.compact
-        guard text.utf8.count <= documentLimitBytes else {
-            return .refused(
-                .unavailable, "the result is too long to be sent (\(text.utf8.count) bytes)")
-        }
-        return .document(text)
-    }
 }

@@ -17,7 +17,7 @@ extension Agent {
     func checkPorts(_ shard: ShardID, _ endpoints: [Endpoint]) {
         prepareEnvironment { [weak self] in
             self?.tune {
-                self?.examiner.letGo(of: endpoints)
+                self?.examiner.listeners.letGo(of: endpoints)
                 self?.ports.conflicts(endpoints) { conflicts in
                     let text = conflicts.map(\.description).joined(separator: "; ")
                     self?.give(.shard(shard, .portsChecked(conflict: text.isEmpty ? nil : text)))
@@ -28,7 +28,7 @@ extension Agent {
 
     func launch(_ shard: ShardID, _ spec: LaunchSpec, _ engine: EngineKind) {
         // A doctor may have started to listen on the ports after they were checked.
-        examiner.letGo()
+        examiner.listeners.letGo()
         shards?.launch(
             shard, spec, engine, of: machine.consensus.participants.cluster, base: base(for: spec))
     }
@@ -116,51 +116,29 @@ extension Agent {
         completion: @escaping ([HostDifference]) -> Void
     ) {
         let wanted = wantedSettings()
-        tuningQueue.run(
-            { () throws(UVError) in work(wanted) },
-            completion: { completion((try? $0.get()) ?? []) })
+        tuningQueue.compute({ work(wanted) }, then: completion)
     }
 
     // MARK: - Probes
 
     /// Probes an engine. A prefill group is ready only when its bootstrap server knows all ranks too.
     func probe(_ target: ProbeTarget, completion: @escaping (ProbeResult) -> Void) {
-        let question: ProbeQuestion
+        func ask(_ first: ProbeQuestion, then second: (ProbeQuestion, Endpoint)? = nil) {
+            probes.probe(first, target.http) { [weak self] result in
+                guard result == .answers, let second else { return completion(result) }
+                self?.probes.probe(second.0, second.1, completion: completion)
+            }
+        }
         switch (target.role, target.kind) {
         case (.store, _):
-            return dials.dial(target.http) { completion(ProbeResult(connecting: $0)) }
-        case (.router, .readiness): question = .router
-        case (.router, .liveness): return probeRouter(target, completion: completion)
-        case (_, .readiness): question = .readiness
-        case (_, .liveness): question = .liveness
-        }
-        probes.probe(question, target.http) { [weak self] answer in
-            guard answer == .answers, target.kind == .readiness, let bootstrap = target.bootstrap
-            else {
-                completion(ProbeResult(answer, target.kind))
-                return
+            // Only the connection is checked, as a transfer store has its own protocol.
+            ports.dial(target.http, within: .seconds(5)) { failure in
+                completion(failure.map { .unreachable("accepts no connection: \($0)") } ?? .answers)
             }
-            self?.probes.probe(.bootstrap, bootstrap) {
-                completion(ProbeResult($0, target.kind))
-            }
-        }
-    }
-
-    /// Probes a router. A router without workers counts as healthy, as a restart would not help.
-    private func probeRouter(
-        _ target: ProbeTarget, completion: @escaping (ProbeResult) -> Void
-    ) {
-        probes.probe(.routerLiveness, target.http) { [weak self] lives in
-            guard lives == .answers else { return completion(ProbeResult(lives, .liveness)) }
-            self?.probes.probe(.router, target.http) { serves in
-                switch serves {
-                case .answers: completion(.answers)
-                case .starting(let text), .failing(let text), .erring(let text),
-                    .unreachable(let text):
-                    completion(.idle("has no engine to send requests to: \(text)"))
-                case .refused: completion(ProbeResult(serves, .liveness))
-                }
-            }
+        case (.router, .readiness): ask(.router)
+        case (.router, .liveness): ask(.routerLiveness, then: (.routerWorkers, target.http))
+        case (_, .readiness): ask(.readiness, then: target.bootstrap.map { (.bootstrap, $0) })
+        case (_, .liveness): ask(.liveness)
         }
     }
 
@@ -258,24 +236,5 @@ extension HostSetting {
         // settings.
         guard engine == .sglang || !wanted.isEmpty, !ports.isEmpty else { return wanted }
         return wanted + [.reservedPorts(ports)]
-    }
-}
-
-extension ProbeResult {
-    /// Only the connection is checked, as a transfer store has its own protocol.
-    fileprivate init(connecting failure: String?) {
-        self = failure.map { .unreachable("accepts no connection: \($0)") } ?? .answers
-    }
-
-    init(_ answer: ProbeAnswer, _ kind: ProbeKind) {
-        switch (answer, kind) {
-        case (.answers, _): self = .answers
-        case (.starting(let text), _): self = .starting(text)
-        case (.refused, .readiness): self = .unreachable("does not listen yet")
-        case (.refused, .liveness): self = .unreachable("does not listen any more")
-        case (.unreachable(let text), _): self = .unreachable(text)
-        case (.failing(let text), _): self = .failing(text)
-        case (.erring(let text), _): self = .erring(text)
-        }
     }
 }

@@ -5,6 +5,7 @@
 import Ascend
 import Base
 import ClusterState
+import Doctor
 import Engines
 import EventLoop
 import Host

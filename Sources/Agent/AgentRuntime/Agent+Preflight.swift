@@ -24,7 +24,7 @@ extension Agent {
             shards.filter { $0.spec.role.isEngine && (group == nil || $0.spec.group == group) }
         }
         let tell = { (commands: [ReadCommand]) in
-            completion(.document(of: ["commands": commands.json]))
+            completion(.document(of: commands))
         }
         guard engine == .sglang, let first = engines(shardsOfPlan()).first else {
             return loop.soon { tell([]) }
@@ -66,7 +66,7 @@ extension Agent {
         let words = environment.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
         let key = [version?.description ?? ""] + source + words + shard.spec.argv
         if version != nil, understood.contains(key) { return completion(.known(nil)) }
-        SGLangPreflight(loop, environment: environment).read(
+        SGLangFinder(loop, environment: environment).preflight(
             shard.spec.argv, source: source, within: Self.preflightLimit
         ) { [weak self] refusal in
             if refusal == .known(nil) { self?.understood.insert(key) }

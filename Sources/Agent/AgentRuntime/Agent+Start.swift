@@ -29,7 +29,8 @@ extension Agent {
                 loop, listen: .unix(path: path, mode: 0o660), source: self, takesOrders: true)
         } catch {
             throw AgentError(
-                "\(error)\n  Give the agent another `control_socket`, or correct this path.")
+                "\(error)", remedy: "Give the agent another `control_socket`, or correct this path."
+            )
         }
     }
 
@@ -44,8 +45,8 @@ extension Agent {
                 errno == ENOENT
                 ? "its parent directory is missing too" : String(cString: strerror(errno))
             throw AgentError(
-                "control_socket: the directory \(directory) does not exist (\(reason))\n  Create it, or "
-                    + "give the agent another `control_socket`.")
+                "control_socket: the directory \(directory) does not exist (\(reason))",
+                remedy: "Create it, or give the agent another `control_socket`.")
         }
         log(.info, "created the directory \(directory) for the control socket")
     }
@@ -55,11 +56,12 @@ extension AgentError {
     /// The agent cannot listen on that address. The message names the process that uses it and the configuration field.
     init(_ error: UVError, listeningOn endpoint: Endpoint, field: String) {
         guard error.name == "EADDRINUSE" else {
-            self.init("\(error)\n  Correct `\(field)`.")
+            self.init("\(error)", remedy: "Correct `\(field)`.")
             return
         }
         let holder = SocketHolder.describe(endpoint).map { "; \(endpoint) is held by \($0)" } ?? ""
-        self.init("\(error)\(holder)\n  End that process, or give the agent another `\(field)`.")
+        self.init(
+            "\(error)\(holder)", remedy: "End that process, or give the agent another `\(field)`.")
     }
 }
 

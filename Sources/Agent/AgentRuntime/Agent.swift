@@ -22,8 +22,12 @@ public import WireProtocol
 
 /// Why an agent cannot start or continue.
 public struct AgentError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// What happened, where, and what to do.
-    public let description: String
+    /// What happened, and where.
+    let problem: String
+    /// What to do; nil if the problem already says it.
+    let remedy: String?
+    public var description: String { problem + (remedy.map { "\n  \($0)" } ?? "") }
+
     /// The kinds that the caller must distinguish.
     public enum Kind: Hashable, Sendable {
         case other
@@ -37,12 +41,13 @@ public struct AgentError: Error, Hashable, Sendable, CustomStringConvertible {
 
     public let kind: Kind
 
-    init(_ error: some Error & CustomStringConvertible) {
-        self.init(error.description, kind: error is StorageError ? .storage : .other)
+    init(_ error: any Error) {
+        self.init("\(error)", kind: error is StorageError ? .storage : .other)
     }
 
-    init(_ description: String, kind: Kind = .other) {
-        self.description = description
+    init(_ problem: String, remedy: String? = nil, kind: Kind = .other) {
+        self.problem = problem
+        self.remedy = remedy
         self.kind = kind
     }
 }
@@ -86,7 +91,6 @@ public final class Agent: ControlSource {
     /// Which logs of a shard cannot be read.
     var logTroubles: [ShardID: String] = [:]
     let ports: PortCheck
-    let dials: PortDial
     let probes: EngineProbe
     let routers: RouterClient
     let logFiles: FileQueue
@@ -115,7 +119,7 @@ public final class Agent: ControlSource {
     /// - Throws: ``AgentError`` with the remedy.
     public init(
         _ loop: Loop, _ configuration: AgentConfiguration, version: String, host: HostFacts,
-        tuner: any HostTuner, environment: [String: String], log: AgentLog
+        tuner: SystemHostTuner, environment: [String: String], log: AgentLog
     ) throws(AgentError) {
         self.loop = loop
         self.configuration = configuration
@@ -157,16 +161,13 @@ public final class Agent: ControlSource {
                 restored: opened.state, disk: opened.store.identity.disk, seed: entropy.next(),
                 at: loop.now, wall: loop.wallTime)
             ports = PortCheck(loop)
-            dials = PortDial(loop)
             logFiles = FileQueue(loop)
             let http = try HTTPClient(loop)
             routers = RouterClient(http)
             probes = EngineProbe(
                 http, timeLimit: configuration.supervision.probeLimit)
-        } catch let error as StorageError {
-            throw AgentError(error)
         } catch {
-            throw AgentError("\(error)")
+            throw AgentError(error)
         }
     }
 
@@ -254,7 +255,7 @@ public final class Agent: ControlSource {
         guard !isStopped else { return }
         give(.leave)
         isStopped = true
-        examiner.letGo()
+        examiner.listeners.letGo()
         inventoryTimer = nil
         abandonedTimer = nil
         for server in control { server.close() }

@@ -5,24 +5,36 @@ import Base
 import Supervision
 import WireProtocol
 
+/// The field `timing` of the configuration file.
+struct Timing: Sendable {
+    var policy = SupervisionPolicy()
+    var planGrace = Duration.seconds(30)
+    var backoffInitial = SupervisionPolicy().backoff.initial
+    var backoffLimit = SupervisionPolicy().backoff.limit
+
+    /// The durations by their names in the file.
+    static var durations: KeyValuePairs<String, WritableKeyPath<Timing, Duration>> {
+        [
+            "load_limit": \.policy.loadLimit, "load_stall": \.policy.loadStall,
+            "stop_grace": \.policy.stopGrace, "stable_view": \.policy.stableView,
+            "unresponsive_after": \.policy.unresponsiveAfter,
+            "obstacle_limit": \.policy.obstacleLimit,
+            "backoff_initial": \.backoffInitial, "backoff_limit": \.backoffLimit,
+            "settle_after": \.policy.settleAfter, "plan_grace": \.planGrace,
+        ]
+    }
+}
+
 extension AgentConfiguration {
     /// The settings with their names in the file. Settings that only affect the node itself are left out, such as
     /// `isolation` and the findings that its launch gate accepts.
     var settings: [FileSetting] {
-        let times: [(name: String, time: Duration)] = [
-            ("load_limit", supervision.loadLimit), ("load_stall", supervision.loadStall),
-            ("stop_grace", supervision.stopGrace), ("stable_view", supervision.stableView),
-            ("unresponsive_after", supervision.unresponsiveAfter),
-            ("obstacle_limit", supervision.obstacleLimit),
-            ("backoff_initial", supervision.backoff.initial),
-            ("backoff_limit", supervision.backoff.limit),
-            ("settle_after", supervision.settleAfter), ("plan_grace", planGrace),
-        ]
-        return times.map { FileSetting("timing.\($0.name)", $0.time.asInFile) } + [
-            FileSetting("timing.restart_budget", "\(supervision.restartBudget)"),
-            FileSetting("launch_gate.always", "\(launchGate.gatesCommands)"),
-            FileSetting("preflight", preflight.rawValue),
-        ]
+        Timing.durations.map { FileSetting("timing.\($0.key)", timing[keyPath: $0.value].asInFile) }
+            + [
+                FileSetting("timing.restart_budget", "\(supervision.restartBudget)"),
+                FileSetting("launch_gate.always", "\(launchGate.gatesCommands)"),
+                FileSetting("preflight", preflight.rawValue),
+            ]
     }
 }
 

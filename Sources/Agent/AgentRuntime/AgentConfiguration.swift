@@ -5,7 +5,9 @@
 public import Base
 public import ClusterState
 public import Doctor
+import EventLoop
 import Glibc
+import Host
 public import Planning
 public import Profiles
 public import Supervision
@@ -46,9 +48,10 @@ public struct AgentConfiguration: Sendable {
     public var isolation: Duration?
     /// The root of the node's file system: `/`, except in tests.
     public var hostRoot: String
-    public var supervision: SupervisionPolicy
+    public var supervision: SupervisionPolicy { timing.policy }
     /// How long a new leader waits for nodes that the plan needs.
-    public var planGrace: Duration
+    public var planGrace: Duration { timing.planGrace }
+    var timing: Timing
     /// The positions of the fields in the file, by name. The empty name stands for the whole file.
     var places: [String: SourceLocation]
     /// Valid entries that look like mistakes, such as names in the profile that are similar to known ones.
@@ -112,14 +115,6 @@ public struct ConfigurationFile: Hashable, Sendable {
     /// The permission bits, such as 0o600.
     public let mode: UInt32
 
-    public init(bytes: [UInt8], mode: UInt32) {
-        self.bytes = bytes
-        self.mode = mode
-    }
-
-    public init(_ text: String, mode: UInt32 = 0o600) {
-        self.init(bytes: Array(text.utf8), mode: mode)
-    }
 }
 
 /// Why a file cannot be read.
@@ -135,13 +130,7 @@ public struct FileReadError: Error, Hashable, Sendable, CustomStringConvertible 
     public let path: String
     /// The system's message, such as `No such file or directory`.
     public let reason: String
-    public let kind: Kind
-
-    public init(path: String, reason: String, kind: Kind = .other) {
-        self.path = path
-        self.reason = reason
-        self.kind = kind
-    }
+    var kind = Kind.other
 
     /// The remedy if another user could read the file.
     var adviceToReader: String? {
@@ -152,12 +141,8 @@ public struct FileReadError: Error, Hashable, Sendable, CustomStringConvertible 
 }
 
 extension AgentConfiguration {
-    /// Reads the configuration and all files that it names.
-    /// - Parameters:
-    ///   - path: the configuration file. Relative paths in it start from its directory.
-    ///   - needsSecret: false to read everything except the secret.
-    ///   - advice: the remedy if the file is missing; nil for a file that `--config` names.
-    /// - Returns: the whole configuration.
+    /// Reads the configuration and all files that it names. `advice` is the remedy if the file is missing; nil for a file
+    /// that `--config` names.
     /// - Throws: all errors, each with its line and remedy.
     public static func load(
         _ path: String, needsSecret: Bool = true, ifMissing advice: String? = nil
@@ -182,13 +167,7 @@ extension AgentConfiguration {
             reading: readConfigurationFile)
     }
 
-    /// Parses a configuration.
-    /// - Parameters:
-    ///   - text: the YAML document.
-    ///   - file: the path for messages. Relative paths start from its directory.
-    ///   - needsSecret: false to read everything except the secret.
-    ///   - read: reads the files that the configuration names.
-    /// - Returns: the whole configuration.
+    /// Parses a configuration. Relative paths start from the directory of `file`. `read` reads the files that it names.
     /// - Throws: all errors, each with its line and remedy.
     public static func parse(
         _ text: String, file: String, needsSecret: Bool = true,
@@ -210,37 +189,20 @@ extension AgentConfiguration {
 /// Reads a file of at most 1 MiB with its mode.
 /// - Throws: why it cannot be read.
 func readConfigurationFile(_ path: String) throws(FileReadError) -> ConfigurationFile {
-    func failure() -> FileReadError {
-        let number = errno
-        let kind: FileReadError.Kind =
-            switch number {
-            case ENOENT: .missing
-            case EACCES: .forbidden
-            default: .other
-            }
+    func failure(_ number: Int32) -> FileReadError {
+        let kind: FileReadError.Kind = [ENOENT: .missing, EACCES: .forbidden][number] ?? .other
         return FileReadError(path: path, reason: String(cString: strerror(number)), kind: kind)
     }
-    let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-    guard descriptor >= 0 else { throw failure() }
-    defer { close(descriptor) }
-    var status = stat()
-    guard fstat(descriptor, &status) == 0 else { throw failure() }
-    guard status.st_mode & S_IFMT == S_IFREG else {
+    guard let status = FileStatus(path) else { throw failure(errno) }
+    guard status.isRegular else {
         throw FileReadError(path: path, reason: "it is not a regular file")
     }
-    guard status.st_size <= 1 << 20 else {
+    guard status.bytes <= 1 << 20 else {
         throw FileReadError(path: path, reason: "it is larger than 1 MiB")
     }
-    var bytes = [UInt8](repeating: 0, count: Int(status.st_size))
-    var filled = 0
-    while filled < bytes.count {
-        let count = bytes.withUnsafeMutableBytes { buffer in
-            Glibc.read(descriptor, buffer.baseAddress.map { $0 + filled }, buffer.count - filled)
-        }
-        if count < 0, errno == EINTR { continue }
-        guard count >= 0 else { throw failure() }
-        if count == 0 { break }
-        filled += count
+    do throws(UVError) {
+        return ConfigurationFile(bytes: try Files.read(path), mode: status.permissions)
+    } catch {
+        throw failure(-error.code)
     }
-    return ConfigurationFile(bytes: Array(bytes[..<filled]), mode: status.st_mode & 0o777)
 }

@@ -1,6 +1,7 @@
 // Checks of the configuration that are possible only on the node itself. `run` refuses to start if there are errors.
 // `check` also shows the warnings. The checks change nothing.
 
+import Ascend
 public import Base
 public import ClusterState
 import Glibc
@@ -151,7 +152,7 @@ extension AgentConfiguration {
                 "the directory \(directory) and its parent directory do not exist: create them, or "
                 + "use another path"
         }
-        return isFile(place)
+        return FileStatus(place)?.isDirectory == false
             ? "\(place) is not a directory" : problemOfKeeping(directory, in: place)
     }
 
@@ -185,16 +186,7 @@ extension AgentConfiguration {
     }
 }
 
-private func isDirectory(_ path: String) -> Bool {
-    var status = stat()
-    return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
-}
-
-/// Whether the path exists and is not a directory. False if this user may not examine it.
-private func isFile(_ path: String) -> Bool {
-    var status = stat()
-    return stat(path, &status) == 0 && status.st_mode & S_IFMT != S_IFDIR
-}
+private func isDirectory(_ path: String) -> Bool { FileStatus(path)?.isDirectory == true }
 
 private func parent(of path: String) -> String {
     let parts = path.split(separator: "/").dropLast().joined(separator: "/")
@@ -247,12 +239,10 @@ private func problemOfProgram(_ name: String) -> String? {
     var problem = "there is no program \"\(name)\" on the PATH"
     for directory in directories {
         let path = directory + name
-        var status = stat()
-        guard stat(path, &status) == 0 else {
+        guard let isFile = FileStatus(path)?.isRegular else {
             if directory.isEmpty { problem = "\(path): \(String(cString: strerror(errno)))" }
             continue
         }
-        let isFile = status.st_mode & S_IFMT == S_IFREG
         if isFile, access(path, X_OK) == 0 { return nil }
         problem = isFile ? "\(path) is not executable" : "\(path) is not a program"
     }

@@ -27,7 +27,7 @@ struct ConfigurationReader {
         "preflight", "isolation", "host_root", "timing",
     ]
 
-    /// The configuration; nil if an error was reported.
+    /// The configuration; nil if an error was reported. A wrong field gets its default, so that one pass finds all errors.
     func configuration() -> AgentConfiguration? {
         guard let fields = root.fields(Self.fields) else { return nil }
         let cluster = fields.required("cluster").flatMap(name)
@@ -35,28 +35,21 @@ struct ConfigurationReader {
         let own = fields["node"].flatMap { ownNode($0, among: nodes) }
         let secret = needsSecret ? fields.required("secret_file").flatMap(self.secret) : []
         let profile = self.profile(fields)
-        let engine = fields["engine"].map(self.engine) ?? .sglang
-        let peerPort = fields["peer_port"].map { $0.port() } ?? 7600
-        let (supervision, planGrace) = timing(fields["timing"])
+        let engine = fields["engine"].flatMap(self.engine) ?? .sglang
+        let peerPort = fields["peer_port"]?.port() ?? 7600
+        let timing = timing(fields["timing"])
         let modelPath = fields.required("model_path").flatMap(absolutePath)
-        let environment =
-            fields["ascend_environment"].map { $0.choice(of: AscendEnvironmentMode.names) }
-            ?? "source"
-        let hostTuning =
-            fields["host_tuning"].map { $0.choice(of: HostTuningMode.names) } ?? "check"
-        let gate = fields["launch_gate"].map { launchGate($0, nodes) } ?? .check(accepting: [])
-        let preflight = fields["preflight"].map { $0.choice(of: PreflightMode.names) } ?? "off"
-        let isolation = isolation(fields["isolation"])
+        let ascendEnvironment = mode(fields["ascend_environment"], or: AscendEnvironmentMode.source)
+        let hostTuning = mode(fields["host_tuning"], or: HostTuningMode.check)
+        let launchGate = launchGate(fields["launch_gate"], nodes)
+        let preflight = mode(fields["preflight"], or: PreflightMode.off)
+        let isolation = fields["isolation"].flatMap(isolation)
         let listener = httpListener(fields["http_listen"])
-        let joins = fields["join"].map { $0.boolean() } ?? false
+        let joins = fields["join"]?.boolean() ?? false
         let interface = fields["interface"].flatMap(self.interface)
-        guard let cluster, let nodes, let joins, let secret, let profile, let engine, let peerPort,
-            let modelPath,
-            let ascendEnvironment = environment.flatMap(AscendEnvironmentMode.init(rawValue:)),
-            let mode = hostTuning.flatMap(HostTuningMode.init(rawValue:)),
-            let launchGate = gate, let preflight = preflight.flatMap(PreflightMode.init(rawValue:))
+        guard let cluster, let nodes, let secret, let profile, let modelPath,
+            root.log.diagnostics.isEmpty
         else { return nil }
-        guard root.log.diagnostics.isEmpty else { return nil }
         let agentPorts = [peerPort] + (listener.map { [$0.port] } ?? [])
         // The file of a joining node need not name all nodes.
         if !joins { checkPlacement(of: profile, on: nodes, agentPorts: agentPorts, fields) }
@@ -67,22 +60,16 @@ struct ConfigurationReader {
             controlSocket: fields["control_socket"].flatMap(path)
                 ?? "/run/glm-agent/agent.sock",
             peerPort: peerPort, httpListen: listener, engine: engine, profile: profile,
-            modelPath: modelPath, ascendEnvironment: ascendEnvironment, hostTuning: mode,
+            modelPath: modelPath, ascendEnvironment: ascendEnvironment, hostTuning: hostTuning,
             launchGate: launchGate, preflight: preflight, isolation: isolation,
-            hostRoot: fields["host_root"].flatMap(absolutePath) ?? "/", supervision: supervision,
-            planGrace: planGrace,
+            hostRoot: fields["host_root"].flatMap(absolutePath) ?? "/", timing: timing,
             places: places(fields))
     }
 
-    /// The positions of the fields that only the node itself can check.
+    /// The positions of the fields, for the checks that only the node itself can make.
     private func places(_ fields: YAMLFields) -> [String: SourceLocation] {
         var places = ["": root.node.location]
-        for name in [
-            "nodes", "node", "interface", "engine", "model_path", "http_listen", "state_directory",
-            "control_socket", "host_root",
-        ] {
-            places[name] = fields[name]?.node.location
-        }
+        for name in Self.fields { places[name] = fields[name]?.node.location }
         return places
     }
 
@@ -117,22 +104,15 @@ struct ConfigurationReader {
         let fields = entry.fields(["name", "address", "super_pod"])
         guard let address = fields?.required("address").flatMap(address) else { return nil }
         let superPod = fields?["super_pod"]?.string(expected: "the super pod's ID")
-        guard let nameReader = fields?["name"] else {
-            return ConfiguredNode(node: NodeID(address), address: address, superPod: superPod)
-        }
-        return name(nameReader).map {
+        let name = fields?["name"].map(name) ?? address
+        return name.map {
             ConfiguredNode(node: NodeID($0), address: address, superPod: superPod)
         }
     }
 
     private func address(_ reader: YAMLReader) -> String? {
         let expected = "an IPv4 or IPv6 address (engines are started with addresses, not names)"
-        guard let text = reader.string(expected: expected) else { return nil }
-        guard let address = NumericAddress(text) else {
-            reader.reportExpected(expected)
-            return nil
-        }
-        return address.text
+        return parse(reader, expected) { NumericAddress($0)?.text }
     }
 
     private func ownNode(_ reader: YAMLReader, among nodes: [ConfiguredNode]?) -> NodeID? {
@@ -163,10 +143,8 @@ struct ConfigurationReader {
 
     private func engine(_ reader: YAMLReader) -> EngineKind? {
         guard reader.node.members != nil else {
-            switch reader.choice(of: ["sglang", "rehearsal"]) {
-            case "sglang": return .sglang
-            case "rehearsal": return .rehearsal
-            default: return nil
+            return reader.choice(of: ["sglang", "rehearsal"]).map {
+                $0 == "sglang" ? .sglang : .rehearsal
             }
         }
         let command = reader.fields(["command"])?.required("command")
@@ -269,81 +247,63 @@ struct ConfigurationReader {
     }
 
     private func absolutePath(_ reader: YAMLReader) -> String? {
-        guard let text = reader.string(expected: "a path") else { return nil }
-        guard text.hasPrefix("/") else {
-            reader.reportExpected("an absolute path, because it is the same on every node")
-            return nil
+        guard reader.string(expected: "a path") != nil else { return nil }
+        return parse(reader, "an absolute path, because it is the same on every node") {
+            $0.hasPrefix("/") ? $0 : nil
         }
-        return text
     }
 
     // MARK: - Network and time
 
     private func httpListener(_ reader: YAMLReader?) -> Endpoint? {
         guard let reader else { return Endpoint(host: "127.0.0.1", port: 7601) }
-        let expected = "ADDRESS:PORT, or off"
-        guard let text = reader.string(expected: expected), text != "off" else { return nil }
-        guard let endpoint = Endpoint(text: text) else {
-            reader.reportExpected(expected)
-            return nil
+        return parse(reader, "ADDRESS:PORT, or off", unless: "off", Endpoint.init(text:))
+    }
+
+    /// How long a node without a majority keeps its engines running; nil for no limit.
+    private func isolation(_ reader: YAMLReader) -> Duration? {
+        let expected = "fail-static, or stop-after and how long, such as stop-after 10m"
+        let limit = parse(reader, expected, unless: "fail-static") { text -> Duration? in
+            let words = text.split(separator: " ")
+            return words.count == 2 && words[0] == "stop-after"
+                ? Duration(shortForm: words[1]) : nil
         }
-        return endpoint
+        if let limit, limit < .seconds(10) {
+            reader.report("expected at least 10s: an election may take that long")
+        }
+        return limit
     }
 
     /// The durations in `timing`.
-    static let times = [
-        "load_limit", "stop_grace", "stable_view", "unresponsive_after", "backoff_initial",
-        "backoff_limit", "settle_after", "plan_grace", "obstacle_limit", "load_stall",
-    ]
+    static let times = Timing.durations.map(\.key)
 
-    private func timing(_ reader: YAMLReader?) -> (SupervisionPolicy, Duration) {
-        var policy = SupervisionPolicy()
-        var planGrace = Duration.seconds(30)
-        let fields = reader?.fields(Self.times + ["restart_budget"])
-        guard let fields else { return (policy, planGrace) }
-        func duration(_ name: String, _ standard: Duration) -> Duration {
-            fields[name].flatMap { $0.duration() } ?? standard
+    private func timing(_ reader: YAMLReader?) -> Timing {
+        var timing = Timing()
+        guard let fields = reader?.fields(Self.times + ["restart_budget"]) else { return timing }
+        for (name, field) in Timing.durations {
+            if let duration = fields[name]?.duration() { timing[keyPath: field] = duration }
         }
-        policy.loadLimit = duration("load_limit", policy.loadLimit)
-        policy.stopGrace = duration("stop_grace", policy.stopGrace)
-        policy.stableView = duration("stable_view", policy.stableView)
-        policy.unresponsiveAfter = duration("unresponsive_after", policy.unresponsiveAfter)
-        policy.loadStall = duration("load_stall", policy.loadStall)
-        policy.obstacleLimit = duration("obstacle_limit", policy.obstacleLimit)
-        policy.settleAfter = duration("settle_after", policy.settleAfter)
-        policy.backoff = Backoff(
-            initial: duration("backoff_initial", policy.backoff.initial),
-            limit: duration("backoff_limit", policy.backoff.limit))
-        if policy.backoff.limit < policy.backoff.initial {
+        timing.policy.backoff = Backoff(initial: timing.backoffInitial, limit: timing.backoffLimit)
+        if timing.backoffLimit < timing.backoffInitial {
             reader?.report("expected backoff_limit to be at least backoff_initial")
         }
-        let budget = fields["restart_budget"].flatMap { $0.integer(in: 1...1000) }
-        policy.restartBudget = budget ?? policy.restartBudget
-        planGrace = duration("plan_grace", planGrace)
-        return (policy, planGrace)
+        if let budget = fields["restart_budget"]?.integer(in: 1...1000) {
+            timing.policy.restartBudget = budget
+        }
+        return timing
     }
 
     // MARK: - The launch gate
 
-    private func launchGate(
-        _ reader: YAMLReader, _ nodes: [ConfiguredNode]?
-    ) -> LaunchGateMode? {
-        guard reader.node.members != nil else {
-            switch reader.choice(of: ["check", "off"]) {
-            case "check": return .check(accepting: [])
-            case "off": return .off
-            default: return nil
-            }
+    private func launchGate(_ reader: YAMLReader?, _ nodes: [ConfiguredNode]?) -> LaunchGateMode {
+        guard reader?.node.members != nil, let fields = reader?.fields(["accept", "always"]) else {
+            return reader?.choice(of: ["check", "off"]) == "off" ? .off : .check(accepting: [])
         }
-        guard let fields = reader.fields(["accept", "always"]) else { return nil }
-        guard let list = fields["always"] == nil ? fields.required("accept") : fields["accept"]
-        else { return fields["always"]?.boolean().map { .check(accepting: [], always: $0) } }
-        let accepted = list.list(of: "findings, each {check, node, die}")?.map {
-            acceptedFinding($0, nodes)
-        }
-        let always = fields["always"].map { $0.boolean() } ?? false
-        guard let accepted, let always, !accepted.contains(nil) else { return nil }
-        return .check(accepting: accepted.compactMap { $0 }, always: always)
+        let list = fields["always"] == nil ? fields.required("accept") : fields["accept"]
+        let entries = list?.list(of: "findings, each {check, node, die}") ?? []
+        return .check(
+            accepting: entries.compactMap { acceptedFinding($0, nodes) },
+            always: fields["always"]?.boolean() ?? false)
     }
 
     private func acceptedFinding(
@@ -353,39 +313,43 @@ struct ConfigurationReader {
             let number = fields.required("check")?.integer(in: 1...16),
             let check = Check(rawValue: number)
         else { return nil }
-        let node = fields["node"].map { ownNode($0, among: nodes) }
-        let die = fields["die"].map { $0.integer(in: 0...63) }
-        if let die = fields["die"], node == nil {
+        let node = fields["node"].flatMap { ownNode($0, among: nodes) }
+        let die = fields["die"]?.integer(in: 0...63)
+        if let die = fields["die"], fields["node"] == nil {
             die.report(
                 "expected node together with die: without it, this die of every node would be accepted"
             )
-            return nil
         }
-        if node == .some(nil) || die == .some(nil) { return nil }
-        return AcceptedFinding(
-            check: check, node: node.flatMap { $0 }, die: die.flatMap { $0 }.map { DieID($0) })
+        return AcceptedFinding(check: check, node: node, die: die.map { DieID($0) })
     }
 
     // MARK: - Small things
 
     private func name(_ reader: YAMLReader) -> String? {
         let expected = "a name of letters, digits, dots, hyphens and underscores"
-        guard let text = reader.string(expected: expected) else { return nil }
-        guard text.isSafeName else {
-            reader.reportExpected(expected)
-            return nil
-        }
-        return text
+        return parse(reader, expected) { $0.isSafeName ? $0 : nil }
     }
 
     private func interface(_ reader: YAMLReader) -> String? {
         let expected = "the name of a network interface, at most 15 characters"
-        guard let text = reader.string(expected: expected) else { return nil }
-        guard text.isInterfaceName else {
-            reader.reportExpected(expected)
-            return nil
-        }
-        return text
+        return parse(reader, expected) { $0.isInterfaceName ? $0 : nil }
+    }
+
+    /// Converts a text, or reports what was expected. The text `none` gives nil without an error.
+    private func parse<Value>(
+        _ reader: YAMLReader, _ expected: String, unless none: String? = nil,
+        _ convert: (String) -> Value?
+    ) -> Value? {
+        guard let text = reader.string(expected: expected), text != none else { return nil }
+        let value = convert(text)
+        if value == nil { reader.reportExpected(expected) }
+        return value
+    }
+
+    private func mode<Mode: CaseIterable & RawRepresentable<String>>(
+        _ reader: YAMLReader?, or standard: Mode
+    ) -> Mode {
+        reader?.choice(of: Mode.allCases.map(\.rawValue)).flatMap(Mode.init(rawValue:)) ?? standard
     }
 
     /// The result of `make`; nil if it fails. Its errors are added to the log.
@@ -402,16 +366,4 @@ struct ConfigurationReader {
             return nil
         }
     }
-}
-
-extension AscendEnvironmentMode {
-    fileprivate static let names = allCases.map(\.rawValue)
-}
-
-extension PreflightMode {
-    fileprivate static let names = allCases.map(\.rawValue)
-}
-
-extension HostTuningMode {
-    fileprivate static let names = allCases.map(\.rawValue)
 }

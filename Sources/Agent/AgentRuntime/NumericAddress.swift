@@ -22,13 +22,10 @@ public struct NumericAddress: Hashable, Sendable {
 extension Endpoint {
     /// Parses `10.0.0.1:7601` or `[fd00::1]:7601`; nil for anything else.
     init?(text: String) {
-        guard let colon = text.lastIndex(of: ":"),
-            let port = UInt16(text[text.index(after: colon)...]), port > 0
+        guard let parsed = Endpoint(parsing: text), parsed.port > 0,
+            let address = NumericAddress(parsed.host)
         else { return nil }
-        var host = String(text[..<colon])
-        if host.hasPrefix("["), host.hasSuffix("]") { host = String(host.dropFirst().dropLast()) }
-        guard let address = NumericAddress(host) else { return nil }
-        self.init(host: address.text, port: port)
+        self.init(host: address.text, port: parsed.port)
     }
 }
 

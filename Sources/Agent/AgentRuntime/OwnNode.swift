@@ -1,6 +1,7 @@
 // Finds the configuration entry of this node and the interface with its address. Only these two differ between nodes
 // with the same file.
 
+import Ascend
 import Base
 public import ClusterState
 public import Host

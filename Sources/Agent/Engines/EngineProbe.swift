@@ -1,10 +1,11 @@
 // Health probes of engines and routers. The meaning of a refused connection or a 503 depends on the situation: an
-// engine that loads refuses connections for half an hour, but one that has served must not. So the probe reports the
-// plain answer, and the caller judges it.
+// engine that loads refuses connections for half an hour, but one that has served must not. So the result depends on
+// the question.
 
 public import Base
 import EventLoop
 public import HTTP
+public import Supervision
 
 /// What a probe asks.
 public enum ProbeQuestion: Hashable, Sendable, CaseIterable {
@@ -17,6 +18,8 @@ public enum ProbeQuestion: Hashable, Sendable, CaseIterable {
     case bootstrap
     /// Whether the router has a worker of every role. Its `/health` does not show that.
     case router
+    /// Whether a router that has served still has workers. Without them it is idle, as a restart would not help.
+    case routerWorkers
     /// Whether the router answers at all.
     case routerLiveness
 
@@ -26,25 +29,10 @@ public enum ProbeQuestion: Hashable, Sendable, CaseIterable {
         case .liveness: "/health_generate"
         case .bootstrap:
             "/route?prefill_dp_rank=-1&prefill_cp_rank=-1&target_tp_rank=-1&target_pp_rank=-1"
-        case .router: "/readiness"
+        case .router, .routerWorkers: "/readiness"
         case .routerLiveness: "/liveness"
         }
     }
-}
-
-/// The answer to a probe.
-public enum ProbeAnswer: Hashable, Sendable {
-    case answers
-    /// The server answers that it is not ready yet (503).
-    case starting(String)
-    /// The host refused the connection: no process listens on that port.
-    case refused
-    /// No connection to the host was possible.
-    case unreachable(String)
-    /// It broke off, or did not answer in time.
-    case failing(String)
-    /// It answered with an error.
-    case erring(String)
 }
 
 /// Probes engines over HTTP.
@@ -52,9 +40,7 @@ public final class EngineProbe {
     private let client: HTTPClient
     private let timeLimit: Duration
 
-    /// - Parameters:
-    ///   - client: the HTTP client.
-    ///   - timeLimit: the timeout of one probe.
+    /// `timeLimit` is the timeout of one probe.
     public init(_ client: HTTPClient, timeLimit: Duration) {
         self.client = client
         self.timeLimit = timeLimit
@@ -63,23 +49,32 @@ public final class EngineProbe {
     /// Sends one probe.
     public func probe(
         _ question: ProbeQuestion, _ endpoint: Endpoint,
-        completion: @escaping (ProbeAnswer) -> Void
+        completion: @escaping (ProbeResult) -> Void
     ) {
         let url = "http://\(endpoint)\(question.path)"
         client.send(HTTPClientRequest(.get, url, timeout: timeLimit)) { result in
-            completion(Self.answer(result))
+            completion(Self.answer(result, to: question))
         }
     }
 
-    static func answer(_ result: Result<HTTPResponse, HTTPClientError>) -> ProbeAnswer {
+    private static func answer(
+        _ result: Result<HTTPResponse, HTTPClientError>, to question: ProbeQuestion
+    ) -> ProbeResult {
+        func failure(_ kind: (String) -> ProbeResult, _ text: String) -> ProbeResult {
+            question == .routerWorkers
+                ? .idle("has no engine to send requests to: \(text)") : kind(text)
+        }
         switch result {
-        case .success(let response) where response.status == .ok: .answers
-        case .success(let response) where response.status == .serviceUnavailable:
-            .starting(text(response))
-        case .success(let response): .erring(text(response))
-        case .failure(let error) where error.cause == .refused: .refused
-        case .failure(let error) where error.cause == .unreachable: .unreachable(error.description)
-        case .failure(let error): .failing(error.description)
+        case .success(let response) where response.status == .ok: return .answers
+        case .success(let response):
+            let isStarting = response.status == .serviceUnavailable
+            return failure(isStarting ? ProbeResult.starting : ProbeResult.erring, text(response))
+        case .failure(let error) where error.cause == .refused:
+            let hasServed = [.liveness, .routerLiveness, .routerWorkers].contains(question)
+            return .unreachable(hasServed ? "does not listen any more" : "does not listen yet")
+        case .failure(let error):
+            let isAway = error.cause == .unreachable
+            return failure(isAway ? ProbeResult.unreachable : ProbeResult.failing, "\(error)")
         }
     }
 

@@ -14,6 +14,7 @@ import Base
 import CSystem
 import EventLoop
 import Glibc
+import Host
 import Planning
 
 /// The program `shim-exec`: `begin|apply SHIM-PID DIRECTORY`.
@@ -40,7 +41,7 @@ public enum ExecStage {
             let shim = Int32(arguments[1])
         else { return 64 }
         let directory = ShardDirectory(path: arguments[2])
-        do throws(ShimFileError) {
+        do throws(RecordError) {
             let launch = try ShardLaunch.read(from: directory)
             let failure =
                 switch step {
@@ -65,7 +66,7 @@ public enum ExecStage {
         guard getppid() == shim else { return "the shim is gone" }
         if let base = launch.base {
             clearenv()
-            set(base)
+            set(base.wrappedValue)
         }
         for name in launch.spec.removed { unsetenv(name) }
         set(launch.stamp)
@@ -86,10 +87,7 @@ public enum ExecStage {
     }
 
     private static func quoted(_ word: String) -> String {
-        "'"
-            + word.split(separator: "'", omittingEmptySubsequences: false).joined(
-                separator: "'\\''")
-            + "'"
+        "'" + word.replacing("'", with: "'\\''") + "'"
     }
 
     private static func apply(_ launch: ShardLaunch) -> String {

@@ -10,26 +10,12 @@ public struct LogReader: Sendable {
 
     private let directory: String
 
-    /// - Parameters:
-    ///   - state: the agent's state directory.
-    ///   - shard: the shard that wrote the log.
     public init(state: String, shard: ShardID) {
         self.init(ShardDirectory(state: state, shard: shard))
     }
 
     init(_ directory: ShardDirectory) {
         self.directory = directory.logDirectory
-    }
-
-    /// The shards with a log in that state directory, sorted by name.
-    public static func shards(in state: String) -> [ShardID] {
-        let entries = (try? Files.list(ShardDirectory.all(in: state))) ?? []
-        return entries.compactMap { ShardID(directoryName: $0.name) }
-            .filter {
-                let log = ShardDirectory(state: state, shard: $0).logDirectory
-                return Files.exists(EngineLog.current(in: log))
-            }
-            .sorted()
     }
 
     /// The last lines, oldest first, across rotated files.
@@ -40,7 +26,7 @@ public struct LogReader: Sendable {
         while true {
             let path = EngineLog.file(index, in: directory)
             guard index == 0 || Files.exists(path) else { break }
-            text = try end(of: path, upTo: Self.tailLimitBytes - text.count) + text
+            text = try Files.end(of: path, upTo: Self.tailLimitBytes - text.count) + text
             // One newline more than lines, as that newline ends the line before the first wanted one.
             let newlines = text.lazy.filter { $0 == UInt8(ascii: "\n") }.count
             if newlines > wanted || text.count >= Self.tailLimitBytes { break }
@@ -80,20 +66,11 @@ public struct LogReader: Sendable {
         return (String(decoding: text, as: UTF8.self), UInt64(min(next, length)))
     }
 
-    /// Reports the last lines, and then every new line until the follower is dropped.
-    /// - Parameters:
-    ///   - loop: the loop that checks the log, five times per second.
-    ///   - wanted: the number of existing lines of the current file to begin with.
-    ///   - onLines: called with one or more lines.
-    /// - Returns: the follower. Hold it as long as lines are wanted.
-    /// - Throws: ENOENT if the shard has no log here.
-    public func follow(
-        _ loop: Loop, lines wanted: Int, onLines: @escaping ([String]) -> Void
-    ) throws(UVError) -> LogFollower {
-        try LogFollower(loop, directory: directory, lines: wanted, onLines: onLines)
-    }
+}
 
-    private func end(of path: String, upTo limit: Int) throws(UVError) -> [UInt8] {
+extension Files {
+    /// The last bytes of a file.
+    static func end(of path: String, upTo limit: Int) throws(UVError) -> [UInt8] {
         let file = try OpenFile(path, .read)
         let length = try file.length()
         let count = min(length, max(0, limit))

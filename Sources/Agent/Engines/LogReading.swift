@@ -8,17 +8,14 @@ import Glibc
 import Host
 import Planning
 import Profiles
+import Supervision
 
 /// The relevant content of a shard's logs.
 public struct LogAccount: Hashable, Sendable {
     public var progress: LoadingProgress?
     /// The findings in the order of the log, then those of CANN's own logs.
-    public var sightings: [Sighting]
+    public var sightings: [Sighting] = []
 
-    public init(progress: LoadingProgress? = nil, sightings: [Sighting] = []) {
-        self.progress = progress
-        self.sightings = sightings
-    }
 }
 
 /// How far a log was read, and what was found.
@@ -81,10 +78,8 @@ struct LogReading: Sendable {
         return next
     }
 
-    /// The reading with the current content of the CANN logs.
-    /// - Parameter isRunning: whether the engine runs. If so, its new processes count too. If not, its pid may already
-    ///   belong to another process.
-    /// - Returns: the reading with the findings of these logs.
+    /// The reading with the current content of the CANN logs. New processes count only while the engine runs, because its
+    /// pid may later belong to another process.
     func withPlog(isRunning: Bool) -> LogReading {
         var next = self
         if isRunning { next.plog?.noteProcesses() } else { next.plog?.noteSchedulers() }
@@ -92,11 +87,7 @@ struct LogReading: Sendable {
         return next
     }
 
-    private static var now: Int64 {
-        var time = timespec()
-        clock_gettime(CLOCK_REALTIME, &time)
-        return Int64(time.tv_sec) * 1_000_000 + Int64(time.tv_nsec) / 1000
-    }
+    private static var now: Int64 { EndTime.now.microsecondsSinceEpoch }
 
     /// The offset of local time from UTC in seconds. Engines use the agent's time zone.
     private static var zone: Int {

@@ -3,6 +3,7 @@
 
 public import Base
 public import EventLoop
+import Host
 
 /// Follows the logs of the shards of one node.
 public final class LogWatch {
@@ -17,12 +18,8 @@ public final class LogWatch {
     private let queue: FileQueue
     private var followed: [ShardID: FollowedLog] = [:]
 
-    /// - Parameters:
-    ///   - loop: the loop on which news is reported.
-    ///   - stateDirectory: the agent's state directory.
-    ///   - onNews: called with all findings of a log when there is a new one.
-    ///   - onTrouble: called with the reason when a shard's logs cannot be read, and with nil when they can be read
-    ///     again.
+    /// `onNews` gets all findings of a log when there is a new one. `onTrouble` gets the reason when a shard's logs cannot
+    /// be read, and nil when they can be read again.
     public init(
         _ loop: Loop, stateDirectory: String, onNews: @escaping (ShardID, LogAccount) -> Void,
         onTrouble: @escaping (ShardID, String?) -> Void = { _, _ in }
@@ -34,10 +31,8 @@ public final class LogWatch {
         queue = FileQueue(loop)
     }
 
-    /// Follows a log from its existing content on, also after a restart of the agent.
-    /// - Parameters:
-    ///   - shard: the shard that writes the log.
-    ///   - processID: the pid of its engine; nil if it has ended.
+    /// Follows a log from its existing content on, also after a restart of the agent. `processID` is nil if the engine has
+    /// ended.
     public func follow(_ shard: ShardID, processID: Int32?) {
         guard followed[shard] == nil else { return }
         let log = FollowedLog(
@@ -74,13 +69,13 @@ public final class LogWatch {
         let waiting = log.onFinished.count
         let wantsPlog = log.wantsPlog
         log.wantsPlog = false
-        queue.run(
+        queue.compute(
             { [directory = log.directory, processID = log.processID, reading = log.reading] in
                 let next = (reading ?? LogReading(directory, processID: processID)).continued()
                 return wantsPlog ? next.withPlog(isRunning: true) : next
             },
-            completion: { [weak self, weak log] result in
-                guard let self, let log, case .success(let reading) = result else { return }
+            then: { [weak self, weak log] reading in
+                guard let self, let log else { return }
                 log.isLooking = false
                 looked(shard, log, reading)
                 guard !log.onFinished.isEmpty else {
@@ -96,10 +91,10 @@ public final class LogWatch {
     }
 
     private func readPlog(_ shard: ShardID, _ reading: LogReading) {
-        queue.run(
+        queue.compute(
             { reading.withPlog(isRunning: false) },
-            completion: { [weak self] result in
-                guard let self, case .success(let after) = result else { return }
+            then: { [weak self] after in
+                guard let self else { return }
                 if after.account != reading.account { onNews(shard, after.account) }
                 if after.trouble != reading.trouble { onTrouble(shard, after.trouble) }
             })

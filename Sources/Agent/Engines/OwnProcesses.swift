@@ -5,8 +5,8 @@
 // shard. Such a shard is reported as abandoned.
 
 import Base
+public import Doctor
 import EventLoop
-import Glibc
 import Host
 
 /// The processes of an agent's shards.
@@ -14,29 +14,12 @@ public struct OwnProcesses: Hashable, Sendable {
     /// The processes of known shards, sorted by pid.
     public internal(set) var processes: [Int32] = []
     /// Sorted by name.
-    public internal(set) var abandoned: [Abandoned] = []
-
-    /// No processes.
-    public init() {}
-
-    /// A shard with this agent's stamp but without a record.
-    public struct Abandoned: Hashable, Sendable {
-        /// The name in the stamp, such as `prefill-0.g3.r1`.
-        public let shard: String
-        /// Sorted by pid.
-        public let processes: [Int32]
-        /// The command with which an operator can end all of them.
-        public let command: String
-    }
+    public internal(set) var abandoned: [AbandonedShard] = []
 
     /// Finds all processes with the agent's stamp, and those that belong to them. It reads all of /proc, so call it on
     /// another thread.
-    /// - Parameter stateDirectory: the agent's state directory.
-    /// - Returns: the processes by shard.
     public static func find(stateDirectory: String) -> OwnProcesses {
-        guard let resolved = realpath(stateDirectory, nil) else { return OwnProcesses() }
-        defer { free(resolved) }
-        let state = String(cString: resolved)
+        guard let state = resolvedPath(stateDirectory) else { return OwnProcesses() }
         let table = ProcessTable()
         var found = OwnProcesses()
         for (shard, stamped) in stamped(with: state, in: table).sorted(by: { $0.key < $1.key }) {
@@ -45,7 +28,7 @@ public struct OwnProcesses: Hashable, Sendable {
                 found.processes += all
             } else {
                 found.abandoned.append(
-                    Abandoned(
+                    AbandonedShard(
                         shard: shard, processes: all,
                         command: command(toEnd: Set(all), in: table)))
             }

@@ -105,7 +105,8 @@ struct PlogDirectory: Hashable, Sendable {
                 shape: world.shape, speaker: speakers[file.process])
             do throws(UVError) {
                 reader.read(
-                    try Self.end(of: file.path), within: TimeSpan(earliest: 0, latest: now),
+                    try Files.end(of: file.path, upTo: Self.fileBytes),
+                    within: TimeSpan(earliest: 0, latest: now),
                     zone: zone)
             } catch {
                 account.failure = error.description
@@ -126,11 +127,6 @@ struct PlogDirectory: Hashable, Sendable {
         let consequences = others.filter { sightings[$0].role == .consequence }
         let kept = (accusing + causes + consequences).prefix(Recogniser.limit)
         return kept.sorted().map { sightings[$0] }
-    }
-
-    private static func end(of path: String) throws(UVError) -> [UInt8] {
-        let file = try OpenFile(path, .read)
-        return try file.read(at: max(0, try file.length() - fileBytes), count: fileBytes)
     }
 
     /// The pid in a file name such as `plog-4711_20260304050607123.log`.

@@ -16,29 +16,52 @@ public struct PortConflict: Hashable, Sendable, CustomStringConvertible {
     public var description: String { "\(endpoint) \(reason)" }
 }
 
-/// Checks ports by binding them.
+/// Checks ports by binding them or by connecting to them.
 public final class PortCheck {
     private let loop: Loop
     private let queue: FileQueue
+    private var dials: [Int: StreamConnection] = [:]
+    private var lastDial = 0
 
     public init(_ loop: Loop) {
         self.loop = loop
         queue = FileQueue(loop)
     }
 
-    /// Binds each endpoint for a moment.
-    /// - Parameters:
-    ///   - endpoints: endpoints with addresses of this host.
-    ///   - completion: called with the endpoints that cannot be bound, in order, after this call has returned.
+    /// Binds each endpoint for a moment. The completion gets those that cannot be bound, after this call has returned.
     public func conflicts(
         _ endpoints: [Endpoint], completion: @escaping ([PortConflict]) -> Void
     ) {
         let refused = endpoints.compactMap { endpoint in
             refusal(endpoint).map { (endpoint: endpoint, error: $0) }
         }
-        queue.run(
+        queue.compute(
             { refused.map { PortConflict(endpoint: $0.endpoint, reason: Self.reason($0)) } },
-            completion: { if case .success(let conflicts) = $0 { completion(conflicts) } })
+            then: completion)
+    }
+
+    /// Connects to a server and closes the connection again. The completion gets the reason of a failure, or nil, after this
+    /// call has returned.
+    public func dial(
+        _ endpoint: Endpoint, from address: String? = nil, within limit: Duration,
+        completion: @escaping (String?) -> Void
+    ) {
+        lastDial += 1
+        let finish = { [weak self, lastDial] (failure: String?) in
+            guard let connection = self?.dials.removeValue(forKey: lastDial) else { return }
+            connection.close()
+            completion(failure)
+        }
+        do throws(UVError) {
+            dials[lastDial] = try StreamConnection.connect(
+                loop, to: .tcp(endpoint), from: address, within: limit
+            ) { event in
+                if case .opened = event { finish(nil) }
+                if case .closed(let reason) = event { finish("\(reason)") }
+            }
+        } catch {
+            loop.soon { completion(error.description) }
+        }
     }
 
     private func refusal(_ endpoint: Endpoint) -> UVError? {

@@ -3,8 +3,6 @@
 // schedulers that have ended.
 
 import Base
-import EventLoop
-import Glibc
 import Host
 
 /// One scheduler process.
@@ -13,10 +11,6 @@ struct Scheduler: Codable, Hashable, Sendable {
     /// The ranks in its title, such as `PP1 TP3`; empty if it has none.
     let ranks: String
 
-    enum CodingKeys: String, CodingKey {
-        case identity = "process"
-        case ranks
-    }
 }
 
 /// All schedulers of a shard that were ever found, in the order of discovery.
@@ -72,12 +66,7 @@ struct SchedulerRecord: JSONInlined, Sendable {
 extension SchedulerRecord {
     /// Reads the recorded schedulers; empty if the file is missing or unreadable.
     init(readFrom directory: ShardDirectory) {
-        self = (try? ShimRecord.read(directory.schedulerFile)) ?? SchedulerRecord()
+        self = (try? Record.read(directory.schedulerFile)) ?? SchedulerRecord()
     }
 
-    func write(to directory: ShardDirectory) throws(UVError) {
-        let record = ShimRecord(self).json.sealed
-        try Files.replace(
-            directory.schedulerFile, with: Array(record.compact.utf8), permissions: 0o600)
-    }
 }

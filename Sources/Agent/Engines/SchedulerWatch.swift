@@ -27,13 +27,7 @@ final class SchedulerWatch {
     private var told: SchedulerSighting?
     private var stillness = Stillness()
 
-    /// - Parameters:
-    ///   - loop: the loop of the watch.
-    ///   - queue: the queue that reads the process table.
-    ///   - directory: the shard's directory.
-    ///   - engine: the engine's main process, a child of the shim.
-    ///   - layout: the expected schedulers.
-    ///   - onSighting: called after every change.
+    /// `engine` is the main process, a child of the shim. `onSighting` is called after every change.
     init(
         _ loop: Loop, queue: FileQueue, directory: ShardDirectory, engine: ProcessIdentity,
         layout: SchedulerLayout, onSighting: @escaping (SchedulerSighting) -> Void
@@ -60,13 +54,11 @@ final class SchedulerWatch {
     private func look() {
         guard rhythm.begins(at: loop.now) else { return }
         let known = record
-        queue.run(
+        queue.compute(
             { [directory, engine, layout] in
                 Self.sight(known, directory, engine, isComplete: layout.count)
             },
-            completion: { [weak self] in
-                if case .success(let sight) = $0 { self?.saw(sight) }
-            })
+            then: { [weak self] in self?.saw($0) })
     }
 
     private static func sight(
@@ -81,7 +73,7 @@ final class SchedulerWatch {
             sight.record.schedulers.count < count && sight.record.search(below: main.parent)
         if hasNew || !sight.record.schedulers.isEmpty && !Files.exists(directory.schedulerFile) {
             // If the file cannot be written, only a later agent misses the record.
-            try? sight.record.write(to: directory)
+            try? Record(sight.record).write(to: directory.schedulerFile)
         }
         for identity in sight.record.schedulers.map(\.identity) + [engine] {
             guard let entry = ProcessEntry(processID: identity.processID), !entry.hasEnded,

@@ -31,7 +31,7 @@ extension ShardHost {
         _ shard: ShardID, _ blow: ShardBlow, completion: @escaping ([Int32]) -> Void
     ) {
         guard let engine = engine(of: shard) else { return completion([]) }
-        queue.run(
+        queue.compute(
             {
                 let below =
                     blow == .kill ? [] : ProcessTable().descendants(of: engine.processID)
@@ -39,8 +39,6 @@ extension ShardHost {
                 return ([engine] + below.map(\.identity)).filter { $0.send(signal: blow.signal) }
                     .map(\.processID)
             },
-            completion: { result in
-                if case .success(let struck) = result { completion(struck) } else { completion([]) }
-            })
+            then: completion)
     }
 }

@@ -12,9 +12,7 @@ public struct ShardDirectory: Hashable, Sendable {
         self.path = path
     }
 
-    /// - Parameters:
-    ///   - state: the agent's state directory.
-    ///   - shard: the shard.
+    /// `state` is the agent's state directory.
     public init(state: String, shard: ShardID) {
         self.init(path: "\(Self.all(in: state))/\(shard)")
     }
@@ -42,28 +40,15 @@ public struct ShardDirectory: Hashable, Sendable {
 extension ShardID {
     /// Parses the form of ``description``, such as `prefill-0.g3.r1`.
     public init?(directoryName name: String) {
-        guard let rankMark = name.range(ofLast: ".r"),
-            let rank = Int(name[rankMark.upperBound...]),
-            let generationMark = String(name[..<rankMark.lowerBound]).range(ofLast: ".g"),
-            let generation = UInt64(name[generationMark.upperBound..<rankMark.lowerBound]),
-            generationMark.lowerBound > name.startIndex
+        let parts = name.split(separator: ".", omittingEmptySubsequences: false)
+        let group = parts.dropLast(2).joined(separator: ".")
+        guard !group.isEmpty, let generation = UInt64(parts[parts.count - 2].dropFirst()),
+            let rank = Int(parts[parts.count - 1].dropFirst())
         else { return nil }
         self.init(
-            group: GroupName(String(name[..<generationMark.lowerBound])),
+            group: GroupName(group),
             generation: Generation(generation), rank: NodeRank(rank))
-        // `+3` and `03` would be parsed as 3, but no directory has such a name.
+        // This checks the letters g and r, and refuses numbers such as `+3` and `03`.
         guard description == name else { return nil }
-    }
-}
-
-extension String {
-    fileprivate func range(ofLast mark: String) -> Range<String.Index>? {
-        var end = endIndex
-        while let start = index(end, offsetBy: -mark.count, limitedBy: startIndex) {
-            if self[start..<end] == mark { return start..<end }
-            guard end > startIndex else { return nil }
-            end = index(before: end)
-        }
-        return nil
     }
 }

@@ -25,11 +25,12 @@ enum ShardExamination: Sendable {
         _ directory: ShardDirectory, shard: ShardID, stateDirectory: String,
         known: ProcessIdentity? = nil
     ) {
-        guard let claim = ShimClaim.read(from: directory) ?? known.map(ShimClaim.shim) else {
+        guard let claim = ShimClaim.read(from: directory) ?? known.map({ ShimClaim(shim: $0) })
+        else {
             self = .unclaimed
             return
         }
-        if case .shim(let identity) = claim, identity.isAlive {
+        if let identity = claim.shim, identity.isAlive {
             let engine = ShimStatus.read(from: directory)?.engine
             self = .alive(shim: identity, engine: engine)
             return
@@ -41,8 +42,7 @@ enum ShardExamination: Sendable {
             self = .ended(status, logTail: logTail)
             return
         }
-        let shim: ProcessIdentity? = if case .shim(let identity) = claim { identity } else { nil }
-        let leftovers = Leftovers(shard: shard, stateDirectory: stateDirectory, shim: shim)
+        let leftovers = Leftovers(shard: shard, stateDirectory: stateDirectory, shim: claim.shim)
         self = .orphaned(
             killed: leftovers.killAll(), stopRequested: status?.isStopRequested ?? false,
             logTail: logTail)

@@ -55,11 +55,10 @@ public final class ShardHost {
         let shards = ShardDirectory.all(in: stateDirectory)
         try Files.makeDirectories(shards, permissions: 0o700)
         // The stamp contains this path, so the directory must have exactly one name.
-        guard let resolved = realpath(stateDirectory, nil) else {
+        guard let resolved = resolvedPath(stateDirectory) else {
             throw UVError(errno: errno, operation: "resolve", subject: stateDirectory)
         }
-        self.stateDirectory = String(cString: resolved)
-        free(resolved)
+        self.stateDirectory = resolved
     }
 
     /// Starts a shard. `started` or a final event follows. `base` is the environment to start from. If it is nil, the
@@ -71,8 +70,10 @@ public final class ShardHost {
     ) {
         invariant(links[shard]?.hasEnded ?? true, "\(shard) is launched while it runs")
         let launch = ShardLaunch(
-            shard: shard, spec: spec, engine: engine, cluster: cluster, base: base,
-            stateDirectory: stateDirectory, launcher: launcher, grace: grace, logLimits: logLimits,
+            shard: shard, spec: spec, engine: engine, cluster: cluster,
+            base: base.map(VariableMembers.init(wrappedValue:)),
+            stateDirectory: stateDirectory, launcher: launcher,
+            graceMilliseconds: grace.millisecondsRoundedUp, logLimits: logLimits,
             endsWithInput: endsWithInput)
         let directory = ShardDirectory(state: stateDirectory, shard: shard)
         guard directory.isShortEnough else {
@@ -90,12 +91,6 @@ public final class ShardHost {
     /// or is unknown.
     public func stop(_ shard: ShardID, grace: Duration) {
         links[shard]?.stop(grace: grace)
-    }
-
-    /// The processes of a stopping shard that SIGKILL has not ended within about a second. They hang in a driver, and
-    /// the shard does not end before they do.
-    public func stuckProcesses(of shard: ShardID) -> [Int32] {
-        links[shard]?.stuckProcesses ?? []
     }
 
     /// The main process of the shard's engine, as its shim reported it; nil if none runs.
@@ -126,7 +121,7 @@ public final class ShardHost {
         let directory = ShardDirectory(state: stateDirectory, shard: shard)
         guard links[shard] == nil, Files.exists(directory.launchFile) else { return nil }
         let launch: ShardLaunch
-        do throws(ShimFileError) {
+        do throws(RecordError) {
             launch = try ShardLaunch.read(from: directory)
         } catch {
             // The shim has read the same file, so the file was damaged after the launch.

@@ -2,8 +2,8 @@
 // all read this file.
 
 public import Base
-import EventLoop
-public import Planning
+import Host
+import Planning
 
 /// How much of an engine's output is kept.
 public struct LogLimits: Codable, Hashable, Sendable {
@@ -12,66 +12,29 @@ public struct LogLimits: Codable, Hashable, Sendable {
     /// The number of files, including the current one.
     public let files: Int
 
-    public init(fileBytes: Int, files: Int) {
-        invariant(fileBytes > 0 && files > 0, "log limits of \(fileBytes) bytes, \(files) files")
-        self.fileBytes = fileBytes
-        self.files = files
-    }
-
-    enum CodingKeys: VerbatimKey { case fileBytes, files }
-
     public static let standard = LogLimits(fileBytes: 32 << 20, files: 8)
 }
 
 /// Everything about one launch of one shard.
 public struct ShardLaunch: JSONInlined, Hashable, Sendable {
     public let shard: ShardID
-    public let engine: EngineKind
+    let spec: LaunchSpec
+    let engine: EngineKind
     /// The cluster that ordered the launch; nil if it has no number yet.
-    public let cluster: ClusterNumber?
+    public var cluster: ClusterNumber?
     /// The whole environment to start from, with all scripts already sourced. If nil, the shard inherits the agent's
     /// environment and sources the scripts itself.
-    public var base: [EnvironmentVariable]? { baseMembers?.wrappedValue }
-    private let baseMembers: VariableMembers?
+    var base: VariableMembers?
     /// Part of the stamp of every process of the shard. It is never empty.
     public let stateDirectory: String
     /// The command that starts this program, without its arguments.
     public let launcher: [String]
     /// The time between SIGTERM and SIGKILL if a stop gives no other.
     public var grace: Duration { .milliseconds(graceMilliseconds) }
-    private let graceMilliseconds: Int64
+    let graceMilliseconds: Int64
     public let logLimits: LogLimits
     /// Whether the shim ends its engine when the standard input from the agent ends.
-    public let endsWithInput: Bool
-    public let spec: LaunchSpec
-
-    /// The members of launch.json.
-    enum CodingKeys: String, VerbatimKey {
-        case shard, engine, cluster
-        case baseMembers = "base"
-        case stateDirectory, launcher, graceMilliseconds
-        case logLimits = "log"
-        case endsWithInput, spec
-    }
-
-    public init(
-        shard: ShardID, spec: LaunchSpec, engine: EngineKind, cluster: ClusterNumber? = nil,
-        base: [EnvironmentVariable]? = nil,
-        stateDirectory: String, launcher: [String], grace: Duration, logLimits: LogLimits,
-        endsWithInput: Bool = false
-    ) {
-        invariant(!launcher.isEmpty, "a launch of \(shard) without a program to launch it")
-        self.shard = shard
-        self.spec = spec
-        self.engine = engine
-        self.cluster = cluster
-        baseMembers = base.map { VariableMembers(wrappedValue: $0) }
-        self.stateDirectory = stateDirectory
-        self.launcher = launcher
-        graceMilliseconds = grace.millisecondsRoundedUp
-        self.logLimits = logLimits
-        self.endsWithInput = endsWithInput
-    }
+    var endsWithInput = false
 
     /// The command line of the engine.
     var argv: [String] {
@@ -109,13 +72,8 @@ enum Stamp {
 }
 
 extension ShardLaunch {
-    static func read(from directory: ShardDirectory) throws(ShimFileError) -> ShardLaunch {
-        try ShimRecord.read(directory.launchFile)
+    static func read(from directory: ShardDirectory) throws(RecordError) -> ShardLaunch {
+        try Record.read(directory.launchFile)
     }
 
-    func write(to directory: ShardDirectory) throws(UVError) {
-        // The environment may contain secrets, so only the owner may read the file.
-        try Files.replace(
-            directory.launchFile, with: ShimRecord(self).file, permissions: 0o600)
-    }
 }

@@ -86,7 +86,7 @@ final class ShardLink {
                     throw UVError(
                         errno: EEXIST, operation: "launch into", subject: directory.path)
                 }
-                try launch.write(to: directory)
+                try Record(launch).write(to: directory.launchFile)
             },
             completion: { [weak self] in self?.written($0) })
     }
@@ -122,15 +122,13 @@ final class ShardLink {
     /// Examines the shard's directory and the process table.
     func examine() {
         guard !hasEnded, connection == nil else { return }
-        queue.run(
+        queue.compute(
             { [launch, directory, seenShim] in
                 ShardExamination(
                     directory, shard: launch.shard, stateDirectory: launch.stateDirectory,
                     known: seenShim)
             },
-            completion: { [weak self] in
-                if case .success(let examination) = $0 { self?.examined(examination) }
-            })
+            then: { [weak self] in self?.examined($0) })
     }
 
     private func examined(_ examination: ShardExamination) {
@@ -221,7 +219,7 @@ final class ShardLink {
             sendStop()
         case .received(let bytes):
             for line in lines.append(bytes) {
-                if let record = try? ShimRecord<ShimStatus>(json: JSONValue(parsing: line)) {
+                if let record = try? Record<ShimStatus>(json: JSONValue(parsing: line)) {
                     told(record.value)
                 }
             }
@@ -281,15 +279,17 @@ final class ShardLink {
 
     private func sendStop() {
         guard let wantedGrace, let connection else { return }
-        let line = Array((ShimRequest(stopWithin: wantedGrace).json.compact + "\n").utf8)
+        let request = ShimRequest(
+            stopWithinMilliseconds: UInt32(clamping: wantedGrace.millisecondsRoundedUp))
+        let line = Array((request.json.compact + "\n").utf8)
         // If the write is refused, the next connection sends the stop again.
         _ = connection.write(line)
     }
 
     /// The shim hangs, so kill it. The kernel kills the engine with it, and the stamp identifies the other processes.
     private func stopWasNotAcknowledged() {
-        let claim = ShimClaim.read(from: directory) ?? seenShim.map(ShimClaim.shim)
-        if case .shim(let identity) = claim {
+        let claim = ShimClaim.read(from: directory) ?? ShimClaim(shim: seenShim)
+        if let identity = claim.shim {
             identity.send(signal: SIGKILL)
         } else {
             acknowledgeTimer?.arm(after: acknowledgeLimit)
@@ -299,12 +299,6 @@ final class ShardLink {
     /// The engine's main process while it runs.
     var engine: ProcessIdentity? {
         lastStatus.flatMap { $0.phase == .running ? $0.engine : nil }
-    }
-
-    /// The processes that SIGKILL has not ended.
-    var stuckProcesses: [Int32] {
-        if hasEnded { return [] }
-        return leftovers.isEmpty ? lastStatus?.remaining ?? [] : leftovers
     }
 
     private func end(_ status: ShimStatus?, wasStopped: Bool, logTail: [String]) {

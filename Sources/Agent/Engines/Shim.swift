@@ -56,9 +56,9 @@ final class Shim {
         self.directory = directory
         launch = try ShardLaunch.read(from: directory)
         guard let identity = ProcessIdentity.current else {
-            throw ShimFileError(path: "/proc/self/stat", reason: "cannot be read")
+            throw UVError(errno: errno, operation: "read", subject: "/proc/self/stat")
         }
-        claim = .shim(identity)
+        claim = ShimClaim(shim: identity)
         try claim.make(in: directory)
         guard csystem_become_child_subreaper() == 0 else {
             throw UVError(errno: errno, operation: "become a child subreaper")
@@ -239,23 +239,23 @@ final class Shim {
     /// Writes missing files again, for example after somebody has removed the directory. A restarted agent finds the
     /// engine only through these files. The launch record is last, as its reader needs the claim.
     private func keepDirectory() {
-        attempt { () throws(UVError) in
+        attempt {
             try Files.makeDirectories(directory.path, permissions: 0o700)
         }
-        keep(directory.shimLogFile) { () throws(UVError) in
+        keep(directory.shimLogFile) {
             let words = try OpenFile(directory.shimLogFile, .append, permissions: 0o600)
             dup2(words.descriptor, STDERR_FILENO)
         }
         attempt(keepClaim)
-        keep(directory.statusFile) { () throws(UVError) in try status.write(to: directory) }
-        keep(directory.socketFile) { () throws(UVError) in try server?.listen() }
+        keep(directory.statusFile) { try Record(status).write(to: directory.statusFile) }
+        keep(directory.socketFile) { try server?.listen() }
         attempt(log.keep)
-        keep(directory.launchFile) { () throws(UVError) in try launch.write(to: directory) }
+        keep(directory.launchFile) { try Record(launch).write(to: directory.launchFile) }
     }
 
-    private func keep(_ path: String, _ write: () throws(UVError) -> Void) {
+    private func keep(_ path: String, _ write: () throws -> Void) {
         if let identity = written[path], identity == FileIdentity(of: path) { return }
-        attempt { () throws(UVError) in
+        attempt {
             try write()
             written[path] = FileIdentity(of: path)
         }
@@ -271,12 +271,12 @@ final class Shim {
     }
 
     /// If a write fails, the next check tries again. Connected agents get everything through the socket.
-    private func attempt(_ write: () throws(UVError) -> Void) {
-        do throws(UVError) {
+    private func attempt(_ write: () throws -> Void) {
+        do {
             try write()
         } catch {
-            if error.description != lastComplaint { complain(error.description) }
-            lastComplaint = error.description
+            if "\(error)" != lastComplaint { complain("\(error)") }
+            lastComplaint = "\(error)"
         }
     }
 }

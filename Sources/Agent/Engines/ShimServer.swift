@@ -1,23 +1,14 @@
 // The socket of the shim. A client receives the status at once and after every change, as one JSON document per line.
-// It may send `{"stop":{"graceMilliseconds":N}}` and nothing else.
+// It may send `{"stop_within_milliseconds":N}` and nothing else.
 
 import Base
 import EventLoop
+import Host
 
 /// One request of a client.
-struct ShimRequest: Codable, Hashable {
-    let stop: Stop
-
+struct ShimRequest: Codable {
     /// How long the engine has between SIGTERM and SIGKILL.
-    struct Stop: Codable, Hashable {
-        let graceMilliseconds: UInt32
-
-        enum CodingKeys: VerbatimKey { case graceMilliseconds }
-    }
-
-    init(stopWithin grace: Duration) {
-        stop = Stop(graceMilliseconds: UInt32(clamping: grace.millisecondsRoundedUp))
-    }
+    let stopWithinMilliseconds: UInt32
 }
 
 /// Accepts connections from agents.
@@ -59,7 +50,7 @@ final class ShimServer {
     }
 
     func publish(_ status: ShimStatus) {
-        let line = Array((ShimRecord(status).json.compact + "\n").utf8)
+        let line = Array((Record(status).json.compact + "\n").utf8)
         lastLine = line
         for client in clients { send(line, to: client) }
     }
@@ -89,21 +80,19 @@ final class ShimServer {
         for line in client.lines.append(bytes) {
             guard let request = try? ShimRequest(json: JSONValue(parsing: line)) else {
                 complain("a client sent something else than a request")
-                client.connection.close()
                 return drop(client)
             }
-            onStop(.milliseconds(Int64(request.stop.graceMilliseconds)))
+            onStop(.milliseconds(Int64(request.stopWithinMilliseconds)))
         }
     }
 
     /// Sends a line. If the client does not read, it is disconnected. It can connect again and then gets the status.
     private func send(_ line: [UInt8], to client: Client) {
-        guard !client.connection.write(line) else { return }
-        client.connection.close()
-        drop(client)
+        if !client.connection.write(line) { drop(client) }
     }
 
     private func drop(_ client: Client) {
+        client.connection.close()
         clients.removeAll { $0 === client }
     }
 }

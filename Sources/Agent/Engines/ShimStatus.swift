@@ -30,70 +30,33 @@ struct ShimStatus: JSONInlined, Hashable, Sendable {
     /// Some of the processes that were sent SIGKILL but still exist.
     var remaining: [Int32] = []
     /// When the phase began.
-    var since: WallTime {
-        get { WallTime(millisecondsSinceEpoch: sinceMilliseconds) }
-        set { sinceMilliseconds = newValue.millisecondsSinceEpoch }
-    }
-    private var sinceMilliseconds: Int64
+    var since: WallTime
 
-    init(since: WallTime) {
-        sinceMilliseconds = since.millisecondsSinceEpoch
-    }
-
-    /// The members of status.json, and of the lines of the socket.
-    enum CodingKeys: String, VerbatimKey {
-        case phase
-        case isStopRequested = "stopRequested"
-        case engine, exit, endedAt, remaining
-        case sinceMilliseconds = "since"
-    }
-}
-
-extension ShimStatus {
     /// nil when there is none, or one that cannot be read.
     static func read(from directory: ShardDirectory) -> ShimStatus? {
-        try? ShimRecord.read(directory.statusFile)
+        try? Record.read(directory.statusFile)
     }
 
-    func write(to directory: ShardDirectory) throws(UVError) {
-        try Files.replace(directory.statusFile, with: ShimRecord(self).file, permissions: 0o600)
-    }
 }
 
 /// Decides who may start the engine of a launch. The file is created once and never changed. If a shim starts late, and
 /// the agent has already given up, only one of the two can create it, and the other one notices.
-enum ShimClaim: Hashable, Sendable {
-    case shim(ProcessIdentity)
+struct ShimClaim: JSONInlined, Hashable, Sendable {
+    let shim: ProcessIdentity?
+
     /// An agent found no shim. None will start the engine any more.
-    case abandoned
-}
-
-extension ShimClaim: JSONInlined {
-    private enum CodingKeys: CodingKey { case shim }
-
-    func encode(to encoder: any Encoder) throws {
-        var identity: ProcessIdentity?
-        if case .shim(let shim) = self { identity = shim }
-        var members = encoder.container(keyedBy: CodingKeys.self)
-        try members.encode(identity, forKey: .shim)
-    }
-
-    init(from decoder: any Decoder) throws {
-        let members = try decoder.container(keyedBy: CodingKeys.self)
-        let identity = try members.decode(ProcessIdentity?.self, forKey: .shim)
-        self = identity.map { .shim($0) } ?? .abandoned
-    }
+    static let abandoned = ShimClaim(shim: nil)
 
     /// nil when nobody has claimed the launch yet.
     static func read(from directory: ShardDirectory) -> ShimClaim? {
-        try? ShimRecord.read(directory.claimFile)
+        try? Record.read(directory.claimFile)
     }
 
     /// Claims the launch.
     /// - Throws: EEXIST when somebody else has.
     func make(in directory: ShardDirectory) throws(UVError) {
         let temporary = "\(directory.claimFile).\(getpid())"
-        try Files.replace(temporary, with: ShimRecord(self).file, permissions: 0o600)
+        try Record(self).write(to: temporary)
         defer { unlink(temporary) }
         // Unlike rename, link never replaces: the claim is there as a whole or not at all, and
         // the second one fails.

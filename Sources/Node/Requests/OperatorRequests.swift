@@ -141,11 +141,13 @@ extension NodeMachine {
         } else if view.absentSince(node) != nil {
             let how =
                 directory.membership.state(of: node) == .left ? "was stopped" : "does not answer"
+            // The doctor names the node itself.
+            let name = if case .strike = question { "\(node): " } else { "" }
             actions.append(
                 .answer(
                     id,
                     .refused(
-                        .unavailable, "\(node): its agent \(how)",
+                        .unavailable, "\(name)its agent \(how)",
                         advice: Advice.missing)))
         } else {
             // The preflight imports SGLang, which takes long.
@@ -257,7 +259,8 @@ extension NodeMachine {
         let late = requests.forwarded.filter { $0.value.deadline <= now }
         for (id, request) in late.sorted(by: { $0.key < $1.key }) {
             requests.forwarded[id] = nil
-            let silence = "\(request.node) did not answer in time"
+            let name = request.isExamination && !request.isOrder ? "" : "\(request.node) "
+            let silence = "\(name)did not answer in time"
             let text = request.isOrder ? "\(silence); \(Self.mayStillBe)" : silence
             actions.append(.answer(request.local, .refused(.timedOut, text)))
         }
@@ -283,7 +286,8 @@ extension NodeMachine {
         let open = requests.forwarded.filter { $0.value.node == node && $0.value.isExamination }
         for (id, request) in open.sorted(by: { $0.key < $1.key }) {
             requests.forwarded[id] = nil
-            let text = "\(node): its agent went away before it answered"
+            let text =
+                (request.isOrder ? "\(node): " : "") + "its agent went away before it answered"
             actions.append(
                 .answer(request.local, .refused(.unavailable, text, advice: Advice.missing)))
         }

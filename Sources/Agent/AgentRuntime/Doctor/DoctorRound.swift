@@ -7,166 +7,128 @@
 
 import Ascend
 import Base
-import ControlAPI
 import Doctor
-import EventLoop
-import Node
 import WireProtocol
 
 /// A running examination. It keeps itself alive until it is finished.
 final class DoctorRound {
-    private let loop: Loop
-    private let nodes: [NodeID]
+    /// What the examination covers.
+    struct Scope {
+        /// The group that is about to be launched; nil if a person has asked for the examination.
+        var group: GroupName?
+        /// The services that the group needs from other groups.
+        var served: [DialTarget] = []
+        var hasPreflight = false
+        var isStressing = false
+    }
+
     private let survey: NodeSurvey
-    private let clockAhead: (NodeID) -> Duration?
-    private let completion: (Outcome) -> Void
-    private var answers: [NodeID: ExaminedNode] = [:]
-    private var dials: [Dial] = []
-    private var pings: [FabricProbe] = []
-    private let purpose: Purpose
-    private var speeds: [NodeSpeed] = []
-    private var preflights: [NodePreflight] = []
+    private let scope: Scope
+    private let completion: (Diagnosis, [AcceptedFinding]) -> Void
+    private var cluster: ClusterExamination
+    /// The findings that the nodes' configurations accept.
     private var accepted: [AcceptedFinding] = []
+    private var answering: [NodeID] { cluster.told.map(\.node) }
 
-    enum Purpose {
-        /// A person has asked for the examination.
-        case visit(DoctorVisit)
-        /// The group is about to be launched.
-        case launch(GroupName, reaching: [DialTarget], hasPreflight: Bool)
-    }
-
-    struct Outcome {
-        let diagnosis: Diagnosis
-        /// The findings that the nodes' configurations accept.
-        let accepted: [AcceptedFinding]
-    }
-
-    /// Findings are in the order of `nodes`. `clockAhead` returns how far a node's clock is ahead of this one's; nil if
-    /// unknown.
     init(
-        _ loop: Loop, nodes: [NodeID], purpose: Purpose, ask: @escaping NodeSurvey.Ask,
-        clockAhead: @escaping (NodeID) -> Duration?,
-        onProgress: @escaping (String) -> Void, completion: @escaping (Outcome) -> Void
+        _ survey: NodeSurvey, _ scope: Scope,
+        completion: @escaping (Diagnosis, [AcceptedFinding]) -> Void
     ) {
-        self.loop = loop
-        self.nodes = nodes
-        self.purpose = purpose
-        self.clockAhead = clockAhead
-        survey = NodeSurvey(loop, nodes: nodes, ask: ask, onProgress: onProgress)
+        self.survey = survey
+        self.scope = scope
         self.completion = completion
+        cluster = ClusterExamination(nodes: [], isOneGroup: scope.group != nil)
     }
 
-    func start() {
-        survey.put(
-            nodes.map { ($0, .facts(launchOf: group)) },
-            onAnswer: { self.answers[$0] = self.examined($0, $1) }, then: { self.reach() })
-    }
-
-    private var group: GroupName? {
-        if case .launch(let group, _, _) = purpose { group } else { nil }
-    }
-
-    private var served: [DialTarget] {
-        if case .launch(_, let served, _) = purpose { served } else { [] }
-    }
-
-    private var isStressing: Bool {
-        if case .visit(let visit) = purpose { visit.isStressing } else { false }
-    }
-
-    private var hasPreflight: Bool {
-        switch purpose {
-        case .visit(let visit): visit.hasPreflight
-        case .launch(_, _, let hasPreflight): hasPreflight
-        }
-    }
-
-    /// nil if the launch gate is off on that node.
-    private func examined(_ node: NodeID, _ answer: PeerAnswer) -> ExaminedNode? {
-        do {
-            let document = try answer.json()
-            guard let told = document["examination"] else {
-                return ExaminedNode(node, .silent("its answer has no examination"))
+    /// `clockAhead` returns how far a node's clock is ahead of this one's; nil if unknown.
+    func start(clockAhead: @escaping (NodeID) -> Duration?) {
+        survey.put(survey.nodes, for: FactsAnswer.self) { _ in
+            .facts(launchOf: scope.group)
+        } then: { [self] answers in
+            for (node, answer) in answers {
+                switch answer {
+                case .failure(let error):
+                    cluster.nodes.append(ExaminedNode(node, .silent("\(error)")))
+                case .success(let facts):
+                    guard let found = facts.examination else { continue }
+                    accepted += facts.accepted
+                    cluster.nodes.append(
+                        ExaminedNode(node, .told(found), clockAhead: clockAhead(node)))
+                }
             }
-            if told == .null { return nil }
-            accepted += try document.read("accepted") as [AcceptedFinding]? ?? []
-            return ExaminedNode(
-                node, .told(try NodeExamination(json: told)), clockAhead: clockAhead(node))
-        } catch {
-            return ExaminedNode(node, .silent("\(error)"))
-        }
-    }
-
-    // MARK: - Between the nodes
-
-    private var told: [(node: NodeID, found: NodeExamination)] {
-        nodes.compactMap { node in
-            guard case .told(let found) = answers[node]?.answer else { return nil }
-            return (node, found)
+            // If no node takes part in the launch gate, there is nothing to report.
+            if cluster.nodes.isEmpty { completion(Diagnosis(), []) } else { reach() }
         }
     }
 
     private func reach() {
-        let questions = told.map { told in
-            (told.node, NodeQuestion.reach(dials: dials(of: told.node), pings: pings(of: told)))
+        guard survey.nodes.count > 1 || !scope.served.isEmpty else { return preflight() }
+        survey.put(answering, for: ReachAnswer.self, reachQuestion) { [self] answers in
+            for (node, answer) in answers {
+                switch answer {
+                case .success(let reached):
+                    cluster.dials += reached.dials
+                    cluster.pings += reached.pings.sorted { $0.die < $1.die }
+                case .failure(let error):
+                    let reason = "it sent its inventory, and then failed: \(error)"
+                    for index in cluster.nodes.indices where cluster.nodes[index].node == node {
+                        cluster.nodes[index].answer = .silent(reason)
+                    }
+                }
+            }
+            preflight()
         }
-        guard nodes.count > 1 || !served.isEmpty, !questions.isEmpty else { return preflight() }
-        survey.put(
-            questions, onAnswer: { self.takeReach($0, $1) }, then: { self.preflight() })
     }
 
     private func preflight() {
-        guard hasPreflight, !told.isEmpty else { return measure() }
-        survey.tell("the SGLang of every node checks the planned commands")
-        survey.put(
-            told.map { ($0.node, .preflight(launchOf: group)) },
-            onAnswer: { self.preflights.append(NodePreflight($0, Self.commands($1))) },
-            then: { self.measure() })
-    }
-
-    private static func commands(_ answer: PeerAnswer) -> Fact<[ReadCommand]> {
-        do {
-            return .known(try answer.json().read("commands"))
-        } catch {
-            return .unknown(Gap(.unreadable, "preflight", "\(error)"))
+        guard scope.hasPreflight, !answering.isEmpty else { return measure() }
+        survey.onProgress("the SGLang of every node checks the planned commands")
+        survey.put(answering, for: Fact<[ReadCommand]>.self) { _ in
+            .preflight(launchOf: scope.group)
+        } then: { [self] answers in
+            cluster.preflights = answers.map { NodePreflight($0, fact($1, "preflight")) }
+            measure()
         }
     }
 
     /// This comes last, as it keeps the nodes busy.
     private func measure() {
-        guard isStressing, !told.isEmpty else { return finish() }
-        survey.tell("measuring processors and memory for about a second")
-        survey.put(
-            told.map { ($0.node, .speed) },
-            onAnswer: { self.speeds.append(NodeSpeed($0, Self.speed($1))) },
-            then: { self.finish() })
-    }
-
-    private static func speed(_ answer: PeerAnswer) -> Fact<SpeedMeasure> {
-        do {
-            return try answer.json().read("speed")
-        } catch {
-            return .unknown(Gap(.unreadable, "speed", "\(error)"))
+        let nodes = scope.isStressing ? answering : []
+        if !nodes.isEmpty {
+            survey.onProgress("measuring processors and memory for about a second")
+        }
+        survey.put(nodes, for: Fact<SpeedMeasure>.self) { _ in
+            .speed
+        } then: { [self] answers in
+            cluster.speeds = answers.map { NodeSpeed($0, fact($1, "speed")) }
+            completion(Diagnosis(of: cluster), accepted)
         }
     }
 
-    private func dials(of node: NodeID) -> [DialTarget] {
-        told.filter { $0.node != node }.flatMap { other in
+    private func fact<Value>(_ answer: Result<Fact<Value>, NoDocument>, _ subject: String) -> Fact<
+        Value
+    > {
+        do { return try answer.get() } catch {
+            return .unknown(Gap(.unreadable, subject, "\(error)"))
+        }
+    }
+
+    private func reachQuestion(for node: NodeID) -> NodeQuestion {
+        let others = cluster.told.filter { $0.node != node }
+        let dials = others.flatMap { other in
             other.found.ports.filter { $0.state != .taken }
                 .map { DialTarget(node: other.node, endpoint: $0.endpoint) }
-        } + served.filter { $0.node != node }
-    }
-
-    /// Only nodes of the same super pod can answer pings.
-    private func pings(of own: (node: NodeID, found: NodeExamination)) -> [PingTarget] {
-        let pod = own.found.inventory.place?.superPodID
-        let peers = told.filter {
-            $0.node != own.node && pod != nil && $0.found.inventory.place?.superPodID == pod
         }
+        // Only nodes of the same super pod can answer pings.
+        let own = cluster.told.first { $0.node == node }?.found.inventory
+        let pod = own?.place?.superPodID
+        let peers = others.filter { pod != nil && $0.found.inventory.place?.superPodID == pod }
         let mesh = FabricMesh(
-            dies: (own.found.inventory.dies.value ?? []).map(\.id),
+            dies: (own?.dies.value ?? []).map(\.id),
             peers: peers.map { ($0.node, Self.addresses($0.found.inventory)) })
-        return mesh.pings(isWhole: group == nil)
+        return .reach(
+            dials: dials + scope.served.filter { $0.node != node },
+            pings: mesh.pings(isWhole: scope.group == nil))
     }
 
     private static func addresses(_ inventory: NodeInventory) -> [DieID: String] {
@@ -174,38 +136,6 @@ final class DoctorRound {
             die.place.value?.sdid.vnicAddress.map { (die.id, $0) }
         }
         return Dictionary(dies, uniquingKeysWith: { first, _ in first })
-    }
-
-    private func takeReach(_ node: NodeID, _ answer: PeerAnswer) {
-        do {
-            let document = try answer.json()
-            dials += try document.read("dials") as [Dial]
-            pings += try document.read("pings") as [FabricProbe]
-        } catch {
-            answers[node] = ExaminedNode(
-                node, .silent("it sent its inventory, and then failed: \(error)"),
-                clockAhead: answers[node]?.clockAhead)
-        }
-    }
-
-    private func finish() {
-        let order = Dictionary(
-            nodes.enumerated().map { ($0.element, $0.offset) },
-            uniquingKeysWith: { first, _ in first })
-        // If no node takes part in the launch gate, there is nothing to report.
-        guard group == nil || !answers.isEmpty else {
-            return completion(Outcome(diagnosis: Diagnosis(), accepted: []))
-        }
-        let cluster = ClusterExamination(
-            nodes: nodes.compactMap { answers[$0] },
-            dials: dials.sorted { (order[$0.from] ?? 0) < (order[$1.from] ?? 0) },
-            pings: pings.sorted {
-                (order[$0.from] ?? 0, $0.die) < (order[$1.from] ?? 0, $1.die)
-            },
-            speeds: speeds.sorted { (order[$0.node] ?? 0) < (order[$1.node] ?? 0) },
-            preflights: preflights.sorted { (order[$0.node] ?? 0) < (order[$1.node] ?? 0) },
-            isOneGroup: group != nil)
-        completion(Outcome(diagnosis: Diagnosis(of: cluster), accepted: accepted))
     }
 }
 

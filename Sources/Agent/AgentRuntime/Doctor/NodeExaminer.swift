@@ -27,8 +27,7 @@ public final class NodeExaminer {
     private var inventory: (found: NodeInventory, at: Instant)?
     private var waiting: [(NodeInventory) -> Void] = []
     private var idle = IdleMemory()
-    private let listeners: PlannedListeners
-    private var dials: [ObjectIdentifier: StreamConnection] = [:]
+    let listeners: PlannedListeners
 
     /// The largest age of a cached inventory. Several doctors within this time get the same one.
     private static let maxAge = Duration.seconds(10)
@@ -38,12 +37,7 @@ public final class NodeExaminer {
     /// No ping starts after this time.
     private static let pingLimit = Duration.seconds(25)
 
-    /// - Parameters:
-    ///   - loop: the loop of the examiner.
-    ///   - root: the root of the node's file system.
-    ///   - environment: the environment of this process, which engines inherit if no scripts are sourced.
-    ///   - sources: the scripts that set the engines' environment.
-    ///   - python: the Python interpreter of the engines.
+    /// `sources` are the scripts that set the engines' environment. Without them, engines inherit `environment`.
     public init(
         _ loop: Loop, root: HostRoot, environment: [String: String],
         sources: [String] = AscendEnvironment.standardScripts, python: String = "python3"
@@ -59,52 +53,33 @@ public final class NodeExaminer {
         listeners = PlannedListeners(loop, limit: Self.listenLimit)
     }
 
-    /// What the agent knows about its node.
-    struct Own {
-        let node: ConfiguredNode
-        let interface: String
-        let stateDirectory: String
-        let engine: EngineKind
-        let shards: [ShardOfPlan]
-        let untuned: [UntunedSetting]?
-        let troubles: [AgentTrouble]
-    }
-
-    /// Examines the host without an agent.
-    /// - Parameters:
-    ///   - weights: the directory of the weights; nil leaves them out.
-    ///   - completion: called once, after this call has returned.
+    /// Examines the host without an agent. `weights` is their directory; nil leaves them out.
     public func examine(weights: String?, completion: @escaping (NodeExamination) -> Void) {
-        takeInventory(weights) { [self] inventory in
-            completion(
-                NodeExamination(
-                    inventory: inventory, address: nil, interface: nil,
-                    environment: inherited, shards: [], ports: [], ownProcesses: []))
+        takeInventory(weights) { [self] in
+            completion(NodeExamination(inventory: $0, environment: inherited))
         }
     }
 
     /// Examines the node of an agent, and listens on the planned ports that are free. Before a launch, only facts that
     /// change at boot may be cached.
     func examine(
-        _ own: Own, weights: String, isBeforeLaunch: Bool = false,
+        _ shards: [ShardOfPlan], at address: String, stateDirectory: String, weights: String,
+        isBeforeLaunch: Bool = false,
         completion: @escaping (NodeExamination) -> Void
     ) {
         let take = isBeforeLaunch ? takeFreshInventory : takeInventory
         take(weights) { [self] inventory in
             idle.learn(from: inventory)
-            findOwnProcesses(own.stateDirectory) { [self] found in
-                lookAtPorts(own, inventory) { [self] ports in
-                    completion(
-                        NodeExamination(
-                            inventory: inventory, address: own.node.address,
-                            interface: own.interface, environment: inherited,
-                            shards: own.shards.map { PlannedShard($0) }, ports: ports,
-                            ownProcesses: found.processes,
-                            abandoned: found.abandoned.map {
-                                AbandonedShard(
-                                    shard: $0.shard, processes: $0.processes, command: $0.command)
-                            }, troubles: own.troubles, untuned: own.untuned, idle: idle,
-                            engine: ExaminedEngine(own.engine)))
+            var found = NodeExamination(inventory: inventory, environment: inherited)
+            found.address = address
+            found.shards = shards.map { PlannedShard($0) }
+            found.idle = idle
+            findOwnProcesses(stateDirectory) { [self] own in
+                found.ownProcesses = own.processes
+                found.abandoned = own.abandoned
+                lookAtPorts(shards, address, inventory) {
+                    found.ports = $0
+                    completion(found)
                 }
             }
         }
@@ -149,15 +124,13 @@ public final class NodeExaminer {
     func findOwnProcesses(
         _ directory: String, completion: @escaping (OwnProcesses) -> Void
     ) {
-        queue.run(
-            { () throws(UVError) in OwnProcesses.find(stateDirectory: directory) },
-            completion: { completion((try? $0.get()) ?? OwnProcesses()) })
+        queue.compute({ OwnProcesses.find(stateDirectory: directory) }, then: completion)
     }
 
     /// The initial environment of engines, limited to the variables that the doctor checks.
     private var inherited: [Variable] {
         let families = ["HCCL_", "ASCEND_", "GLOO_", "TP_", "SGLANG_", "PYTORCH_", "PYTHORCH_"]
-        let agents = environment.sorted { $0.key < $1.key }.map { Variable($0.key, $0.value) }
+        let agents = [Variable](byName: environment)
         return (engines.current?.value?.variables ?? agents).filter { variable in
             families.contains { variable.name.hasPrefix($0) }
                 || variable.name.lowercased().hasSuffix("_proxy")
@@ -180,9 +153,7 @@ public final class NodeExaminer {
     /// Checks only the dies and the kernel, and reports whether the summary has changed. Does nothing before there is a
     /// summary.
     func updateDigest(completion: @escaping (InventoryDigest, Bool) -> Void) {
-        var request = InventoryRequest()
-        request.scope = .dies
-        collector.collect(request) { [self] inventory in
+        collector.collect(InventoryRequest(scope: .dies)) { [self] inventory in
             let before = digest
             digest = digest?.updated(by: inventory)
             if let digest { completion(digest, digest != before) }
@@ -195,10 +166,11 @@ public final class NodeExaminer {
     /// them. The examiner connects to them instead. Ports of a shard that waits for them are bound only for a moment,
     /// as the shard does itself.
     private func lookAtPorts(
-        _ own: Own, _ inventory: NodeInventory, completion: @escaping ([PlannedPort]) -> Void
+        _ shards: [ShardOfPlan], _ address: String, _ inventory: NodeInventory,
+        completion: @escaping ([PlannedPort]) -> Void
     ) {
         func endpoints(_ stage: ShardOfPlan.Stage) -> [Endpoint] {
-            own.shards.filter { $0.stage == stage }.flatMap(\.endpoints)
+            shards.filter { $0.stage == stage }.flatMap(\.endpoints)
         }
         let (begun, planned) = (endpoints(.begun), endpoints(.planned))
         let asked = endpoints(.waitsForPorts) + planned.filter { !listeners.isOpen($0) }
@@ -206,58 +178,48 @@ public final class NodeExaminer {
             let taken = conflicts.map { PlannedPort($0.endpoint, .taken, reason: $0.reason) }
             let refused = Set(taken.map(\.endpoint))
             let open = planned.filter { !refused.contains($0) }.map { listeners.listen(on: $0) }
-            let found = taken + open + searchedPorts(own, inventory)
-            dialAll(begun, from: own.node.address) { failures in
-                let open = begun.filter { failures[$0] == nil }.map { PlannedPort($0, .own) }
+            let found = taken + open + searchedPorts(shards, address, inventory)
+            dialAll(begun, from: address) { failures in
+                let open = zip(begun, failures).filter { $1 == nil }.map { PlannedPort($0.0, .own) }
                 completion(open + found)
             }
         }
     }
 
     /// One port of each range in which shards that are not launched yet will search for a free port.
-    private func searchedPorts(_ own: Own, _ inventory: NodeInventory) -> [PlannedPort] {
-        let planned = own.shards.filter { $0.stage == .planned && $0.spec.role.isEngine }
+    private func searchedPorts(
+        _ shards: [ShardOfPlan], _ address: String, _ inventory: NodeInventory
+    ) -> [PlannedPort] {
+        let planned = shards.filter { $0.stage == .planned && $0.spec.role.isEngine }
         let ranges = planned.flatMap(\.searchedPorts).uniqued
-        let found = ranges.compactMap { listeners.listen(within: $0, at: own.node.address) }
+        let found = ranges.compactMap { listeners.listen(within: $0, at: address) }
         guard !planned.isEmpty, let range = inventory.kernel.ephemeralPorts.value else {
             return found
         }
         let ephemeral = SearchedPorts(range, by: "a listener on a port that the system chooses")
-        let chosen = listeners.listen(within: ephemeral, at: own.node.address, isEphemeral: true)
+        let chosen = listeners.listen(within: ephemeral, at: address, isEphemeral: true)
         return found + [chosen].compactMap { $0 }
     }
-
-    /// Closes these ports at once.
-    func letGo(of endpoints: [Endpoint]) { listeners.letGo(of: endpoints) }
-
-    /// Closes all ports at once.
-    func letGo() { listeners.letGo() }
 
     // MARK: - Reaching others
 
     /// Connects to the targets and sends the pings.
     func reach(
         _ targets: [DialTarget], _ pings: [PingTarget], from own: ConfiguredNode,
-        completion: @escaping ([Dial], [FabricProbe]) -> Void
+        completion: @escaping (ReachAnswer) -> Void
     ) {
-        var probes: [FabricProbe]?
-        var dialled: [Dial]?
-        let finish = {
-            guard let dialled, let probes else { return }
-            completion(dialled, probes.sorted { $0.die < $1.die })
-        }
-        ping(pings[...], from: own, until: loop.now + Self.pingLimit) {
-            probes = $0
-            finish()
-        }
-        dialAll(targets.map(\.endpoint), from: own.address) { failures in
-            dialled = targets.map { target in
-                Dial(
-                    from: own.node, to: target.node, endpoint: target.endpoint,
-                    failure: failures[target.endpoint])
+        var answer = ReachAnswer()
+        let join = Join()
+        ping(
+            pings[...], from: own, until: loop.now + Self.pingLimit,
+            completion: join.awaiting { answer.pings = $0 })
+        let dialled = join.awaiting { (failures: [String?]) in
+            answer.dials = zip(targets, failures).map {
+                Dial(from: own.node, to: $0.node, endpoint: $0.endpoint, failure: $1)
             }
-            finish()
         }
+        dialAll(targets.map(\.endpoint), from: own.address, completion: dialled)
+        join.then { completion(answer) }
     }
 
     /// Pings in batches, with as many parallel pings as the tool allows. When the time is over, the rest is skipped, as
@@ -268,62 +230,25 @@ public final class NodeExaminer {
     ) {
         let batch = targets.prefix(FabricTool.width)
         guard !batch.isEmpty, loop.now < deadline else { return loop.soon { completion([]) } }
-        var probes: [FabricProbe] = []
-        for target in batch {
-            collector.fabric.ping(from: DieID(target.die), to: target.address) { [self] fact in
-                probes.append(FabricProbe(from: own.node, target, fact))
-                guard probes.count == batch.count else { return }
-                ping(targets.dropFirst(batch.count), from: own, until: deadline) {
-                    completion(probes + $0)
-                }
+        batch.gather { target, done in
+            collector.fabric.ping(from: DieID(target.die), to: target.address, completion: done)
+        } then: { [self] (facts: [Fact<FabricPing>]) in
+            let probes = zip(batch, facts).map { FabricProbe(from: own.node, $0, $1) }
+            ping(targets.dropFirst(batch.count), from: own, until: deadline) {
+                completion(probes + $0)
             }
         }
     }
 
-    /// Connects to each endpoint. Calls the completion with the reasons of the failures, after this call has returned.
+    /// Connects to each endpoint. The result has the reason of each failure, and nil for each success.
     private func dialAll(
-        _ endpoints: [Endpoint], from address: String,
-        completion: @escaping ([Endpoint: String]) -> Void
+        _ endpoints: [Endpoint], from address: String, completion: @escaping ([String?]) -> Void
     ) {
-        var failures: [Endpoint: String] = [:]
-        var missing = Set(endpoints)
-        guard !missing.isEmpty else { return loop.soon { completion([:]) } }
-        for endpoint in missing {
-            dial(endpoint, from: address) { failure in
-                failures[endpoint] = failure
-                missing.remove(endpoint)
-                if missing.isEmpty { completion(failures) }
-            }
-        }
+        endpoints.gather(
+            { ports.dial($0, from: address, within: Self.dialLimit, completion: $1) },
+            then: completion)
     }
 
-    private func dial(
-        _ endpoint: Endpoint, from address: String, completion: @escaping (String?) -> Void
-    ) {
-        do throws(UVError) {
-            var key: ObjectIdentifier?
-            var isTold = false
-            let tell = { [weak self] (failure: String?) in
-                guard !isTold else { return }
-                isTold = true
-                if let key { self?.dials.removeValue(forKey: key)?.close() }
-                completion(failure)
-            }
-            let connection = try StreamConnection.connect(
-                loop, to: .tcp(endpoint), from: address, within: Self.dialLimit
-            ) { event in
-                switch event {
-                case .opened: tell(nil)
-                case .closed(let reason): tell("\(reason)")
-                case .received, .peerFinished, .drained: break
-                }
-            }
-            key = ObjectIdentifier(connection)
-            dials[ObjectIdentifier(connection)] = connection
-        } catch {
-            loop.soon { completion(error.description) }
-        }
-    }
 }
 
 @available(*, unavailable) extension NodeExaminer: Sendable {}
@@ -333,18 +258,7 @@ extension PlannedShard {
         self.init(
             name: shard.name, role: shard.spec.role,
             environment: shard.spec.environment.map { Variable($0.name, $0.value) },
-            unset: shard.spec.removed, endpoints: shard.endpoints,
-            reservedPorts: shard.reservedPorts)
-    }
-}
-
-extension ExaminedEngine {
-    fileprivate init(_ kind: EngineKind) {
-        switch kind {
-        case .sglang: self = .sglang
-        case .rehearsal: self = .rehearsal
-        case .command: self = .command
-        }
+            unset: shard.spec.removed, reservedPorts: shard.reservedPorts)
     }
 }
 

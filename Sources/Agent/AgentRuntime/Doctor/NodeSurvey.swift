@@ -2,9 +2,25 @@
 // person may be waiting.
 
 import Base
+import Doctor
 import EventLoop
+import Host
 import Node
 import WireProtocol
+
+/// The answer to ``NodeQuestion/facts(launchOf:)``.
+struct FactsAnswer: Codable {
+    /// Nil before a launch if the launch gate is off on the node.
+    var examination: NodeExamination?
+    /// The findings that the node's configuration accepts before a launch.
+    var accepted: [AcceptedFinding] = []
+}
+
+/// The answer to ``NodeQuestion/reach(dials:pings:)``.
+struct ReachAnswer: Codable {
+    var dials: [Dial] = []
+    var pings: [FabricProbe] = []
+}
 
 /// Asks nodes. Lives until its owner drops it.
 final class NodeSurvey {
@@ -12,9 +28,9 @@ final class NodeSurvey {
 
     private let loop: Loop
     /// All nodes of the cluster, in display order.
-    private let nodes: [NodeID]
+    let nodes: [NodeID]
     private let ask: Ask
-    private let onProgress: (String) -> Void
+    let onProgress: (String) -> Void
     private let begin: Instant
     private var waitsFor: Set<NodeID> = []
     private var ticker: LoopTimer?
@@ -30,26 +46,20 @@ final class NodeSurvey {
         ticker = loop.every(.seconds(1)) { [weak self] in self?.tellProgress() }
     }
 
-    /// Asks every node its question.
-    /// - Parameters:
-    ///   - questions: one question per node.
-    ///   - onAnswer: called with each answer, or with the reason why there is none.
-    ///   - next: called after the last answer.
-    func put(
-        _ questions: [(NodeID, NodeQuestion)], onAnswer: @escaping (NodeID, PeerAnswer) -> Void,
-        then next: @escaping () -> Void
+    /// Asks each of the nodes its question. The answers have the order of the nodes.
+    func put<Answer: Decodable>(
+        _ asked: [NodeID], for type: Answer.Type, _ question: (NodeID) -> NodeQuestion,
+        then next: @escaping ([(node: NodeID, answer: Result<Answer, NoDocument>)]) -> Void
     ) {
-        waitsFor = Set(questions.map(\.0))
-        for (node, question) in questions {
-            ask(node, question) { answer in
-                onAnswer(node, answer)
-                self.waitsFor.remove(node)
-                if self.waitsFor.isEmpty { next() }
-            }
-        }
+        waitsFor = Set(asked)
+        asked.gather(
+            { node, done in
+                ask(node, question(node)) {
+                    self.waitsFor.remove(node)
+                    done((node, $0.decoded(as: type)))
+                }
+            }, then: next)
     }
-
-    func tell(_ text: String) { onProgress(text) }
 
     private func tellProgress() {
         guard loop.now - begin >= .seconds(2), !waitsFor.isEmpty else { return }
@@ -63,17 +73,30 @@ final class NodeSurvey {
 @available(*, unavailable) extension NodeSurvey: Sendable {}
 
 /// Why an answer has no document.
-private struct NoDocument: Error, CustomStringConvertible {
+struct NoDocument: Error, CustomStringConvertible {
     let description: String
 }
 
 extension PeerAnswer {
-    func json() throws -> JSONValue {
+    /// The size limit in bytes. An answer must fit into a frame.
+    private static let documentLimitBytes = 3 << 20
+
+    static func document(of value: some Encodable) -> PeerAnswer {
+        let text = value.json.compact
+        guard text.utf8.count > documentLimitBytes else { return .document(text) }
+        return .refused(
+            .unavailable, "the result is too long to be sent (\(text.utf8.count) bytes)")
+    }
+
+    func decoded<Value: Decodable>(as type: Value.Type) -> Result<Value, NoDocument> {
         switch self {
-        case .document(let text): return try JSONValue(parsing: text)
+        case .document(let text):
+            Result { try Value(json: JSONValue(parsing: text)) }.mapError {
+                NoDocument(description: "\($0)")
+            }
         case .refused(_, let text, _), .accepted(let text), .log(let text, _):
-            throw NoDocument(description: text)
-        case .confirmed: throw NoDocument(description: "another question was answered")
+            .failure(NoDocument(description: text))
+        case .confirmed: .failure(NoDocument(description: "another question was answered"))
         }
     }
 }

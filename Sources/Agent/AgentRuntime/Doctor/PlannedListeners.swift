@@ -18,9 +18,7 @@ final class PlannedListeners {
     /// The number of ports that are tried per range.
     private static let triesLimit = 64
 
-    /// - Parameters:
-    ///   - loop: the loop of the listeners.
-    ///   - limit: how long the ports stay open.
+    /// `limit` is how long the ports stay open.
     init(_ loop: Loop, limit: Duration) {
         self.loop = loop
         self.limit = limit
@@ -41,12 +39,8 @@ final class PlannedListeners {
         }
     }
 
-    /// Listens on one free port of a range. The range counts as taken only if all its ports were tried.
-    /// - Parameters:
-    ///   - ports: the range and its purpose.
-    ///   - address: the address that the engines use.
-    ///   - isEphemeral: whether the system chooses the port, as it does for the engine.
-    /// - Returns: the port; nil if the result is unknown.
+    /// Listens on one free port of a range. If `isEphemeral`, the system chooses the port, as it does for the engine. The
+    /// range counts as taken only if all its ports were tried. The result is nil if it is unknown.
     func listen(
         within ports: SearchedPorts, at address: String, isEphemeral: Bool = false
     ) -> PlannedPort? {
