@@ -164,6 +164,32 @@ import WireProtocol
             blocking.map(\.evidence) == ["cannot reach 10.0.0.1:24670 of node-1: timed out"])
     }
 
+    @Test func `a visit asks only nodes that answer for their commands and their speed`() {
+        let nodes = [NodeID("a"), NodeID("b")]
+        let facts = NodeExamination(inventory: NodeInventory(), environment: [])
+        let speed = SpeedMeasure(millionStepsPerSecond: 7, memoryMegabytesPerSecond: 9)
+        var asked: [String] = []
+        let survey = NodeSurvey(
+            loop, nodes: nodes,
+            ask: { node, question, answer in
+                asked.append(node.name)
+                guard node == nodes[0] else { return answer(.refused(.timedOut, "is silent")) }
+                switch question {
+                case .facts: answer(.document(of: FactsAnswer(examination: facts)))
+                case .preflight: answer(.document(of: [ReadCommand("s", .known("no"))]))
+                case .speed: answer(.document(of: Fact.known(speed)))
+                default: answer(.document(of: ReachAnswer()))
+                }
+            }, onProgress: { _ in })
+        var evidence: Set<String> = []
+        DoctorRound(survey, .init(hasPreflight: true, isStressing: true)) { found, _ in
+            evidence = Set(found.findings.map(\.evidence))
+        }.start { _ in nil }
+        #expect(asked == ["a", "b", "a", "a", "a"])
+        let wanted = ["is silent", "SGLang rejects the command of s: no", "memory: 9 to 9 MB/s"]
+        #expect(evidence.isSuperset(of: wanted), "\(evidence)")
+    }
+
     @Test func `ports are reserved only for engines that use dies`() throws {
         let range = try #require(PortRange(first: 60000, last: 60031))
         let reserved = HostSetting.reservedPorts(PortSet([range]))

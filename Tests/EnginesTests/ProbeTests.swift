@@ -64,6 +64,11 @@ extension EnginesTests {
             #expect(reason.contains("timed out"))
         }
 
+        @Test func `a router that has lost its workers is idle`() throws {
+            let answer = try ask(.routerWorkers, status: .serviceUnavailable).answer
+            #expect(answer == .idle("has no engine to send requests to: HTTP 503 loading weights"))
+        }
+
         @Test func `a probe of a closed port reports a refused connection`() throws {
             let loop = try Loop()
             let listener = try StreamListener(loop, on: anyPort) { $0.close() }

@@ -1,10 +1,10 @@
 // Which processes count as stopped or blocked.
 
 import Base
-import Host
 import Testing
 
 @testable import Engines
+@testable import Host
 
 @Suite struct StillnessTests {
     private let process = ProcessIdentity(processID: 7, startTicks: 1, boot: "b")

@@ -97,6 +97,16 @@ private func ports(_ text: String) throws -> PortSet { PortSet(try PortRange.lis
         #expect(tree.tuner.differences(from: [swappiness]).map(\.isSettable) == [true])
     }
 
+    @Test func `a failed write is reported with its own setting`() throws {
+        let tree = try TunedTree()
+        // Not even root can write this file.
+        try #require(symlink("/proc/version", tree.root + "/proc/sys/vm/fixed") == 0)
+        let left = tree.tuning.apply([
+            .sysctl(name: "vm.fixed", value: "0"), .sysctl(name: "vm.fixed_not", value: "0"),
+        ])
+        #expect(left.map { $0.found.contains(tree.root) } == [true, false], "\(left)")
+    }
+
     @Test func `all settings are restored to their earlier values`() throws {
         let tree = try TunedTree()
         try tree.set(TunedTree.ports, "8080,60000-60010")
@@ -182,7 +192,7 @@ private func ports(_ text: String) throws -> PortSet { PortSet(try PortRange.lis
         #expect(try tree.tuning.record().map(\.file) == [TunedTree.swappiness])
     }
 
-    @Test(arguments: ["", "{", "{\"version\": 2}", "flip"])
+    @Test(arguments: ["", "{", "{\"version\": 2}", #"{"version":1,"changes":[]}"#, "flip"])
     func `an unreadable record prevents all changes`(damage: String) throws {
         let tree = try TunedTree()
         let wanted = [HostSetting.sysctl(name: "vm.swappiness", value: "0")]

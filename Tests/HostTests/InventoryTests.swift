@@ -1,11 +1,11 @@
 // The inventory of a pretend node, healthy and with each fault that operators meet.
 
-import Ascend
 import Base
 import EventLoop
 import PretendNode
 import Testing
 
+@testable import Ascend
 @testable import Host
 
 @Suite(.serialized, .timeLimit(.minutes(2)))

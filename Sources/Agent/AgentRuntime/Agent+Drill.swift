@@ -16,9 +16,9 @@ extension Agent {
 
     func strike(_ strike: Strike, completion: @escaping (PeerAnswer) -> Void) {
         switch strike {
-        case .killShard(let shard): signal(shard, .kill, strike, completion)
-        case .freezeShard(let shard): signal(shard, .freeze, strike, completion)
-        case .thawShard(let shard): signal(shard, .thaw, strike, completion)
+        case .killShard(let shard): signal(shard, SIGKILL, strike, completion)
+        case .freezeShard(let shard): signal(shard, SIGSTOP, strike, completion)
+        case .thawShard(let shard): signal(shard, SIGCONT, strike, completion)
         case .killAgent:
             log(.warning, "an operator has ordered a drill: this agent is killed")
             completion(.struck(at: loop.wallTime + Self.goodbye, processes: [getpid()]))
@@ -39,7 +39,7 @@ extension Agent {
     }
 
     private func signal(
-        _ shard: ShardID, _ blow: ShardBlow, _ strike: Strike,
+        _ shard: ShardID, _ number: Int32, _ strike: Strike,
         _ completion: @escaping (PeerAnswer) -> Void
     ) {
         guard let shards else {
@@ -47,7 +47,7 @@ extension Agent {
         }
         log(.warning, "an operator has ordered a drill: \(strike.word) \(shard)")
         let wall = loop.wallTime
-        shards.strike(shard, blow) { struck in
+        shards.strike(shard, signal: number) { struck in
             completion(
                 struck.isEmpty
                     ? .refused(

@@ -45,10 +45,8 @@ final class SchedulerWatch {
     /// The result of one poll.
     private struct Sight: Sendable {
         var record: SchedulerRecord
-        var running: Set<ProcessIdentity> = []
         /// The state of each running process: the main process and the schedulers.
         var looks: [ProcessIdentity: Stillness.Look] = [:]
-        var hasMain = false
     }
 
     private func look() {
@@ -82,27 +80,24 @@ final class SchedulerWatch {
             sight.looks[identity] = Stillness.Look(
                 state: entry.state, ticksUsed: entry.ticksUsed)
         }
-        sight.hasMain = sight.looks[engine] != nil
-        sight.running = Set(
-            sight.record.schedulers.map(\.identity).filter { sight.looks[$0] != nil })
         return sight
     }
 
     private func saw(_ sight: Sight) {
-        guard sight.hasMain, timer != nil else {
+        guard sight.looks[engine] != nil, timer != nil else {
             _ = rhythm.looked(isSteady: true, at: loop.now)
             return
         }
         record = sight.record
         let schedulers = sight.record.schedulers
-        for scheduler in schedulers where sight.running.contains(scheduler.identity) {
+        for scheduler in schedulers where sight.looks[scheduler.identity] != nil {
             follow(scheduler.identity)
         }
         let isSteady = schedulers.count >= layout.count && isFollowedByKernel
         timer?.arm(at: rhythm.looked(isSteady: isSteady, at: loop.now))
-        let ended = schedulers.filter { !sight.running.contains($0.identity) }
+        let ended = schedulers.filter { sight.looks[$0.identity] == nil }
         let sighting = SchedulerSighting(
-            expected: layout.count, running: sight.running.count, ended: ended.map(name),
+            expected: layout.count, running: schedulers.count - ended.count, ended: ended.map(name),
             endedAt: ended.isEmpty ? nil : firstEnd, still: still(of: sight))
         if sighting != told {
             told = sighting

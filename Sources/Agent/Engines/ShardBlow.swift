@@ -6,37 +6,19 @@ import EventLoop
 import Glibc
 import Host
 
-/// A fault to inject.
-public enum ShardBlow: Hashable, Sendable {
-    /// Kill the main process, as the kernel does when memory runs out.
-    case kill
-    /// Stop all processes, as if they hung in a driver.
-    case freeze
-    /// Let the stopped processes continue.
-    case thaw
-
-    fileprivate var signal: Int32 {
-        switch self {
-        case .kill: SIGKILL
-        case .freeze: SIGSTOP
-        case .thaw: SIGCONT
-        }
-    }
-}
-
 extension ShardHost {
     /// Injects a fault into the engine of a shard on this node. Reports the affected processes; none if its engine does
-    /// not run.
+    /// not run. SIGKILL goes only to the main process, as when memory runs out. Other signals go to all processes.
     public func strike(
-        _ shard: ShardID, _ blow: ShardBlow, completion: @escaping ([Int32]) -> Void
+        _ shard: ShardID, signal: Int32, completion: @escaping ([Int32]) -> Void
     ) {
         guard let engine = engine(of: shard) else { return completion([]) }
         queue.compute(
             {
                 let below =
-                    blow == .kill ? [] : ProcessTable().descendants(of: engine.processID)
+                    signal == SIGKILL ? [] : ProcessTable().descendants(of: engine.processID)
                 // Parents are stopped before their children, so that no new children start in the meantime.
-                return ([engine] + below.map(\.identity)).filter { $0.send(signal: blow.signal) }
+                return ([engine] + below.map(\.identity)).filter { $0.send(signal: signal) }
                     .map(\.processID)
             },
             then: completion)

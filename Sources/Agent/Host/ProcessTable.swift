@@ -53,23 +53,18 @@ public struct ProcessEntry: Hashable, Sendable {
 
     /// The initial environment, as `NAME=VALUE`. Empty if the program has overwritten it with a title (setproctitle).
     public var environment: [String] {
-        (ProcFile.bytes("/proc/\(processID)/environ") ?? []).split(separator: 0)
-            .map { String(decoding: $0, as: UTF8.self) }
-            .filter { $0.contains("=") }
+        words(in: "environ").filter { $0.contains("=") }
     }
 
     /// The pids of its children; nil if the kernel does not provide them. The list may miss a child that starts or ends
     /// during the read.
     public var children: [Int32]? {
         let tasks = (try? Files.list("/proc/\(processID)/task")) ?? []
-        var found: [Int32]?
-        for task in tasks {
-            guard let text = ProcFile.text("/proc/\(processID)/task/\(task.name)/children") else {
-                continue
-            }
-            found = (found ?? []) + text.split(separator: " ").compactMap { Int32($0) }
+        let lists = tasks.compactMap {
+            ProcFile.text("/proc/\(processID)/task/\($0.name)/children")
         }
-        return found
+        return lists.isEmpty
+            ? nil : lists.flatMap { $0.split(separator: " ") }.compactMap { Int32($0) }
     }
 
     /// The first word of the command line. For a program that has set its own title, this is the whole title.
@@ -79,8 +74,10 @@ public struct ProcessEntry: Hashable, Sendable {
     }
 
     /// The words of its command line; empty if the process has ended.
-    public var arguments: [String] {
-        (ProcFile.bytes("/proc/\(processID)/cmdline") ?? []).split(separator: 0)
+    public var arguments: [String] { words(in: "cmdline") }
+
+    private func words(in file: String) -> [String] {
+        (ProcFile.bytes("/proc/\(processID)/\(file)") ?? []).split(separator: 0)
             .map { String(decoding: $0, as: UTF8.self) }
     }
 

@@ -21,11 +21,14 @@ public struct Record<Value: JSONInlined>: Codable {
         try Files.replace(path, with: Array(json.sealed.pretty.utf8), permissions: 0o600)
     }
 
-    /// Reads a file. A wrong checksum is an error.
+    /// Reads a file. A wrong or missing checksum is an error.
     public static func read(_ path: String) throws(RecordError) -> Value {
         do {
             let document = try JSONValue(parsing: Files.read(path, limitBytes: 16 << 20))
-            guard document.isIntact else { throw JSONMismatch("the checksum of what was written") }
+            let content = JSONValue.object((document.objectValue ?? []).dropLast())
+            guard content.sealed == document else {
+                throw JSONMismatch("the checksum of what was written")
+            }
             return try Record(json: document).value
         } catch {
             throw RecordError(path: path, reason: "\(error)")

@@ -94,18 +94,13 @@ public enum Diagnoser {
     /// The finding with the most informative role, then the earliest. If its rank reports several causes at that time, the
     /// first kind in the table counts.
     private static func mostInformative(_ sorted: [RankSighting]) -> RankSighting? {
-        guard
-            let best = sorted.min(by: {
-                weight($0) == weight($1) ? key($0) < key($1) : weight($0) < weight($1)
-            })
-        else { return nil }
+        // Of equal elements, `min` returns the first, which is the earliest.
+        guard let best = sorted.min(by: { weight($0) < weight($1) }) else { return nil }
         let equal = sorted.filter {
             $0.rank == best.rank && weight($0) == weight(best)
                 && $0.time.earliest <= best.time.latest
         }
-        return equal.min {
-            place($0) == place($1) ? key($0) < key($1) : place($0) < place($1)
-        }
+        return equal.min { place($0) < place($1) }
     }
 
     private static func place(_ seen: RankSighting) -> Int {
@@ -123,13 +118,7 @@ public enum Diagnoser {
     }
 
     private static func weight(_ seen: RankSighting) -> Int {
-        switch seen.role {
-        case .cause: 0
-        case .unknown: 1
-        case .witness: 2
-        case .wrapper: 3
-        case .consequence: 4
-        }
+        FailureKind.Role.allCases.firstIndex(of: seen.role) ?? 0
     }
 
     /// A sort key that is different for different findings, so the order is always the same.

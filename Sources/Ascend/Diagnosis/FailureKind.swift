@@ -2,7 +2,7 @@
 // reported by a healthy rank that waits for another one, so each kind has a role.
 
 public struct FailureKind: Hashable, Sendable {
-    /// What a finding says about the rank that reported it.
+    /// What a finding says about the rank that reported it. The most informative role comes first.
     public enum Role: String, Codable, Hashable, Sendable, CaseIterable {
         /// The rank itself has a problem.
         case cause

@@ -36,11 +36,7 @@ public struct Recogniser: Hashable, Sendable {
         self.speaker = speaker
     }
 
-    /// Reads the next line.
-    /// - Parameters:
-    ///   - line: the line from the log.
-    ///   - seen: the time between the last two polls of the log, by the node's clock.
-    ///   - zone: the offset of local time from UTC, in seconds.
+    /// Reads the next line. ``EngineLogReader/read(_:within:zone:)`` explains the times.
     public mutating func read(_ line: LogLine, within seen: TimeSpan, zone: Int) {
         let time = time(of: line, within: seen, zone: zone)
         noteSpeaker(of: line, time)

@@ -61,44 +61,25 @@ public struct AcceptedFinding: Codable, Hashable, Sendable {
 }
 
 extension Diagnosis {
-    /// The findings that matter for a launch.
-    /// - Parameter accepted: the findings that the operator accepted.
-    /// - Returns: first the findings that prevent the launch.
+    /// The findings that matter for a launch. Those that prevent it come first.
     public func gate(accepting accepted: [AcceptedFinding] = []) -> [GateFinding] {
-        let all = findings.flatMap { finding -> [GateFinding] in
-            switch finding.severity {
-            case .error: return Self.judge(finding, accepted)
-            case .unknown: return [GateFinding(.unknown, finding)]
-            case .ok, .info, .warning: return []
+        func standing(_ finding: Finding, _ die: DieID?) -> GateFinding.Standing? {
+            guard finding.severity == .error else {
+                return finding.severity == .unknown ? .unknown : nil
+            }
+            return accepted.contains { $0.covers(finding, die: die) } ? .accepted : .blocks
+        }
+        return GateFinding.Standing.allCases.flatMap { wanted in
+            findings.compactMap { finding -> GateFinding? in
+                // A finding is split if only some of its dies are accepted.
+                let dies = finding.dies.filter { standing(finding, $0) == wanted }
+                let applies =
+                    finding.dies.isEmpty ? standing(finding, nil) == wanted : !dies.isEmpty
+                guard applies else { return nil }
+                return GateFinding(
+                    wanted, finding.check, node: finding.node, dies: dies,
+                    evidence: finding.evidence, remedy: finding.remedy)
             }
         }
-        return GateFinding.Standing.allCases.flatMap { standing in
-            all.filter { $0.standing == standing }
-        }
-    }
-
-    /// Splits a finding if only some of its dies are accepted.
-    private static func judge(
-        _ finding: Finding, _ accepted: [AcceptedFinding]
-    ) -> [GateFinding] {
-        guard !finding.dies.isEmpty else {
-            let isAccepted = accepted.contains { $0.covers(finding, die: nil) }
-            return [GateFinding(isAccepted ? .accepted : .blocks, finding)]
-        }
-        let spared = finding.dies.filter { die in
-            accepted.contains { $0.covers(finding, die: die) }
-        }
-        let others = finding.dies.filter { !spared.contains($0) }
-        return [(GateFinding.Standing.blocks, others), (.accepted, spared)].compactMap {
-            $0.1.isEmpty ? nil : GateFinding($0.0, finding, dies: $0.1)
-        }
-    }
-}
-
-extension GateFinding {
-    fileprivate init(_ standing: Standing, _ finding: Finding, dies: [DieID]? = nil) {
-        self.init(
-            standing, finding.check, node: finding.node, dies: dies ?? finding.dies,
-            evidence: finding.evidence, remedy: finding.remedy)
     }
 }
