@@ -78,7 +78,7 @@ let primitives =
 
 // What a node with NPUs is, and what the logs of its engines say.
 let ascend =
-    module("Ascend", in: "Ascend", ["Base"], testExclude: ["Fixtures"])
+    module("Ascend", in: "Ascend", ["Base", "COpenSSL"], testExclude: ["Fixtures"])
     + module(
         "Diagnosis", in: "Ascend", ["Base", "YAML"], resources: [.embedInCode("faults.yaml")],
         settings: optimized)
@@ -132,7 +132,7 @@ let agent =
         "Engines", in: "Agent",
         [
             "Base", "EventLoop", "HTTP", "Diagnosis", "Supervision", "Profiles", "Planning", "Host",
-            "CSystem",
+            "CSystem", "Doctor",
         ],
         tests: ["EnginesTestHelper"])
     + module(

@@ -27,13 +27,7 @@ final class SchedulerWatch {
     private var told: SchedulerSighting?
     private var stillness = Stillness()
 
-    /// - Parameters:
-    ///   - loop: the loop of the watch.
-    ///   - queue: the queue that reads the process table.
-    ///   - directory: the shard's directory.
-    ///   - engine: the engine's main process, a child of the shim.
-    ///   - layout: the expected schedulers.
-    ///   - onSighting: called after every change.
+    /// `engine` is the main process, a child of the shim. `onSighting` is called after every change.
     init(
         _ loop: Loop, queue: FileQueue, directory: ShardDirectory, engine: ProcessIdentity,
         layout: SchedulerLayout, onSighting: @escaping (SchedulerSighting) -> Void
@@ -51,22 +45,18 @@ final class SchedulerWatch {
     /// The result of one poll.
     private struct Sight: Sendable {
         var record: SchedulerRecord
-        var running: Set<ProcessIdentity> = []
         /// The state of each running process: the main process and the schedulers.
         var looks: [ProcessIdentity: Stillness.Look] = [:]
-        var hasMain = false
     }
 
     private func look() {
         guard rhythm.begins(at: loop.now) else { return }
         let known = record
-        queue.run(
+        queue.compute(
             { [directory, engine, layout] in
                 Self.sight(known, directory, engine, isComplete: layout.count)
             },
-            completion: { [weak self] in
-                if case .success(let sight) = $0 { self?.saw(sight) }
-            })
+            then: { [weak self] in self?.saw($0) })
     }
 
     private static func sight(
@@ -81,7 +71,7 @@ final class SchedulerWatch {
             sight.record.schedulers.count < count && sight.record.search(below: main.parent)
         if hasNew || !sight.record.schedulers.isEmpty && !Files.exists(directory.schedulerFile) {
             // If the file cannot be written, only a later agent misses the record.
-            try? sight.record.write(to: directory)
+            try? Record(sight.record).write(to: directory.schedulerFile)
         }
         for identity in sight.record.schedulers.map(\.identity) + [engine] {
             guard let entry = ProcessEntry(processID: identity.processID), !entry.hasEnded,
@@ -90,27 +80,24 @@ final class SchedulerWatch {
             sight.looks[identity] = Stillness.Look(
                 state: entry.state, ticksUsed: entry.ticksUsed)
         }
-        sight.hasMain = sight.looks[engine] != nil
-        sight.running = Set(
-            sight.record.schedulers.map(\.identity).filter { sight.looks[$0] != nil })
         return sight
     }
 
     private func saw(_ sight: Sight) {
-        guard sight.hasMain, timer != nil else {
+        guard sight.looks[engine] != nil, timer != nil else {
             _ = rhythm.looked(isSteady: true, at: loop.now)
             return
         }
         record = sight.record
         let schedulers = sight.record.schedulers
-        for scheduler in schedulers where sight.running.contains(scheduler.identity) {
+        for scheduler in schedulers where sight.looks[scheduler.identity] != nil {
             follow(scheduler.identity)
         }
         let isSteady = schedulers.count >= layout.count && isFollowedByKernel
         timer?.arm(at: rhythm.looked(isSteady: isSteady, at: loop.now))
-        let ended = schedulers.filter { !sight.running.contains($0.identity) }
+        let ended = schedulers.filter { sight.looks[$0.identity] == nil }
         let sighting = SchedulerSighting(
-            expected: layout.count, running: sight.running.count, ended: ended.map(name),
+            expected: layout.count, running: schedulers.count - ended.count, ended: ended.map(name),
             endedAt: ended.isEmpty ? nil : firstEnd, still: still(of: sight))
         if sighting != told {
             told = sighting

@@ -2,7 +2,7 @@
 // reported by a healthy rank that waits for another one, so each kind has a role.
 
 public struct FailureKind: Hashable, Sendable {
-    /// What a finding says about the rank that reported it.
+    /// What a finding says about the rank that reported it. The most informative role comes first.
     public enum Role: String, Codable, Hashable, Sendable, CaseIterable {
         /// The rank itself has a problem.
         case cause
@@ -47,9 +47,6 @@ public struct FailureKind: Hashable, Sendable {
         let meaning: String
         let remedy: String
     }
-
-    /// Whether a text or code identifies the kind in a log.
-    var isInLogs: Bool { !patterns.isEmpty || !codes.isEmpty }
 
     /// The kind with that ID. A newer agent may send an ID that this agent does not know. The result then only contains
     /// the ID.

@@ -10,9 +10,9 @@ extension JSONValue {
         return .object(members + [Member(Self.sealName, .string(Self.seal(of: members)))])
     }
 
-    /// False if the checksum does not match. True for an object without a checksum.
+    /// Whether the object has a checksum that matches.
     public var isIntact: Bool {
-        guard case .object(let members) = self, let seal = self[Self.sealName] else { return true }
+        guard case .object(let members) = self, let seal = self[Self.sealName] else { return false }
         return seal == .string(Self.seal(of: members.filter { $0.name != Self.sealName }))
     }
 
