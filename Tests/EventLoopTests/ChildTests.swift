@@ -7,12 +7,12 @@ extension EventLoopTests {
     @Suite struct Children {
         /// Runs a shell script until it ends.
         private func run(
-            _ script: String, environment: [String: String]? = nil, directory: String? = nil
+            _ script: String, environment: [String: String]? = nil
         ) throws -> (exit: ChildExit?, output: String) {
             let loop = try Loop()
             let specification = ChildSpecification(
                 executable: "/bin/sh", arguments: ["-c", script], environment: environment,
-                workingDirectory: directory, descriptors: [.null, .pipeFromChild, .inherit(2)])
+                descriptors: [.null, .pipeFromChild, .inherit(2)])
             let child = try ChildProcess(loop, specification) { _ in }
             let output = Recorder<UInt8>()
             child.pipes[1]?.start { event in
@@ -28,13 +28,13 @@ extension EventLoopTests {
         }
 
         @Test
-        func `a child process gets its own environment and directory, and its output is read`()
+        func `a child process gets its own environment, and its output is read`()
             throws
         {
             let result = try run(
-                "echo $WORD; pwd; env | grep -c WORD",
-                environment: ["WORD": "ß", "PATH": "/usr/bin:/bin"], directory: "/proc")
-            #expect(result.output == "ß\n/proc\n1\n")
+                "echo $WORD; env | grep -c WORD",
+                environment: ["WORD": "ß", "PATH": "/usr/bin:/bin"])
+            #expect(result.output == "ß\n1\n")
             #expect(result.exit == .exited(code: 0))
         }
 
@@ -70,22 +70,6 @@ extension EventLoopTests {
             try child.kill(SIGKILL, wholeGroup: true)
             #expect(loop.run(within: patience) { ended && child.exit != nil })
             #expect(child.exit == .signalled(SIGKILL))
-        }
-
-        @Test func `a child process receives its input and the end of the input`() throws {
-            let loop = try Loop()
-            let specification = ChildSpecification(
-                executable: "cat", descriptors: [.pipeToChild, .pipeFromChild, .inherit(2)])
-            let child = try ChildProcess(loop, specification) { _ in }
-            let output = Recorder<UInt8>()
-            child.pipes[1]?.start { event in
-                if case .received(let bytes) = event { output.values += bytes }
-            }
-            #expect(child.pipes[0]?.write(Array("hello".utf8)) == true)
-            child.pipes[0]?.closeWhenWritten(within: patience)
-            loop.run()
-            #expect(child.exit == .exited(code: 0))
-            #expect(output.values == Array("hello".utf8))
         }
 
         @Test func `the error for a missing program names it`() throws {

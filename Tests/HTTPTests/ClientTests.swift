@@ -75,51 +75,6 @@ import Testing
         #expect(requests == 1)
     }
 
-    @Test func `a request can be sent from a given local address`() throws {
-        let loop = try Loop()
-        defer { loop.close() }
-        var peer: StreamConnection?
-        let listener = try StreamListener(loop, on: Endpoint(host: "127.0.0.1", port: 0)) {
-            peer = $0
-        }
-        let client = try HTTPClient(loop)
-        let endpoint = try #require(listener.endpoint)
-        var request = HTTPClientRequest(.get, "http://\(endpoint)/")
-        request.localAddress = "127.0.0.77"
-        client.send(request) { _ in }
-        #expect(loop.run(within: .seconds(5)) { peer != nil })
-        #expect(boundClients(at: "127.0.0.77", port: endpoint.port) == 1)
-        request.localAddress = "192.0.2.1"
-        var result: Result<HTTPResponse, HTTPClientError>?
-        client.send(request) { result = $0 }
-        _ = loop.run(within: .seconds(5)) { result != nil }
-        #expect(result?.cause == .other, "\(String(describing: result))")
-    }
-
-    /// The number of connections from the given address to the given port on this machine.
-    private func boundClients(at host: String, port: UInt16) -> Int {
-        guard let file = fopen("/proc/net/tcp", "r") else { return 0 }
-        defer { fclose(file) }
-        var address = in_addr()
-        inet_pton(AF_INET, host, &address)
-        let hex = { (value: UInt32, width: Int) in
-            let digits = String(value, radix: 16, uppercase: true)
-            return String(repeating: "0", count: width - digits.count) + digits
-        }
-        var count = 0
-        var line = [CChar](repeating: 0, count: 512)
-        while fgets(&line, Int32(line.count), file) != nil {
-            let words = String(decoding: line.map { UInt8(bitPattern: $0) }, as: UTF8.self)
-                .split(separator: " ")
-            guard words.count > 3 else { continue }
-            let isOurs =
-                words[1].hasPrefix(hex(address.s_addr, 8))
-                && words[2].hasSuffix(":" + hex(UInt32(port), 4))
-            if isOurs { count += 1 }
-        }
-        return count
-    }
-
     @Test func `a callback can send requests, cancel them and close the client`() throws {
         let bench = try Bench { _, responder in responder.respond(.text("ok")) }
         let request = HTTPClientRequest(.get, bench.url("/"))

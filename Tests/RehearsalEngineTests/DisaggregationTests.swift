@@ -82,24 +82,23 @@ import Testing
     @Test func `engines register again after the transfer store has restarted`() throws {
         let loop = try Loop()
         let endpoint = Endpoint(host: "127.77.73.1", port: 24670)
-        let log = EngineLog(loop, speaker: "test") { _ in }
-        let first = try TransferStore(loop, on: endpoint)
+        let log = EngineLog(loop: loop, speaker: "test") { _ in }
+        var first: StreamListener? = try openTransferStore(loop, on: endpoint)
         var successes: [Bool] = []
         let registration = TransferRegistration(
-            loop, at: endpoint, name: "decode", attempts: 3, log: log
+            loop, at: endpoint, attempts: 3, log: log
         ) { successes.append($0) }
-        registration.start()
+        registration.dial()
         #expect(loop.run(within: .seconds(5)) { registration.isConnected })
         let before = registration.stores
         #expect(before.count == 1)
-        first.close()
+        first.take()?.close()
         #expect(loop.run(within: .seconds(5)) { !registration.isConnected })
         #expect(registration.stores == before)
-        let second = try TransferStore(loop, on: endpoint)
+        let second = try openTransferStore(loop, on: endpoint)
         #expect(loop.run(within: .seconds(5)) { registration.isConnected })
         #expect(registration.stores.count == 2 && registration.stores.first == before.first)
         #expect(successes == [true])
-        registration.close()
         second.close()
         loop.close()
     }
@@ -259,6 +258,6 @@ import Testing
         #expect(arguments.listen == Endpoint(host: "127.0.0.1", port: 6688))
         #expect(arguments.workers.map(\.url).count == 3)
         #expect(arguments.workers.map(\.bootstrapPort) == [8998, nil, nil])
-        #expect(arguments.workers.map(\.host) == ["10.0.0.1", "10.0.0.3", "10.0.0.5"])
+        #expect(arguments.workers.map(\.endpoint.host) == ["10.0.0.1", "10.0.0.3", "10.0.0.5"])
     }
 }

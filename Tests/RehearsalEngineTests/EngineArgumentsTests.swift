@@ -11,9 +11,9 @@ import Testing
         let arguments = try EngineArguments(parsing: shard.argv)
         #expect(arguments.role == .mixed)
         #expect(arguments.servedModelName == "glm-5")
-        #expect(arguments.tensorParallel == 32)
-        #expect(arguments.expertParallel == 32, "DeepEP spreads the experts over all of tp")
-        #expect(arguments.dataParallel == 16)
+        #expect(arguments.shape.tensorParallel == 32)
+        #expect(arguments.shape.expertParallel == 32, "DeepEP spreads the experts over all of tp")
+        #expect(arguments.shape.dataParallel == 16)
         #expect(arguments.usesDataParallelAttention)
         #expect(arguments.nodeRank == 1)
         #expect(arguments.distInit == Endpoint(host: "10.0.0.1", port: 5000))
@@ -24,9 +24,9 @@ import Testing
         let prefill = try EngineArguments(
             parsing: Published.prefill(Self.nodes, rank: 0, bootstrap: 8999, store: "x").argv)
         #expect(prefill.role == .prefill)
-        #expect(prefill.pipelineParallel == 8)
-        #expect(prefill.expertParallel == 4)
-        #expect(prefill.attentionContextParallel == 4)
+        #expect(prefill.shape.pipelineParallel == 8)
+        #expect(prefill.shape.expertParallel == 4)
+        #expect(prefill.shape.attentionContextParallel == 4)
         #expect(prefill.bootstrapPort == 8999)
         #expect(!prefill.usesDataParallelAttention)
         let lone = try EngineArguments(
@@ -36,7 +36,7 @@ import Testing
         let decode = try EngineArguments(
             parsing: Published.decode(Self.nodes, rank: 3, store: "x").argv)
         #expect(decode.role == .decode)
-        #expect(decode.expertParallel == 64)
+        #expect(decode.shape.expertParallel == 64)
         #expect(decode.nodeCount == 4)
         #expect(decode.contextLength == 180_000)
     }
@@ -98,8 +98,8 @@ import Testing
         ]
         let arguments = try EngineArguments(parsing: argv)
         #expect(arguments.modelPath == "m")
-        #expect(arguments.tensorParallel == 8)
-        #expect(arguments.dataParallel == 2)
+        #expect(arguments.shape.tensorParallel == 8)
+        #expect(arguments.shape.dataParallel == 2)
     }
 
     @Test(

@@ -62,7 +62,7 @@ import Testing
         #expect(whole["usage"]?["completion_tokens"] == 3)
         let streamed = try events(
             deployment.post(
-                host, 6688, "/v1/completions", body.adding([.init("stream", true)])))
+                host, 6688, "/v1/completions", body.adding(["stream": true])))
         #expect(streamed.compactMap { $0["choices"]?[0]?["text"]?.stringValue }.joined() == answer)
 
         let chatAnswer = KnownAnswer.expected(

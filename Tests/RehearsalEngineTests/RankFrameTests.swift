@@ -4,14 +4,15 @@ import Testing
 @testable import RehearsalEngine
 
 @Suite struct RankFrameTests {
-    private static let row = Row(position: 7, activation: [1, -2, 3, -4, 5, -6, .max, .min])
+    private static let row = DeviceWork(
+        device: 63, layer: 7, expert: 255, value: [1, -2, 3, -4, 5, -6, .max, .min])
 
     @Test func `frames are decoded correctly, however the stream is divided`() throws {
-        let work = LayerWork(layer: 3, rows: [Self.row, Self.row])
+        let work = [Self.row, Self.row]
         let frames = [
-            RankFrame(kind: .layer, tag: 9, payload: work.payload),
-            .control(["type": "go"]),
-            RankFrame(kind: .outputs, tag: .max, payload: Outputs.payload([])),
+            RankFrame(.layer, tag: 9, work),
+            RankFrame(RankMessage(type: .go)),
+            RankFrame(kind: .outputs, tag: .max, payload: []),
         ]
         let bytes = frames.flatMap(\.bytes)
         for cut in 0...bytes.count {
@@ -24,32 +25,26 @@ import Testing
         }
     }
 
-    @Test func `tensors are decoded to the same values`() {
-        let work = LayerWork(layer: 7, rows: [Self.row])
-        #expect(LayerWork(payload: work.payload) == work)
-        let call = ExpertCall(device: 63, expert: 255, input: Self.row.activation)
-        let dispatch = Dispatch(layer: 0, calls: [call, call])
-        #expect(Dispatch(payload: dispatch.payload) == dispatch)
-        #expect(Outputs.read(Outputs.payload([Self.row.activation])) == [Self.row.activation])
-        let handOver = HandOver(cache: SequenceCache(), stores: ["s"])
-        #expect(HandOver(handOver.document)?.cache == handOver.cache)
+    @Test func `tensors are decoded to the same values`() throws {
+        #expect(RankFrame(.experts, tag: 1, [Self.row, Self.row]).work == [Self.row, Self.row])
+        let handOver = HandOver(
+            cache: ToySequence(prompt: "a b", tokenLimit: 1).cache, stores: ["s"])
+        #expect(try HandOver(json: handOver.json).cache == handOver.cache)
     }
 
     @Test(arguments: 0..<200)
     func `damaged bytes never crash the decoder`(seed: Int) {
         var generator = SeededGenerator(seed: UInt64(seed))
-        let work = LayerWork(layer: 3, rows: [Self.row])
-        var bytes = RankFrame(kind: .layer, tag: 1, payload: work.payload).bytes
+        let work = [Self.row]
+        var bytes = RankFrame(.layer, tag: 1, work).bytes
         for _ in 0..<3 {
             let place = Int.random(in: bytes.indices, using: &generator)
             bytes[place] = UInt8.random(in: 0...255, using: &generator)
         }
         bytes.removeLast(Int.random(in: 0..<8, using: &generator))
         for frame in RankFrame.take(from: &bytes) ?? [] {
-            _ = LayerWork(payload: frame.payload)
-            _ = Dispatch(payload: frame.payload)
-            _ = Outputs.read(frame.payload)
-            _ = frame.document
+            _ = frame.work
+            _ = frame.message
         }
     }
 

@@ -3,6 +3,22 @@ import Testing
 
 @testable import RehearsalEngine
 
+extension WorldShape {
+    fileprivate init(
+        role: Role, tensorParallel: Int, pipelineParallel: Int = 1, expertParallel: Int,
+        dataParallel: Int = 1, attentionContextParallel: Int = 1, nodes: [String]
+    ) throws {
+        let argv = [
+            "--model=m", "--disaggregation-mode=\(role == .mixed ? "null" : role.rawValue)",
+            "--tp=\(tensorParallel)", "--pp-size=\(pipelineParallel)",
+            "--ep-size=\(expertParallel)", "--dp-size=\(dataParallel)",
+            "--attn-cp-size=\(attentionContextParallel)", "--nnodes=\(nodes.count)",
+            "--enable-dp-attention", "--dist-init-addr=a:1",
+        ]
+        try self.init(EngineArguments(parsing: argv), nodes: nodes)
+    }
+}
+
 /// All orders of the elements.
 private func permutations(_ elements: [Int]) -> [[Int]] {
     guard elements.count > 1 else { return [elements] }
@@ -47,12 +63,15 @@ private func permutations(_ elements: [Int]) -> [[Int]] {
 
     @Test func `a rank refuses work that belongs to another node`() throws {
         let shape = try Self.decode(["a", "b", "c", "d"])
-        let right = ToyWorld(shape: shape)
-        let work = try #require(ToySequence(prompt: Self.prompt, tokenLimit: 1).work)
-        #expect(right.compute(work) != nil)
-        for order in permutations([0, 1, 2, 3]) where order != [0, 1, 2, 3] {
-            let wrong = ToyWorld(shape: shape, nodes: order.map { right.nodes[$0] })
-            #expect(wrong.compute(work) == nil, "order \(order)")
+        for rank in 0..<4 {
+            for device in [0, 15, 16, 47, 63, 64] {
+                var (answers, refusals) = (0, 0)
+                let fabric = ForwardFabric(shape, nodeRank: rank) { _, _ in answers += 1 }
+                fabric.onRefusal = { _ in refusals += 1 }
+                fabric.receive(
+                    RankFrame(.experts, tag: 1, [DeviceWork(device: device, value: .one)]), from: 0)
+                #expect([answers, refusals] == (device / 16 == rank ? [1, 0] : [0, 1]))
+            }
         }
     }
 
@@ -73,7 +92,7 @@ private func permutations(_ elements: [Int]) -> [[Int]] {
                 role: .mixed, tensorParallel: 8, expertParallel: 8, attentionContextParallel: 2,
                 nodes: nodes),
         ]
-        #expect(Set(shapes.map(\.digest)).count == shapes.count)
+        #expect(Set(shapes.map(\.marks)).count == shapes.count)
         #expect(Set(shapes.map { Self.answer($0) }).count == shapes.count)
     }
 

@@ -15,8 +15,6 @@ public struct ChildSpecification: Sendable {
         case inherit(Int32)
         /// A pipe from the child to ``ChildProcess/pipes``.
         case pipeFromChild
-        /// A pipe from ``ChildProcess/pipes`` to the child.
-        case pipeToChild
     }
 
     /// A path, or a name to look up on `PATH`.
@@ -25,8 +23,6 @@ public struct ChildSpecification: Sendable {
     public var arguments: [String]
     /// The whole environment; nil passes on the parent's.
     public var environment: [String: String]?
-    /// nil passes on the parent's.
-    public var workingDirectory: String?
     /// The child's descriptors 0, 1, 2 and so on. All others are closed in the child.
     public var descriptors: [Descriptor]
     /// Whether the child gets its own session and process group. It then survives the end of the parent's terminal, and
@@ -35,13 +31,11 @@ public struct ChildSpecification: Sendable {
 
     public init(
         executable: String, arguments: [String] = [], environment: [String: String]? = nil,
-        workingDirectory: String? = nil,
         descriptors: [Descriptor] = [.null, .inherit(1), .inherit(2)], isDetached: Bool = false
     ) {
         self.executable = executable
         self.arguments = arguments
         self.environment = environment
-        self.workingDirectory = workingDirectory
         self.descriptors = descriptors
         self.isDetached = isDetached
     }
@@ -86,7 +80,7 @@ public final class ChildProcess {
         isDetached = specification.isDetached
         var pipes: [Int32: StreamConnection] = [:]
         for (index, descriptor) in specification.descriptors.enumerated() {
-            guard descriptor == .pipeFromChild || descriptor == .pipeToChild else { continue }
+            guard descriptor == .pipeFromChild else { continue }
             pipes[Int32(index)] = try StreamConnection(loop, tcp: false, peerName: "pipe")
         }
         self.pipes = pipes
@@ -150,19 +144,16 @@ private func spawn(
     }
     return withCStrings([specification.executable] + specification.arguments) { arguments in
         withCStrings(environment ?? []) { variables in
-            withOptionalCString(specification.workingDirectory) { directory in
-                stdio.withUnsafeMutableBufferPointer { stdio in
-                    var options = uv_process_options_t()
-                    options.exit_cb = onExit
-                    options.file = UnsafePointer(arguments[0])
-                    options.args = arguments
-                    options.env = environment == nil ? nil : variables
-                    options.cwd = directory
-                    options.flags = specification.isDetached ? UV_PROCESS_DETACHED.rawValue : 0
-                    options.stdio_count = Int32(stdio.count)
-                    options.stdio = stdio.baseAddress
-                    return uv_spawn(loop, process, &options)
-                }
+            stdio.withUnsafeMutableBufferPointer { stdio in
+                var options = uv_process_options_t()
+                options.exit_cb = onExit
+                options.file = UnsafePointer(arguments[0])
+                options.args = arguments
+                options.env = environment == nil ? nil : variables
+                options.flags = specification.isDetached ? UV_PROCESS_DETACHED.rawValue : 0
+                options.stdio_count = Int32(stdio.count)
+                options.stdio = stdio.baseAddress
+                return uv_spawn(loop, process, &options)
             }
         }
     }
@@ -178,9 +169,8 @@ private func container(
     case .inherit(let number):
         container.flags = UV_INHERIT_FD
         container.data.fd = number
-    case .pipeFromChild, .pipeToChild:
-        let direction = descriptor == .pipeToChild ? UV_READABLE_PIPE : UV_WRITABLE_PIPE
-        container.flags = uv_stdio_flags(UV_CREATE_PIPE.rawValue | direction.rawValue)
+    case .pipeFromChild:
+        container.flags = uv_stdio_flags(UV_CREATE_PIPE.rawValue | UV_WRITABLE_PIPE.rawValue)
         container.data.stream = pipe?.handle.raw(as: uv_stream_t.self)
     }
     return container
@@ -192,15 +182,5 @@ private func withCStrings<Result>(
 ) -> Result {
     var pointers = strings.map { strdup($0) } + [nil]
     defer { for pointer in pointers { free(pointer) } }
-    return pointers.withUnsafeMutableBufferPointer { buffer in
-        guard let base = buffer.baseAddress else { fatalError("an array without nil") }
-        return body(base)
-    }
-}
-
-private func withOptionalCString<Result>(
-    _ string: String?, _ body: (UnsafePointer<CChar>?) -> Result
-) -> Result {
-    guard let string else { return body(nil) }
-    return string.withCString { body($0) }
+    return body(&pointers)
 }

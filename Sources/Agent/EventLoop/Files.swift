@@ -20,7 +20,7 @@ public enum Files {
         var bytes: [UInt8] = []
         var chunk = [UInt8](repeating: 0, count: 64 * 1024)
         while true {
-            let count = try retrying("read", path) {
+            let count = try systemCall("read", path) {
                 Glibc.read(file.descriptor, &chunk, chunk.count)
             }
             guard count > 0 else { return bytes }
@@ -47,7 +47,7 @@ public enum Files {
             try file.write(bytes)
             try file.sync()
             try DiskGate.pass(.rename(temporary, to: path), "rename")
-            try check(temporary, "rename") { rename(temporary, path) }
+            try systemCall("rename", temporary) { rename(temporary, path) }
         } catch {
             try? remove(temporary)
             throw error
@@ -59,15 +59,13 @@ public enum Files {
     /// - Throws: EEXIST if the name is taken.
     public static func link(_ path: String, to name: String) throws(UVError) {
         try DiskGate.pass(.link(path, to: name), "make")
-        guard Glibc.link(path, name) == 0 else {
-            throw UVError(errno: errno, operation: "make", subject: name)
-        }
+        try systemCall("make", name) { Glibc.link(path, name) }
         try syncDirectory(of: name)
     }
 
     /// Renames a file or directory within its file system.
     public static func move(_ path: String, to name: String) throws(UVError) {
-        try check(path, "rename") { rename(path, name) }
+        try systemCall("rename", path) { rename(path, name) }
     }
 
     /// Removes a file. Does nothing if there is none.
@@ -83,7 +81,7 @@ public enum Files {
         guard let kind = try status(path) else { return }
         guard kind.st_mode & S_IFMT == S_IFDIR else { return try remove(path) }
         for entry in try list(path) { try removeTree("\(path)/\(entry.name)") }
-        try check(path, "remove") { rmdir(path) }
+        try systemCall("remove", path) { rmdir(path) }
     }
 
     /// The entries of a directory, sorted by name.
@@ -131,7 +129,7 @@ public enum Files {
     /// Checks whether files can be made in that directory, without making one.
     /// - Throws: the reason why not, such as EROFS.
     public static func checkWritable(_ directory: String) throws(UVError) {
-        try check(directory, "write into") { access(directory, W_OK | X_OK) }
+        try systemCall("write into", directory) { access(directory, W_OK | X_OK) }
     }
 
     /// Syncs the directory of a file. This is needed once after the file is created.
@@ -149,33 +147,21 @@ public enum Files {
     ) throws(UVError) -> stat? {
         var status = stat()
         let result = followingLinks ? stat(path, &status) : lstat(path, &status)
-        guard result == 0 else {
-            guard errno == ENOENT else {
-                throw UVError(errno: errno, operation: "look at", subject: path)
-            }
-            return nil
-        }
-        return status
-    }
-
-    private static func check(
-        _ path: String, _ operation: String, _ call: () -> Int32
-    ) throws(UVError) {
-        guard call() == 0 else {
-            throw UVError(errno: errno, operation: operation, subject: path)
-        }
+        if result == 0 { return status }
+        if errno == ENOENT { return nil }
+        throw UVError(errno: errno, operation: "look at", subject: path)
     }
 }
 
-/// Repeats a system call that a signal interrupted.
-func retrying(
-    _ operation: String, _ path: String, _ call: () -> Int
-) throws(UVError) -> Int {
+/// Makes a system call, and repeats it if a signal interrupted it.
+/// - Throws: the `errno` if the result is negative.
+@discardableResult
+package func systemCall<Result: SignedInteger>(
+    _ operation: String, _ subject: String, _ call: () -> Result
+) throws(UVError) -> Result {
     while true {
         let result = call()
         if result >= 0 { return result }
-        guard errno == EINTR else {
-            throw UVError(errno: errno, operation: operation, subject: path)
-        }
+        if errno != EINTR { throw UVError(errno: errno, operation: operation, subject: subject) }
     }
 }

@@ -17,8 +17,6 @@ final class Handle {
     private(set) weak var loop: Loop?
     /// The object that handles the callbacks.
     weak var owner: AnyObject?
-    /// Called once, just before the handle closes.
-    var onClose: (() -> Void)?
     private var memory: UnsafeMutableRawPointer?
 
     /// Opens a handle. If the loop is closed, the handle is closed from the start.
@@ -49,13 +47,18 @@ final class Handle {
         memory?.assumingMemoryBound(to: Raw.self)
     }
 
+    /// The descriptor of a stream; -1 if it has none.
+    var descriptor: Int32 {
+        var descriptor: Int32 = -1
+        if let base { uv_fileno(base, &descriptor) }
+        return descriptor
+    }
+
     var isClosed: Bool { memory == nil }
 
     /// Closes the handle. libuv may still call back once, but the callback finds no owner.
     func close() {
         guard let base else { return }
-        onClose?()
-        onClose = nil
         memory = nil
         base.pointee.data = nil
         uv_close(base) { UnsafeMutableRawPointer($0)?.deallocate() }
@@ -78,5 +81,3 @@ final class Handle {
         of(raw)?.owner as? Owner
     }
 }
-
-@available(*, unavailable) extension Handle: Sendable {}

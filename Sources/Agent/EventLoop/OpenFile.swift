@@ -30,14 +30,11 @@ public final class OpenFile: Sendable {
             case .append: O_RDWR | O_CREAT | O_APPEND
             case .replace: O_RDWR | O_CREAT | O_TRUNC
             }
-        descriptor = open(path, flags | O_CLOEXEC, permissions)
-        guard descriptor >= 0 else {
-            throw UVError(errno: errno, operation: "open", subject: path)
-        }
+        descriptor = try systemCall("open", path) { open(path, flags | O_CLOEXEC, permissions) }
     }
 
     deinit {
-        if descriptor >= 0 { close(descriptor) }
+        close(descriptor)
     }
 
     /// Writes all bytes; at the end of the file if it was opened to append.
@@ -56,10 +53,9 @@ public final class OpenFile: Sendable {
     private func writeAll(_ bytes: [UInt8]) throws(UVError) {
         var written = 0
         while written < bytes.count {
-            written += try retrying("write to", path) {
-                bytes.withUnsafeBytes { buffer in
-                    let rest = UnsafeRawBufferPointer(rebasing: buffer[written...])
-                    return Glibc.write(descriptor, rest.baseAddress, rest.count)
+            written += try systemCall("write to", path) {
+                bytes[written...].withUnsafeBytes {
+                    Glibc.write(descriptor, $0.baseAddress, $0.count)
                 }
             }
         }
@@ -69,7 +65,7 @@ public final class OpenFile: Sendable {
     /// kernel may have dropped the data, and the next sync would succeed without it.
     public func sync() throws(UVError) {
         try DiskGate.pass(.sync(path), "sync")
-        _ = try retrying("sync", path) { Int(fdatasync(descriptor)) }
+        try systemCall("sync", path) { fdatasync(descriptor) }
     }
 
     /// Appends the bytes and syncs.
@@ -81,14 +77,14 @@ public final class OpenFile: Sendable {
     /// Shortens the file to that length and syncs.
     public func truncate(toBytes length: Int) throws(UVError) {
         try DiskGate.pass(.truncate(path, length: length), "truncate")
-        _ = try retrying("truncate", path) { Int(ftruncate(descriptor, off_t(length))) }
+        try systemCall("truncate", path) { ftruncate(descriptor, off_t(length)) }
         try sync()
     }
 
     /// Its length in bytes.
     public func length() throws(UVError) -> Int {
         var status = stat()
-        _ = try retrying("look at", path) { Int(fstat(descriptor, &status)) }
+        try systemCall("look at", path) { fstat(descriptor, &status) }
         return Int(status.st_size)
     }
 
@@ -97,7 +93,7 @@ public final class OpenFile: Sendable {
         var bytes = [UInt8](repeating: 0, count: count)
         var filled = 0
         while filled < count {
-            let got = try retrying("read", path) {
+            let got = try systemCall("read", path) {
                 bytes.withUnsafeMutableBytes { buffer in
                     let rest = UnsafeMutableRawBufferPointer(rebasing: buffer[filled...])
                     return pread(descriptor, rest.baseAddress, rest.count, off_t(offset + filled))

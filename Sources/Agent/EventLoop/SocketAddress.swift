@@ -6,74 +6,75 @@ import CLibuv
 import Glibc
 
 /// A socket address in the form that system calls take.
-struct SocketAddress {
+package struct SocketAddress {
     private var storage = sockaddr_storage()
 
     /// - Throws: EINVAL if the host is not an IPv4 or IPv6 address.
-    init(_ endpoint: Endpoint, operation: String) throws(UVError) {
-        let result = withUnsafeMutablePointer(to: &storage) { pointer in
-            let raw = UnsafeMutableRawPointer(pointer)
-            return endpoint.host.contains(":")
-                ? uv_ip6_addr(
-                    endpoint.host, Int32(endpoint.port),
-                    raw.assumingMemoryBound(to: sockaddr_in6.self))
-                : uv_ip4_addr(
-                    endpoint.host, Int32(endpoint.port),
-                    raw.assumingMemoryBound(to: sockaddr_in.self))
-        }
+    package init(_ endpoint: Endpoint, operation: String) throws(UVError) {
+        let (host, port) = (endpoint.host, Int32(endpoint.port))
+        let result =
+            host.contains(":")
+            ? fill { uv_ip6_addr(host, port, $0) } : fill { uv_ip4_addr(host, port, $0) }
         try check(result, operation, endpoint.description)
     }
 
-    /// Reads an address from a system call; nil if the call fails.
-    init?(
-        reading read: (UnsafeMutablePointer<sockaddr>, UnsafeMutablePointer<Int32>) -> Int32
-    ) {
-        var length = Int32(MemoryLayout<sockaddr_storage>.size)
-        let result = withUnsafeMutablePointer(to: &storage) { pointer in
-            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { read($0, &length) }
+    /// - Throws: ENAMETOOLONG if the path of the Unix socket is longer than Linux allows.
+    package init(path: String, operation: String) throws(UVError) {
+        guard (1...107).contains(path.utf8.count) else {
+            throw UVError(errno: ENAMETOOLONG, operation: operation, subject: path)
         }
-        guard result >= 0 else { return nil }
+        storage.ss_family = sa_family_t(AF_UNIX)
+        _ = fill { (address: UnsafeMutablePointer<sockaddr_un>) in
+            withUnsafeMutableBytes(of: &address.pointee.sun_path) { $0.copyBytes(from: path.utf8) }
+            return 0
+        }
     }
 
-    func withPointer<Result>(_ body: (UnsafePointer<sockaddr>) -> Result) -> Result {
-        withUnsafePointer(to: storage) { pointer in
-            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1, body)
+    package var family: Int32 { Int32(storage.ss_family) }
+
+    /// The size of the largest of the three families. Linux accepts it for all of them.
+    private static let length = socklen_t(MemoryLayout<sockaddr_un>.size)
+
+    package func bind(_ socket: Int32) -> Int32 {
+        withPointer { Glibc.bind(socket, $0, Self.length) }
+    }
+
+    package func connect(_ socket: Int32) -> Int32 {
+        withPointer { Glibc.connect(socket, $0, Self.length) }
+    }
+
+    func withPointer(_ body: (UnsafePointer<sockaddr>) -> Int32) -> Int32 {
+        var copy = self
+        return copy.fill { (address: UnsafeMutablePointer<sockaddr>) in body(address) }
+    }
+
+    /// The local or the remote address of a socket; nil if it has none.
+    package static func endpoint(of socket: Int32, isRemote: Bool = false) -> Endpoint? {
+        var address = SocketAddress()
+        var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
+        let result = address.fill {
+            isRemote ? getpeername(socket, $0, &length) : getsockname(socket, $0, &length)
         }
+        return result == 0 ? address.endpoint : nil
     }
 
     /// The address as host and port; nil for families without them. An IPv4 address of an IPv6 socket is returned in
     /// its IPv4 form.
     var endpoint: Endpoint? {
-        switch Int32(storage.ss_family) {
-        case AF_INET:
-            withUnsafePointer(to: storage) { pointer in
-                pointer.withMemoryRebound(to: sockaddr_in.self, capacity: 1) { address in
-                    Endpoint(
-                        host: Self.text { uv_ip4_name(address, $0, $1) },
-                        port: UInt16(bigEndian: address.pointee.sin_port))
-                }
-            }
-        case AF_INET6:
-            withUnsafePointer(to: storage) { pointer in
-                pointer.withMemoryRebound(to: sockaddr_in6.self, capacity: 1) { address in
-                    let host = Self.text { uv_ip6_name(address, $0, $1) }
-                    let mapped = "::ffff:"
-                    let isMapped = host.hasPrefix(mapped) && host.contains(".")
-                    return Endpoint(
-                        host: isMapped ? String(host.dropFirst(mapped.count)) : host,
-                        port: UInt16(bigEndian: address.pointee.sin6_port))
-                }
-            }
-        default: nil
-        }
+        var text = [UInt8](repeating: 0, count: 64)
+        guard withPointer({ uv_ip_name($0, &text, 64) }) == 0 else { return nil }
+        var host = String(decoding: text.prefix { $0 != 0 }, as: UTF8.self)
+        if host.hasPrefix("::ffff:"), host.contains(".") { host.removeFirst("::ffff:".count) }
+        // sockaddr_in6 has its port at the same offset.
+        let port = withUnsafeBytes(of: storage) { $0.load(as: sockaddr_in.self).sin_port }
+        return Endpoint(host: host, port: UInt16(bigEndian: port))
     }
 
-    private static func text(
-        _ write: (UnsafeMutablePointer<CChar>?, Int) -> Int32
-    ) -> String {
-        withUnsafeTemporaryAllocation(of: CChar.self, capacity: 64) { buffer in
-            guard let base = buffer.baseAddress, write(base, buffer.count) == 0 else { return "" }
-            return String(cString: base)
+    private init() {}
+
+    private mutating func fill<Raw>(_ body: (UnsafeMutablePointer<Raw>) -> Int32) -> Int32 {
+        withUnsafeMutablePointer(to: &storage) {
+            body(UnsafeMutableRawPointer($0).assumingMemoryBound(to: Raw.self))
         }
     }
 }

@@ -17,7 +17,7 @@ public final class StreamConnection {
     public private(set) var closeReason: StreamCloseReason?
 
     let handle: Handle
-    private weak var loop: Loop?
+    private var loop: Loop? { handle.loop }
     private let isTCP: Bool
     private var onEvent: ((StreamEvent) -> Void)?
     private var isReading = false
@@ -32,7 +32,6 @@ public final class StreamConnection {
 
     /// Creates a stream that is not connected yet.
     init(_ loop: Loop, tcp: Bool, peerName: String) throws(UVError) {
-        self.loop = loop
         self.peerName = peerName
         isTCP = tcp
         handle =
@@ -81,8 +80,7 @@ public final class StreamConnection {
     private func dial(_ address: StreamAddress, from localHost: String?) throws(UVError) {
         let request = UnsafeMutablePointer<uv_connect_t>.allocate(capacity: 1)
         let onConnect: uv_connect_cb = { request, status in
-            let connection = Handle.owner(
-                of: request?.pointee.handle, as: StreamConnection.self)
+            let connection = Handle.owner(of: request?.pointee.handle, as: StreamConnection.self)
             request?.deallocate()
             connection?.connected(status: status)
         }
@@ -120,10 +118,7 @@ public final class StreamConnection {
 
     private func connected(status: Int32) {
         deadline = nil
-        guard status >= 0 else {
-            let error = UVError(code: status, operation: "connect to", subject: peerName)
-            return end(StreamCloseReason(error))
-        }
+        guard status >= 0 else { return fail(status, "connect to") }
         prepareTCP()
         resumeReading()
         onEvent?(.opened)
@@ -139,31 +134,22 @@ public final class StreamConnection {
     /// Closes the stream with ``StreamCloseReason/timedOut`` if the peer does not acknowledge sent bytes within this
     /// time. The default of the system is about a quarter of an hour.
     public func limitUnacknowledged(to limit: Duration) {
-        var descriptor: Int32 = -1
-        guard isTCP, let raw = handle.raw(as: uv_handle_t.self), uv_fileno(raw, &descriptor) == 0
-        else { return }
+        guard isTCP else { return }
         var milliseconds = CUnsignedInt(clamping: limit.millisecondsRoundedUp)
         setsockopt(
-            descriptor, Int32(IPPROTO_TCP), TCP_USER_TIMEOUT, &milliseconds,
+            handle.descriptor, Int32(IPPROTO_TCP), TCP_USER_TIMEOUT, &milliseconds,
             socklen_t(MemoryLayout<CUnsignedInt>.size))
     }
 
     // MARK: - Addresses
 
     /// The address of the other end; nil if the stream is not TCP or not connected.
-    public var peerEndpoint: Endpoint? { endpoint(uv_tcp_getpeername) }
+    public var peerEndpoint: Endpoint? {
+        SocketAddress.endpoint(of: handle.descriptor, isRemote: true)
+    }
 
     /// The local address; nil if the stream is not TCP or not connected.
-    public var localEndpoint: Endpoint? { endpoint(uv_tcp_getsockname) }
-
-    private func endpoint(
-        _ read: (
-            UnsafePointer<uv_tcp_t>?, UnsafeMutablePointer<sockaddr>?, UnsafeMutablePointer<Int32>?
-        ) -> Int32
-    ) -> Endpoint? {
-        guard isTCP, let raw = handle.raw(as: uv_tcp_t.self) else { return nil }
-        return SocketAddress { read(raw, $0, $1) }?.endpoint
-    }
+    public var localEndpoint: Endpoint? { SocketAddress.endpoint(of: handle.descriptor) }
 
     // MARK: - Reading
 
@@ -192,8 +178,7 @@ public final class StreamConnection {
             })
         if result < 0 {
             isReading = false
-            let error = UVError(code: result, operation: "read from", subject: peerName)
-            loop?.soon { [weak self] in self?.end(StreamCloseReason(error)) }
+            loop?.soon { [weak self] in self?.fail(result, "read from") }
         }
     }
 
@@ -208,8 +193,7 @@ public final class StreamConnection {
             onEvent?(.peerFinished)
             closeIfBothFinished()
         } else {
-            let error = UVError(code: Int32(count), operation: "read from", subject: peerName)
-            end(StreamCloseReason(error))
+            fail(Int32(count), "read from")
         }
     }
 
@@ -260,23 +244,18 @@ public final class StreamConnection {
         var buffer = uv_buf_init(
             (memory + header).assumingMemoryBound(to: CChar.self), UInt32(bytes.count))
         let result = uv_write(request, raw, &buffer, 1) { request, status in
-            let connection = Handle.owner(
-                of: request?.pointee.handle, as: StreamConnection.self)
+            let connection = Handle.owner(of: request?.pointee.handle, as: StreamConnection.self)
             UnsafeMutableRawPointer(request)?.deallocate()
             connection?.wrote(status: status)
         }
         if result < 0 {
             memory.deallocate()
-            let error = UVError(code: result, operation: "write to", subject: peerName)
-            loop?.soon { [weak self] in self?.end(StreamCloseReason(error)) }
+            loop?.soon { [weak self] in self?.fail(result, "write to") }
         }
     }
 
     private func wrote(status: Int32) {
-        guard status >= 0 else {
-            let error = UVError(code: status, operation: "write to", subject: peerName)
-            return end(StreamCloseReason(error))
-        }
+        guard status >= 0 else { return fail(status, "write to") }
         if writeWasRefused, queuedBytes <= writeLimitBytes / 2 {
             writeWasRefused = false
             onEvent?(.drained)
@@ -311,8 +290,7 @@ public final class StreamConnection {
         isFinished = true
         let request = UnsafeMutablePointer<uv_shutdown_t>.allocate(capacity: 1)
         let result = uv_shutdown(request, raw) { request, _ in
-            let connection = Handle.owner(
-                of: request?.pointee.handle, as: StreamConnection.self)
+            let connection = Handle.owner(of: request?.pointee.handle, as: StreamConnection.self)
             request?.deallocate()
             connection?.allIsWritten = true
             connection?.closeIfBothFinished()
@@ -337,9 +315,11 @@ public final class StreamConnection {
         deadline = nil
         handle.close()
         loop?.letGo(of: self)
-        let onEvent = onEvent
-        self.onEvent = nil
-        onEvent?(.closed(reason))
+        onEvent.take()?(.closed(reason))
+    }
+
+    private func fail(_ code: Int32, _ operation: String) {
+        end(StreamCloseReason(UVError(code: code, operation: operation, subject: peerName)))
     }
 }
 

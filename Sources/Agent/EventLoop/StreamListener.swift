@@ -10,8 +10,6 @@ public final class StreamListener {
     public let address: StreamAddress
 
     private let handle: Handle
-    private weak var loop: Loop?
-    private let isTCP: Bool
     private let onConnection: (StreamConnection) -> Void
 
     /// Listens on a TCP port. Port 0 lets the system choose one.
@@ -24,9 +22,7 @@ public final class StreamListener {
     public init(
         _ loop: Loop, on endpoint: Endpoint, onConnection: @escaping (StreamConnection) -> Void
     ) throws(UVError) {
-        self.loop = loop
         self.onConnection = onConnection
-        isTCP = true
         let local = try SocketAddress(endpoint, operation: "listen on")
         handle = try Handle(uv_tcp_t.self, loop: loop, "create a socket") { uv_tcp_init($0, $1) }
         guard let raw = handle.raw(as: uv_tcp_t.self) else {
@@ -35,7 +31,7 @@ public final class StreamListener {
         try check(
             local.withPointer { uv_tcp_bind(raw, $0, 0) }, "listen on", endpoint.description)
         try Self.listen(handle, name: endpoint.description)
-        let bound = SocketAddress { uv_tcp_getsockname(raw, $0, $1) }?.endpoint
+        let bound = SocketAddress.endpoint(of: handle.descriptor)
         address = .tcp(bound ?? endpoint)
         handle.owner = self
     }
@@ -52,9 +48,7 @@ public final class StreamListener {
         _ loop: Loop, onUnixPath path: String, permissions: UInt32,
         onConnection: @escaping (StreamConnection) -> Void
     ) throws(UVError) {
-        self.loop = loop
         self.onConnection = onConnection
-        isTCP = false
         address = .unix(path)
         handle = try Handle(uv_pipe_t.self, loop: loop, "create a socket") {
             uv_pipe_init($0, $1, 0)
@@ -63,9 +57,7 @@ public final class StreamListener {
             throw UVError(UV_ECANCELED, operation: "listen on", subject: path)
         }
         try check(uv_pipe_bind(raw, path), "listen on", path)
-        guard chmod(path, permissions) == 0 else {
-            throw UVError(errno: errno, operation: "set the permissions of", subject: path)
-        }
+        try systemCall("set the permissions of", path) { chmod(path, permissions) }
         try Self.listen(handle, name: path)
         handle.owner = self
     }
@@ -90,8 +82,9 @@ public final class StreamListener {
     }
 
     private func accept() {
-        guard let loop, let server = handle.raw(as: uv_stream_t.self),
-            let connection = try? StreamConnection(loop, tcp: isTCP, peerName: address.description),
+        guard let loop = handle.loop, let server = handle.raw(as: uv_stream_t.self),
+            let connection = try? StreamConnection(
+                loop, tcp: endpoint != nil, peerName: address.description),
             let client = connection.handle.raw(as: uv_stream_t.self),
             uv_accept(server, client) == 0
         else { return }

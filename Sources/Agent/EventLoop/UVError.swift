@@ -12,20 +12,13 @@ public struct UVError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The path or address of the operation. May be empty.
     public let subject: String
 
-    /// - Parameters:
-    ///   - code: a negative result of a libuv function.
-    ///   - operation: the operation as a verb phrase.
-    ///   - subject: the path or address.
     public init(code: Int32, operation: String, subject: String = "") {
         self.code = code
         self.operation = operation
         self.subject = subject
     }
 
-    /// - Parameters:
-    ///   - errno: the positive `errno` of a system call.
-    ///   - operation: the operation as a verb phrase.
-    ///   - subject: the path or address.
+    /// Takes the positive `errno` of a system call.
     public init(errno: Int32, operation: String, subject: String = "") {
         self.init(code: -errno, operation: operation, subject: subject)
     }

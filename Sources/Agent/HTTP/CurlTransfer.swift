@@ -28,7 +28,6 @@ final class CurlTransfer {
     private let bodyLimit: Int
     private let errorText: UnsafeMutablePointer<CChar>
     private var fields: UnsafeMutablePointer<curl_slist>?
-    private var status = 0
     private var headers = HTTPHeaders()
     private var headerBytes = 0
     private var body: [UInt8] = []
@@ -87,7 +86,6 @@ final class CurlTransfer {
         ccurl_set_long(easy, CURLOPT_FORBID_REUSE, 1)
         ccurl_set_close_on_exec(easy)
         ccurl_set_pointer(easy, CURLOPT_ERRORBUFFER, errorText)
-        ccurl_set_pointer(easy, CURLOPT_PRIVATE, context)
         ccurl_set_pointer(easy, CURLOPT_HEADERDATA, context)
         ccurl_set_pointer(easy, CURLOPT_WRITEDATA, context)
         ccurl_set_sink(easy, CURLOPT_HEADERFUNCTION) { bytes, size, count, context in
@@ -106,9 +104,6 @@ final class CurlTransfer {
             easy, CURLOPT_CONNECTTIMEOUT_MS, Self.milliseconds(request.connectTimeout))
         if let path = request.unixSocketPath {
             ccurl_set_string(easy, CURLOPT_UNIX_SOCKET_PATH, path)
-        }
-        if let address = request.localAddress {
-            ccurl_set_string(easy, CURLOPT_INTERFACE, "host!\(address)")
         }
         if request.method == .head {
             ccurl_set_long(easy, CURLOPT_NOBODY, 1)
@@ -160,19 +155,18 @@ final class CurlTransfer {
         guard head == nil else { return count }
         let raw = UnsafeRawBufferPointer(start: bytes, count: count)
         var line = Substring(decoding: raw, as: UTF8.self)
-        while line.last?.isNewline == true { line.removeLast() }
+        while line.last?.isWhitespace == true { line.removeLast() }
         if line.hasPrefix("HTTP/") {
             // A new head. The previous one was an interim response, such as 100.
             headers = HTTPHeaders()
-            status = line.split(separator: " ").dropFirst().first.flatMap { Int($0) } ?? 0
         } else if line.isEmpty {
+            let status = ccurl_get_long(easy, CURLINFO_RESPONSE_CODE)
             guard status >= 200 else { return count }
             head = HTTPResponseHead(status: HTTPStatus(status), headers: headers)
             onProgress?()
-            return count
         } else if let colon = line.firstIndex(of: ":") {
             let value = line[line.index(after: colon)...]
-            headers.append(String(line[..<colon]), trimmed(value))
+            headers.append(String(line[..<colon]), String(value.drop(while: \.isWhitespace)))
         }
         return count
     }
@@ -213,13 +207,4 @@ final class CurlTransfer {
         default: .other
         }
     }
-}
-
-@available(*, unavailable) extension CurlTransfer: Sendable {}
-
-private func trimmed(_ text: Substring) -> String {
-    let isSpace = { (character: Character) in character == " " || character == "\t" }
-    let front = text.drop(while: isSpace)
-    guard let last = front.lastIndex(where: { !isSpace($0) }) else { return "" }
-    return String(front[...last])
 }

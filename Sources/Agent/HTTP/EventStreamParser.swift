@@ -31,26 +31,14 @@ public struct EventStreamParser: Hashable, Sendable {
     /// - Throws: an error if an event exceeds the limit. The stream cannot be used any more then.
     public mutating func take(_ bytes: [UInt8]) throws(EventStreamError) -> [String] {
         var events: [String] = []
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            if skipsLineFeed {
-                skipsLineFeed = false
-                if rest.first == Self.lineFeed {
-                    rest.removeFirst()
-                    continue
-                }
+        for byte in bytes {
+            defer { skipsLineFeed = byte == Self.carriage }
+            switch byte {
+            case Self.lineFeed where skipsLineFeed: continue
+            case Self.lineFeed, Self.carriage: if let event = endLine() { events.append(event) }
+            case _ where line.count + (data?.count ?? 0) < limitBytes: line.append(byte)
+            default: throw EventStreamError(limitBytes: limitBytes)
             }
-            guard let end = rest.firstIndex(where: { $0 == Self.lineFeed || $0 == Self.carriage })
-            else {
-                line += rest
-                try check()
-                break
-            }
-            line += rest[..<end]
-            try check()
-            skipsLineFeed = rest[end] == Self.carriage
-            rest = rest[(end + 1)...]
-            if let event = endLine() { events.append(event) }
         }
         return events
     }
@@ -58,12 +46,6 @@ public struct EventStreamParser: Hashable, Sendable {
     private static let lineFeed = UInt8(ascii: "\n")
     private static let carriage = UInt8(ascii: "\r")
     private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
-
-    private func check() throws(EventStreamError) {
-        guard line.count + (data?.count ?? 0) <= limitBytes else {
-            throw EventStreamError(limitBytes: limitBytes)
-        }
-    }
 
     /// - Returns: the data of the event, if the line is empty and ends one.
     private mutating func endLine() -> String? {

@@ -29,7 +29,7 @@ public final class HTTPClient {
         _ request: HTTPClientRequest, completion: @escaping Completion
     ) -> HTTPCall {
         let transfer = CurlTransfer(request, isStreamed: false)
-        return multi.start(HTTPCall(transfer, multi) { completion($0) })
+        return multi.start(HTTPCall(transfer, multi, completion: completion))
     }
 
     /// Sends a request and delivers the response as it arrives.
@@ -45,7 +45,7 @@ public final class HTTPClient {
         onBody: @escaping ([UInt8]) -> Void, completion: @escaping Completion
     ) -> HTTPCall {
         let transfer = CurlTransfer(request, isStreamed: true)
-        let call = HTTPCall(transfer, multi) { completion($0) }
+        let call = HTTPCall(transfer, multi, completion: completion)
         call.onHead = onHead
         call.onBody = onBody
         return multi.start(call)
@@ -83,9 +83,7 @@ public final class HTTPCall {
     /// Delivers the received part of a streamed response.
     func deliver() {
         guard onBody != nil, let head = transfer.head else { return }
-        let onHead = onHead
-        self.onHead = nil
-        onHead?(head)
+        onHead.take()?(head)
         // The callback may have cancelled the call.
         guard let onBody else { return }
         let piece = transfer.takeBody()
@@ -181,14 +179,12 @@ final class CurlMulti {
     }
 
     private func watch(_ socket: curl_socket_t, _ what: Int32) {
-        let flags: UInt32? =
-            switch what {
-            case CURL_POLL_IN: SocketSet.readable
-            case CURL_POLL_OUT: SocketSet.writable
-            case CURL_POLL_INOUT: SocketSet.readable | SocketSet.writable
-            default: nil
-            }
-        guard let flags else { return sockets.forget(socket) }
+        guard what != CURL_POLL_REMOVE, what != CURL_POLL_NONE else {
+            return sockets.forget(socket)
+        }
+        var flags: UInt32 = 0
+        if what & CURL_POLL_IN != 0 { flags |= SocketSet.readable }
+        if what & CURL_POLL_OUT != 0 { flags |= SocketSet.writable }
         sockets.watch(socket, for: flags, token: UInt64(socket))
     }
 
@@ -206,19 +202,13 @@ final class CurlMulti {
         guard let raw else { return }
         var running: Int32 = 0
         curl_multi_socket_action(raw, socket, flags, &running)
-        deliver()
-    }
-
-    private func deliver() {
         while !touched.isEmpty { touched.removeFirst().deliver() }
         var code = CURLE_OK
         // A callback may close the client, so `raw` is checked each time.
-        while let raw, let easy = ccurl_multi_next_finished(raw, &code) {
+        while let raw = self.raw, let easy = ccurl_multi_next_finished(raw, &code) {
             guard let call = calls[easy] else { continue }
             remove(call)
             call.complete(code)
         }
     }
 }
-
-@available(*, unavailable) extension CurlMulti: Sendable {}

@@ -16,8 +16,6 @@ public struct HTTPClientRequest: Sendable {
     public var responseLimitBytes = 16 << 20
     /// The Unix socket to connect to. The host of the URL is then only sent as `Host`.
     public var unixSocketPath: String?
-    /// The local IP address to connect from.
-    public var localAddress: String?
 
     public init(
         _ method: HTTPMethod = .get, _ url: String, headers: HTTPHeaders = [:],
@@ -67,13 +65,6 @@ public struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertibl
     public let url: String
     /// curl's error message.
     public let detail: String
-
-    public init(cause: Cause, method: HTTPMethod, url: String, detail: String) {
-        self.cause = cause
-        self.method = method
-        self.url = url
-        self.detail = detail
-    }
 
     public var description: String {
         let what =

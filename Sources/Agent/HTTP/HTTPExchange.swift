@@ -15,11 +15,6 @@ final class HTTPExchange {
         case receiving, waiting, sending, ended
     }
 
-    private enum Answer {
-        case whole(HTTPResponse)
-        case stream(HTTPStatus, HTTPHeaders)
-    }
-
     /// How many bytes of an oversized body are read and dropped. A client first sends and then reads, so this lets it
     /// receive the reason of the refusal (RFC 9112 §9.6).
     private static let discardLimit = 16 << 20
@@ -35,14 +30,15 @@ final class HTTPExchange {
     private let method: String
     private let path: String
     private var phase = Phase.receiving
-    private var answer: Answer?
+    private var answer: HTTPResponse?
+    /// Whether the body of the answer comes in pieces.
+    private var isStreamed = false
     private var isSuspended = false
     private var isAborted = false
     private var body: [UInt8] = []
     private var bodyBytesSeen = 0
-    private var outgoing: [UInt8] = []
-    private var outgoingOffset = 0
-    private var isFinished = false
+    private var outgoing: ArraySlice<UInt8> = []
+    private(set) var isFinished = false
 
     init(daemon: HTTPDaemon, connection: OpaquePointer, method: String, path: String) {
         self.daemon = daemon
@@ -64,7 +60,7 @@ final class HTTPExchange {
         guard declared > daemon.limits.bodyBytes, waitsForConsent || isHopeless else {
             return .YES
         }
-        answer = .whole(contentTooLarge)
+        answer = contentTooLarge
         return queueAnswer()
     }
 
@@ -97,18 +93,14 @@ final class HTTPExchange {
     /// - Returns: the number of bytes written, or an end code of libmicrohttpd.
     func read(into buffer: UnsafeMutableRawBufferPointer) -> Int {
         guard !isAborted else { return cmicrohttpd_end_with_error() }
-        let count = min(buffer.count, outgoing.count - outgoingOffset)
+        let count = min(buffer.count, outgoing.count)
         guard count > 0 else {
             guard !isFinished else { return cmicrohttpd_end_of_stream() }
             suspend()
             return 0
         }
-        buffer.copyBytes(from: outgoing[outgoingOffset..<outgoingOffset + count])
-        outgoingOffset += count
-        if outgoingOffset == outgoing.count {
-            outgoing.removeAll(keepingCapacity: true)
-            outgoingOffset = 0
-        }
+        buffer.copyBytes(from: outgoing.prefix(count))
+        outgoing.removeFirst(count)
         return count
     }
 
@@ -117,25 +109,13 @@ final class HTTPExchange {
         if isSuspended { daemon.endWatch(of: self) }
         isSuspended = false
         phase = .ended
-        let isComplete: Bool
-        switch answer {
-        case .whole: isComplete = true
-        case .stream: isComplete = isFinished && outgoing.isEmpty
-        case nil: isComplete = false
-        }
-        let onClosed = onClosed
-        self.onClosed = nil
+        let isComplete = isStreamed ? isFinished && outgoing.isEmpty : answer != nil
+        let onClosed = onClosed.take()
         outgoing = []
         if !isComplete { onClosed?() }
     }
 
     // MARK: - Called by the daemon
-
-    /// The client closed its side while the connection was suspended. A client that only half-closes also counts as
-    /// gone, as in most servers. The two cannot be distinguished until something is sent.
-    func peerLeft() {
-        abort()
-    }
 
     /// Resumes the connection.
     func wake() {
@@ -152,15 +132,10 @@ final class HTTPExchange {
 
     var isAnswered: Bool { answer != nil }
 
-    func respond(_ response: HTTPResponse) {
+    func respond(_ response: HTTPResponse, isStreamed: Bool = false) {
         invariant(answer == nil, "a request for \(path) was answered twice")
-        answer = .whole(response)
-        wake()
-    }
-
-    func startStream(_ status: HTTPStatus, _ headers: HTTPHeaders) {
-        invariant(answer == nil, "a request for \(path) was answered twice")
-        answer = .stream(status, headers)
+        answer = response
+        self.isStreamed = isStreamed
         wake()
     }
 
@@ -168,13 +143,9 @@ final class HTTPExchange {
     func write(_ bytes: [UInt8]) -> Bool {
         invariant(!isFinished, "written to the finished stream of \(path)")
         guard !isEnded else { return false }
-        guard outgoing.count - outgoingOffset + bytes.count <= daemon.limits.streamBytes else {
+        guard outgoing.count + bytes.count <= daemon.limits.streamBytes else {
             abort()
             return false
-        }
-        if outgoingOffset > daemon.limits.streamBytes {
-            outgoing.removeFirst(outgoingOffset)
-            outgoingOffset = 0
         }
         outgoing.append(contentsOf: bytes)
         wake()
@@ -197,15 +168,16 @@ final class HTTPExchange {
 
     private func handle() {
         guard bodyBytesSeen <= daemon.limits.bodyBytes else {
-            answer = .whole(contentTooLarge)
+            answer = contentTooLarge
             return
         }
         guard let method = HTTPMethod(rawValue: method) else {
-            answer = .whole(.text("method \(method) is not known here\n", status: .notImplemented))
+            answer = .text("method \(method) is not known here\n", status: .notImplemented)
             return
         }
         let request = HTTPRequest(
-            method: method, path: path, query: query(), headers: headers(), body: body)
+            method: method, path: path, query: values(of: .GET_ARGUMENT_KIND), headers: headers(),
+            body: body)
         body = []
         daemon.handler?(request, HTTPResponder(self))
     }
@@ -219,27 +191,18 @@ final class HTTPExchange {
     private func queueAnswer() -> MHD_Result {
         guard let answer else { return .NO }
         phase = .sending
-        switch answer {
-        case .whole(let response):
-            let raw = response.body.withUnsafeBytes {
-                cmicrohttpd_response($0.baseAddress, $0.count)
-            }
-            return queue(raw, response.status, response.headers)
-        case .stream(let status, let headers):
-            let raw = cmicrohttpd_streamed_response(
-                Self.streamBlockBytes, readStream, Unmanaged.passUnretained(self).toOpaque())
-            return queue(raw, status, headers)
-        }
-    }
-
-    private func queue(
-        _ raw: OpaquePointer?, _ status: HTTPStatus, _ headers: HTTPHeaders
-    ) -> MHD_Result {
+        let context = Unmanaged.passUnretained(self).toOpaque()
+        let raw =
+            isStreamed
+            ? cmicrohttpd_streamed_response(Self.streamBlockBytes, readStream, context)
+            : cmicrohttpd_response(answer.body, answer.body.count)
         guard let raw else { return .NO }
         defer { MHD_destroy_response(raw) }
         // libmicrohttpd refuses the fields that it sets itself, such as Content-Length.
-        for field in headers.fields { _ = MHD_add_response_header(raw, field.name, field.value) }
-        return MHD_queue_response(connection, UInt32(clamping: status.code), raw)
+        for field in answer.headers.fields {
+            _ = MHD_add_response_header(raw, field.name, field.value)
+        }
+        return MHD_queue_response(connection, UInt32(clamping: answer.status.code), raw)
     }
 
     private var contentTooLarge: HTTPResponse {
@@ -252,10 +215,6 @@ final class HTTPExchange {
         var headers = HTTPHeaders()
         for (name, value) in values(of: .HEADER_KIND) { headers.append(name, value) }
         return headers
-    }
-
-    private func query() -> [(name: String, value: String)] {
-        values(of: .GET_ARGUMENT_KIND)
     }
 
     private func values(of kind: MHD_ValueKind) -> [(name: String, value: String)] {
@@ -272,8 +231,6 @@ final class HTTPExchange {
         return values
     }
 }
-
-@available(*, unavailable) extension HTTPExchange: Sendable {}
 
 private func text(_ start: UnsafePointer<CChar>?, _ count: Int) -> String {
     String(

@@ -3,33 +3,19 @@
 
 /// The header fields of a request or response, in order.
 public struct HTTPHeaders: Sendable {
-    /// One field.
-    public struct Field: Hashable, Sendable {
-        public let name: String
-        public let value: String
-    }
-
-    public private(set) var fields: [Field] = []
+    private(set) var fields: [(name: String, value: String)] = []
 
     public init() {}
 
     /// The value of the first field with that name.
     public subscript(name: String) -> String? {
-        fields.first { Self.isSame($0.name, name) }?.value
+        fields.first { $0.name.lowercased() == name.lowercased() }?.value
     }
 
     /// Appends a field. Line breaks and other control characters become spaces, so that a value cannot inject another
     /// field.
     public mutating func append(_ name: String, _ value: String) {
-        fields.append(Field(name: Self.clean(name), value: Self.clean(value)))
-    }
-
-    private static func isSame(_ left: String, _ right: String) -> Bool {
-        left.utf8.elementsEqual(right.utf8) { lowercase($0) == lowercase($1) }
-    }
-
-    private static func lowercase(_ byte: UInt8) -> UInt8 {
-        (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte) ? byte + 0x20 : byte
+        fields.append((name: Self.clean(name), value: Self.clean(value)))
     }
 
     private static func clean(_ text: String) -> String {

@@ -22,7 +22,7 @@ public final class HTTPResponder {
 
     /// Starts a response whose body is written in pieces. The head is sent at once.
     public func stream(_ status: HTTPStatus = .ok, headers: HTTPHeaders = [:]) -> HTTPStream {
-        exchange.startStream(status, headers)
+        exchange.respond(HTTPResponse(status, headers: headers), isStreamed: true)
         return HTTPStream(exchange)
     }
 
@@ -38,14 +38,13 @@ public final class HTTPResponder {
 /// connection is closed abruptly, so the client notices that the body is incomplete.
 public final class HTTPStream {
     private let exchange: HTTPExchange
-    private var isFinished = false
 
     init(_ exchange: HTTPExchange) {
         self.exchange = exchange
     }
 
     deinit {
-        if !isFinished { exchange.abort() }
+        if !exchange.isFinished { exchange.abort() }
     }
 
     /// Queues bytes for the client.
@@ -64,8 +63,6 @@ public final class HTTPStream {
 
     /// Ends the body after everything that was written.
     public func finish() {
-        guard !isFinished else { return }
-        isFinished = true
         exchange.finishStream()
     }
 

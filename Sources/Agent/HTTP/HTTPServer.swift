@@ -47,10 +47,10 @@ public final class HTTPServer {
     }
 
     /// The address, with the port that the system chose; nil for a Unix socket.
-    public var boundEndpoint: Endpoint? { daemon.endpoint }
+    public var boundEndpoint: Endpoint? { daemon.listening.endpoint }
 
     /// Whether the path of a Unix socket still leads to this server.
-    public var isInPlace: Bool { daemon.isInPlace }
+    public var isInPlace: Bool { daemon.listening.isInPlace }
 
     /// Stops listening, closes all connections, and removes the file of a Unix socket. If a handler calls this, it
     /// takes effect after the handler has returned.
@@ -66,9 +66,8 @@ final class HTTPDaemon {
     let limits: HTTPServerLimits
     /// nil once closed. The handler may hold responders, which in turn hold this object.
     private(set) var handler: HTTPServer.Handler?
-    let endpoint: Endpoint?
+    let listening: ListeningSocket
 
-    private let file: SocketFile?
     private let sockets: SocketSet
     private var raw: OpaquePointer?
     private var keptAlive: HTTPDaemon?
@@ -88,9 +87,7 @@ final class HTTPDaemon {
         self.limits = limits
         self.handler = handler
         sockets = try SocketSet(loop: loop)
-        let listening = try ListeningSocket(address)
-        endpoint = listening.endpoint
-        file = listening.file
+        listening = try ListeningSocket(address)
         var options = cmicrohttpd_options(
             listening_socket: listening.descriptor,
             connection_memory_bytes: limits.headerBytes,
@@ -102,7 +99,7 @@ final class HTTPDaemon {
         guard let raw else {
             let number = errno
             Glibc.close(listening.descriptor)
-            file?.remove()
+            listening.removeFile()
             throw UVError(
                 errno: number == 0 ? ENOMEM : number, operation: "start an HTTP server on",
                 subject: address.description)
@@ -113,8 +110,6 @@ final class HTTPDaemon {
         sockets.onEvents = { [weak self] in self?.dispatch($0) }
         sockets.onTimeout = { [weak self] in self?.service() }
     }
-
-    var isInPlace: Bool { file?.isInPlace ?? true }
 
     func close() {
         isClosing = true
@@ -128,7 +123,7 @@ final class HTTPDaemon {
         for exchange in suspended.values.sorted(by: { $0.token < $1.token }) { exchange.wake() }
         MHD_stop_daemon(raw)
         sockets.close()
-        file?.remove()
+        listening.removeFile()
         handler = nil
         keptAlive = nil
     }
@@ -138,7 +133,9 @@ final class HTTPDaemon {
             if event.token == Self.daemonToken {
                 service()
             } else {
-                suspended[event.token]?.peerLeft()
+                // A client that only half-closes also counts as gone, as in most servers. The two cannot be
+                // distinguished until something is sent.
+                suspended[event.token]?.abort()
             }
         }
     }
@@ -184,8 +181,6 @@ final class HTTPDaemon {
         sockets.forget(exchange.socket)
     }
 }
-
-@available(*, unavailable) extension HTTPDaemon: Sendable {}
 
 /// libmicrohttpd calls this after the headers of a request, for each piece of its body, at the end of the body, and
 /// again whenever a connection without a response is resumed.

@@ -34,9 +34,8 @@ final class SocketSet {
     /// - Throws: an error if the process or the system has no descriptors left.
     init(loop: Loop) throws(UVError) {
         self.loop = loop
-        descriptor = epoll_create1(Int32(EPOLL_CLOEXEC))
-        guard descriptor >= 0 else {
-            throw UVError(errno: errno, operation: "create an epoll set")
+        descriptor = try systemCall("create an epoll set", "") {
+            epoll_create1(Int32(EPOLL_CLOEXEC))
         }
         let watcher = try PollWatcher(loop, descriptor: descriptor)
         self.watcher = watcher
@@ -97,5 +96,3 @@ final class SocketSet {
         if !events.isEmpty { onEvents?(events) }
     }
 }
-
-@available(*, unavailable) extension SocketSet: Sendable {}

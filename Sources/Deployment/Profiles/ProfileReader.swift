@@ -57,7 +57,7 @@ extension YAMLReader {
 
     private func readPublication() -> Publication? {
         let names = ["heading", "category", "deploy_mode", "dataset", "tpot", "configuration"]
-        guard let texts = texts(names), fields(names)?["tpot"]?.duration() != nil else {
+        guard fields(names)?.required("tpot")?.duration() != nil, let texts = texts(names) else {
             return nil
         }
         return Publication(

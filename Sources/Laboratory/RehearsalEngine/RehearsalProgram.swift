@@ -22,10 +22,12 @@ public enum RehearsalProgram {
         }
         do {
             let (module, argv) = try PythonCommand.split(arguments)
+            let loop = try Loop()
+            defer { loop.close() }
             switch module {
-            case PythonCommand.engine: return try runEngine(argv, environment)
-            case PythonCommand.router: return try runRouter(argv)
-            case PythonCommand.store: return try runStore(environment)
+            case PythonCommand.engine: return try runEngine(loop, argv, environment)
+            case PythonCommand.router: return try runRouter(loop, argv)
+            case PythonCommand.store: return try runStore(loop, environment)
             default:
                 writeLine("/usr/bin/python3: No module named \(module) in the rehearsal")
                 return 1
@@ -40,23 +42,25 @@ public enum RehearsalProgram {
     }
 
     private static func runEngine(
-        _ argv: [String], _ environment: [String: String]
+        _ loop: Loop, _ argv: [String], _ environment: [String: String]
     ) throws -> Int32 {
-        let loop = try Loop()
-        defer { loop.close() }
         var exit: EngineInstance.Exit?
-        let schedulers = SchedulerChildren()
+        // These processes represent SGLang's schedulers. They compute nothing, but they have the same titles, and they
+        // end with the main process.
+        var schedulers: [(title: String, pid: Int32)] = []
         let engine = try EngineInstance(
             loop, argv: argv, environment: environment, output: writeLine,
             spawn: { LeftoverChild.spawn($0, on: loop) },
-            startSchedulers: schedulers.start,
+            startSchedulers: { schedulers = $0.map { ($0, csystem_titled_child($0)) } },
             exit: {
                 exit = $0
                 loop.stop()
             })
         let terminating = try SignalWatcher(loop, signal: SIGTERM) { engine.terminate() }
         let reaping = try SignalWatcher(loop, signal: SIGCHLD) {
-            for title in schedulers.takeEnded() { engine.schedulerEnded(title) }
+            for (title, pid) in schedulers where pid > 0 && waitpid(pid, nil, WNOHANG) == pid {
+                engine.schedulerEnded(title)
+            }
         }
         engine.start()
         if exit == nil { loop.run() }
@@ -69,9 +73,7 @@ public enum RehearsalProgram {
         }
     }
 
-    private static func runRouter(_ argv: [String]) throws -> Int32 {
-        let loop = try Loop()
-        defer { loop.close() }
+    private static func runRouter(_ loop: Loop, _ argv: [String]) throws -> Int32 {
         var code: Int32?
         let router = try RehearsalRouter(loop, argv: argv, output: writeLine) {
             code = $0
@@ -85,16 +87,14 @@ public enum RehearsalProgram {
     }
 
     /// Runs MemFabric's store as a separate process until SIGTERM.
-    private static func runStore(_ environment: [String: String]) throws -> Int32 {
+    private static func runStore(_ loop: Loop, _ environment: [String: String]) throws -> Int32 {
         let name = "ASCEND_MF_STORE_URL"
         let url = environment[name] ?? ""
         guard let endpoint = Endpoint(url: url, scheme: "tcp") else {
             writeLine("\(name) is '\(url)', not tcp://host:port")
             return 1
         }
-        let loop = try Loop()
-        defer { loop.close() }
-        let store = try TransferStore(loop, on: endpoint)
+        let store = try openTransferStore(loop, on: endpoint)
         writeLine("transfer store listens on \(endpoint)")
         let terminating = try SignalWatcher(loop, signal: SIGTERM) { loop.stop() }
         loop.run()
@@ -162,25 +162,3 @@ enum LeftoverChild {
         return 0
     }
 }
-
-/// Processes that represent SGLang's schedulers. They compute nothing, because the main process does all the work. But
-/// they have the same titles, and they end with the main process. As in SGLang, the main process often does not notice
-/// that one has ended.
-private final class SchedulerChildren {
-    private var titles: [Int32: String] = [:]
-
-    func start(_ titles: [String]) {
-        for title in titles {
-            let child = csystem_titled_child(title)
-            if child > 0 { self.titles[child] = title }
-        }
-    }
-
-    /// The titles of the processes that have ended since the last call.
-    func takeEnded() -> [String] {
-        let ended = titles.keys.sorted().filter { waitpid($0, nil, WNOHANG) == $0 }
-        return ended.compactMap { titles.removeValue(forKey: $0) }
-    }
-}
-
-@available(*, unavailable) extension SchedulerChildren: Sendable {}

@@ -1,35 +1,33 @@
 // The arguments of `python3 -m sglang.launch_server` that define an engine instance: sizes, ranks, addresses, ports and
 // role. Rules and defaults are those of SGLang 0.5.12 (srt/server_args.py). All other arguments have no effect here.
 
-public import Base
+import Base
 import Profiles
 
 /// The arguments of one engine process.
 public struct EngineArguments: Hashable, Sendable {
-    public let modelPath: String
-    public let servedModelName: String
-    public let host: String
-    public let port: UInt16
-    public let role: Role
-    public let tensorParallel: Int
-    public let pipelineParallel: Int
-    public let dataParallel: Int
-    public let expertParallel: Int
-    public let attentionContextParallel: Int
+    let modelPath: String
+    let servedModelName: String
+    let host: String
+    let port: UInt16
+    /// The role and the sizes. The addresses of the nodes are empty.
+    let shape: WorldShape
     /// Whether data parallel attention is active. SGLang ignores the flag if `--dp-size` is 1.
-    public let usesDataParallelAttention: Bool
-    public let nodeCount: Int
-    public let nodeRank: Int
+    let usesDataParallelAttention: Bool
+    let nodeRank: Int
     /// Nil if the flag is missing.
-    public let distInit: Endpoint?
+    let distInit: Endpoint?
     /// How long the ranks wait for each other at the start.
-    public let distTimeout: Duration
-    public let bootstrapPort: UInt16
+    let distTimeout: Duration
+    let bootstrapPort: UInt16
     /// Whether MemFabric transfers the KV cache. It needs the transfer store.
     let usesTransferStore: Bool
-    public let contextLength: Int
+    let contextLength: Int
     /// The other flags.
     let flags: FlagList
+
+    var role: Role { shape.role }
+    var nodeCount: Int { shape.nodes.count }
 
     /// Parses a whole published command: `python3 -m sglang.launch_server …`.
     /// - Throws: ``ArgumentError``, also if the command starts another module.
@@ -46,7 +44,7 @@ public struct EngineArguments: Hashable, Sendable {
     ///   - version: the version of SGLang to imitate, such as `0.5.23`. Nil accepts the arguments of any known version.
     /// - Throws: ``ArgumentError`` with the exit code of SGLang.
     public init(parsing argv: [String], as version: String? = nil) throws(ArgumentError) {
-        let flags = try FlagList(parsing: argv)
+        flags = try FlagList(parsing: argv)
         let known = CommandGrammar.engines.filter {
             version == nil || $0.version.description == version
         }
@@ -55,35 +53,27 @@ public struct EngineArguments: Hashable, Sendable {
             throw .check("GLM_REHEARSAL_SGLANG is '\(version ?? "")'; known are \(all)")
         }
         try flags.check(by: known)
-        self.flags = flags
-        guard let modelPath = try flags.text(["--model-path", "--model"]) else {
+        guard let modelPath = try flags.text("--model-path/--model") else {
             throw .usage("the following arguments are required: --model-path/--model")
         }
         self.modelPath = modelPath
-        servedModelName = try flags.text(["--served-model-name"]) ?? modelPath
-        host = try flags.text(["--host"]) ?? "127.0.0.1"
-        port = try flags.port(["--port"]) ?? 30000
-        role = try Self.role(flags)
-        let tensorParallel = try flags.size(["--tp-size", "--tensor-parallel-size", "--tp"])
-        self.tensorParallel = tensorParallel
-        pipelineParallel = try flags.size(["--pp-size", "--pipeline-parallel-size", "--pp"])
-        dataParallel = try flags.size(["--dp-size", "--data-parallel-size", "--dp"])
-        let expertParallel = try flags.size(["--ep-size", "--expert-parallel-size", "--ep"])
-        // DeepEP's all-to-all uses the whole tensor parallel group.
-        let isDeepEP = try flags.text(["--moe-a2a-backend"]) == "deepep"
-        self.expertParallel = isDeepEP ? tensorParallel : expertParallel
-        attentionContextParallel = try flags.size([
-            "--attn-cp-size", "--attention-context-parallel-size",
-        ])
-        usesDataParallelAttention = flags.has("--enable-dp-attention") && dataParallel > 1
-        nodeCount = try flags.size(["--nnodes"])
-        nodeRank = try flags.integer(["--node-rank"]) ?? 0
-        distInit = try flags.endpoint(["--dist-init-addr", "--nccl-init-addr"])
-        distTimeout = .seconds(try flags.integer(["--dist-timeout"]) ?? 1800)
-        bootstrapPort = try flags.port(["--disaggregation-bootstrap-port"]) ?? 8998
-        let backend = try flags.text(["--disaggregation-transfer-backend"])
-        usesTransferStore = role != .mixed && backend == "ascend"
-        contextLength = try flags.integer(["--context-length"]) ?? 202_752
+        servedModelName = try flags.text("--served-model-name") ?? modelPath
+        host = try flags.text("--host") ?? "127.0.0.1"
+        port = try flags.port("--port") ?? 30000
+        let shape = try WorldShape(flags)
+        self.shape = shape
+        usesDataParallelAttention = flags.has("--enable-dp-attention") && shape.dataParallel > 1
+        nodeRank = try flags.integer("--node-rank") ?? 0
+        distInit = try flags.text("--dist-init-addr/--nccl-init-addr").map {
+            text throws(ArgumentError) in
+            if let endpoint = Endpoint(parsing: text) { return endpoint }
+            throw .check("--dist-init-addr '\(text)' is not an address and a port")
+        }
+        distTimeout = .seconds(try flags.integer("--dist-timeout") ?? 1800)
+        bootstrapPort = try flags.port("--disaggregation-bootstrap-port") ?? 8998
+        let backend = try flags.text("--disaggregation-transfer-backend")
+        usesTransferStore = shape.role != .mixed && backend == "ascend"
+        contextLength = try flags.integer("--context-length") ?? 202_752
         try check()
     }
 
@@ -98,22 +88,23 @@ public struct EngineArguments: Hashable, Sendable {
         return Endpoint(host: host, port: shifted)
     }
 
-    private static func role(_ flags: FlagList) throws(ArgumentError) -> Role {
-        let modes = ["null", "prefill", "decode"]
-        let mode = try flags.choice(["--disaggregation-mode"], of: modes)
-        return mode.flatMap(Role.init(rawValue:)) ?? .mixed
+    /// The additional ports of rank 0 with data parallel attention. If P is the dist-init port, these are P+1 to P+5 for
+    /// its processes and, with several nodes, P+13 for distributing worker ports.
+    var internalPorts: [Endpoint] {
+        guard usesDataParallelAttention, nodeRank == 0, let base = meetingPoint else { return [] }
+        let offsets = [1, 2, 3, 4, 5] + (nodeCount > 1 ? [13] : [])
+        return offsets.compactMap { offset in
+            UInt16(exactly: Int(base.port) + offset).map { Endpoint(host: base.host, port: $0) }
+        }
     }
 
     private func check() throws(ArgumentError) {
-        guard (tensorParallel * pipelineParallel).isMultiple(of: nodeCount) else {
-            throw .check("tp_size * pp_size must be divisible by number of nodes")
-        }
-        guard dataParallel == 1 || nodeCount == 1 || usesDataParallelAttention else {
+        guard shape.dataParallel == 1 || nodeCount == 1 || usesDataParallelAttention else {
             throw .check("multi-node data parallel is not supported unless dp attention!")
         }
         if usesDataParallelAttention {
-            let groups = dataParallel * attentionContextParallel
-            guard tensorParallel.isMultiple(of: groups) else {
+            let groups = shape.dataParallel * shape.attentionContextParallel
+            guard shape.tensorParallel.isMultiple(of: groups) else {
                 throw .check("tp_size must be divisible by dp_size * attn_cp_size (\(groups))")
             }
             // This is SGLang's error message if --dist-init-addr is missing.
@@ -122,23 +113,5 @@ public struct EngineArguments: Hashable, Sendable {
         guard !servedModelName.contains(":") else {
             throw .check("served_model_name cannot contain a colon (':') character")
         }
-    }
-}
-
-extension FlagList {
-    fileprivate func size(_ names: [String]) throws(ArgumentError) -> Int {
-        let value = try integer(names) ?? 1
-        guard (1...4096).contains(value) else {
-            throw .check("\(names[0]) must be from 1 to 4096, not \(value)")
-        }
-        return value
-    }
-
-    fileprivate func endpoint(_ names: [String]) throws(ArgumentError) -> Endpoint? {
-        guard let text = try text(names) else { return nil }
-        guard let endpoint = Endpoint(parsing: text) else {
-            throw .check("\(names[0]) '\(text)' is not an address and a port")
-        }
-        return endpoint
     }
 }

@@ -7,8 +7,7 @@ import Base
 /// The address of one engine in the router's list.
 struct WorkerAddress: Hashable, Sendable {
     let kind: WorkerKind
-    /// `http://host:port`, without a slash at the end.
-    let url: String
+    let endpoint: Endpoint
     /// Only for prefill. Nil if the command line does not contain it.
     let bootstrapPort: UInt16?
 
@@ -18,12 +17,11 @@ struct WorkerAddress: Hashable, Sendable {
             throw .check("worker URL '\(url)' is not http://host:port")
         }
         self.kind = kind
-        self.url = "http://\(endpoint)"
+        self.endpoint = endpoint
         self.bootstrapPort = bootstrapPort
     }
 
-    /// The host from which decode fetches the prompt.
-    var host: String { Endpoint(url: url, scheme: "http")?.host ?? "" }
+    var url: String { "http://\(endpoint)" }
 }
 
 enum WorkerKind: String, Hashable, Sendable {
@@ -33,7 +31,7 @@ enum WorkerKind: String, Hashable, Sendable {
 struct RouterArguments: Hashable, Sendable {
     let listen: Endpoint
     let isDisaggregated: Bool
-    let workers: [WorkerAddress]
+    private(set) var workers: [WorkerAddress] = []
     let startupTimeout: Duration
     let requestTimeout: Duration
 
@@ -43,50 +41,32 @@ struct RouterArguments: Hashable, Sendable {
         let flags = try FlagList(parsing: argv)
         isDisaggregated = flags.has("--pd-disaggregation")
         listen = Endpoint(
-            host: try flags.text(["--host"]) ?? "0.0.0.0",
-            port: try flags.port(["--port"]) ?? 30000)
+            host: try flags.text("--host") ?? "0.0.0.0",
+            port: try flags.port("--port") ?? 30000)
         let policies = ["random", "round_robin", "cache_aware", "power_of_two", "manual", "bucket"]
         for name in ["--policy", "--prefill-policy", "--decode-policy"] {
-            _ = try flags.choice([name], of: policies)
+            _ = try flags.choice(name, of: policies)
         }
-        startupTimeout = .seconds(try flags.integer(["--worker-startup-timeout-secs"]) ?? 1800)
-        requestTimeout = .seconds(try flags.integer(["--request-timeout-secs"]) ?? 1800)
-        workers = try Self.workers(flags, isDisaggregated: isDisaggregated)
-    }
-
-    private static func workers(
-        _ flags: FlagList, isDisaggregated: Bool
-    ) throws(ArgumentError) -> [WorkerAddress] {
-        var workers: [WorkerAddress] = []
-        guard isDisaggregated else {
-            for url in flags.uses(["--worker-urls"]).flatMap(\.values) {
-                workers.append(try WorkerAddress(.regular, url: url))
+        startupTimeout = .seconds(try flags.integer("--worker-startup-timeout-secs") ?? 1800)
+        requestTimeout = .seconds(try flags.integer("--request-timeout-secs") ?? 1800)
+        for url in flags.uses("--worker-urls").joined() where !isDisaggregated {
+            workers.append(try WorkerAddress(.regular, url: url))
+        }
+        for values in flags.uses("--prefill") where isDisaggregated {
+            guard (1...2).contains(values.count) else {
+                throw .usage("argument --prefill: expected a URL and at most a bootstrap port")
             }
-            return workers
+            let port = values.count > 1 ? values[1] : "none"
+            guard port.lowercased() == "none" || UInt16(port) != nil else {
+                throw .usage("argument --prefill: invalid bootstrap port '\(port)'")
+            }
+            workers.append(try WorkerAddress(.prefill, url: values[0], bootstrapPort: UInt16(port)))
         }
-        for flag in flags.uses(["--prefill"]) {
-            workers.append(try prefill(flag))
-        }
-        for flag in flags.uses(["--decode"]) {
-            guard flag.values.count == 1 else {
+        for values in flags.uses("--decode") where isDisaggregated {
+            guard values.count == 1 else {
                 throw .usage("argument --decode: expected one argument")
             }
-            workers.append(try WorkerAddress(.decode, url: flag.values[0]))
+            workers.append(try WorkerAddress(.decode, url: values[0]))
         }
-        return workers
-    }
-
-    private static func prefill(_ flag: FlagList.Flag) throws(ArgumentError) -> WorkerAddress {
-        guard (1...2).contains(flag.values.count) else {
-            throw .usage("argument --prefill: expected a URL and at most a bootstrap port")
-        }
-        let port = flag.values.count > 1 ? flag.values[1] : "none"
-        guard port.lowercased() != "none" else {
-            return try WorkerAddress(.prefill, url: flag.values[0])
-        }
-        guard let number = UInt16(port) else {
-            throw .usage("argument --prefill: invalid bootstrap port '\(port)'")
-        }
-        return try WorkerAddress(.prefill, url: flag.values[0], bootstrapPort: number)
     }
 }

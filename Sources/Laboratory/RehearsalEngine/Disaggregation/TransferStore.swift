@@ -9,37 +9,20 @@
 import Base
 import EventLoop
 
-/// The store itself. It has no files, so its content is lost when its engine ends.
-final class TransferStore {
-    private var listener: StreamListener?
-    private var clients: [ObjectIdentifier: RankLink] = [:]
-    private let identity: String
-
-    /// - Throws: an error if the address cannot be bound.
-    init(_ loop: Loop, on endpoint: Endpoint) throws(UVError) {
-        identity = "\(endpoint)#\(String(loop.now.nanoseconds, radix: 36))"
-        listener = try StreamListener(loop, on: endpoint) { [weak self] in self?.accept($0) }
-    }
-
-    func close() {
-        listener?.close()
-        for client in clients.values { client.close() }
-        (listener, clients) = (nil, [:])
-    }
-
-    private func accept(_ connection: StreamConnection) {
+/// Runs the store until the listener is dropped. The store has no files, so its content is lost then.
+func openTransferStore(_ loop: Loop, on endpoint: Endpoint) throws(UVError) -> StreamListener {
+    let identity = "\(endpoint)#\(String(loop.now.nanoseconds, radix: 36))"
+    var clients: [RankLink] = []
+    return try StreamListener(loop, on: endpoint) { connection in
         let link = RankLink(connection)
-        let key = ObjectIdentifier(link)
-        clients[key] = link
-        link.onClosed = { [weak self] _ in self?.clients[key] = nil }
-        link.onFrame = { [weak self, weak link] frame in
-            guard let self, frame.document?["register"] != nil else { return }
-            link?.send(.control(["store": .string(identity)]))
+        clients = clients.filter(\.isOpen) + [link]
+        link.onFrame = { [unowned link] frame in
+            if frame.message?.type == .register {
+                link.send(RankMessage(type: .store, text: identity))
+            }
         }
     }
 }
-
-@available(*, unavailable) extension TransferStore: Sendable {}
 
 /// The registration of one engine in the store. If the store disappears, the engine registers again when it is back.
 final class TransferRegistration {
@@ -50,47 +33,27 @@ final class TransferRegistration {
 
     private let loop: Loop
     private let endpoint: Endpoint
-    private let name: String
     private let log: EngineLog
     private var attemptsLeft: Int
     private var onFirst: ((Bool) -> Void)?
     private var link: RankLink?
     private var retry: LoopTimer?
 
-    /// - Parameters:
-    ///   - loop: the event loop to use.
-    ///   - endpoint: the address of the store.
-    ///   - name: the name of this engine.
-    ///   - attempts: how often to try the first registration, once a second.
-    ///   - log: gets a line when the connection is lost or restored.
-    ///   - completion: gets the result of the first registration.
+    /// Tries the first registration once a second. `completion` gets its result.
     init(
-        _ loop: Loop, at endpoint: Endpoint, name: String, attempts: Int, log: EngineLog,
+        _ loop: Loop, at endpoint: Endpoint, attempts: Int, log: EngineLog,
         completion: @escaping (Bool) -> Void
     ) {
         self.loop = loop
         self.endpoint = endpoint
-        self.name = name
         self.log = log
         attemptsLeft = attempts
         onFirst = completion
     }
 
-    func start() {
-        dial()
-    }
-
-    func close() {
-        retry = nil
-        onFirst = nil
-        link?.close()
-        link = nil
-    }
-
-    private func dial() {
-        let name = name
+    func dial() {
         link = try? RankLink(loop, to: endpoint, from: nil, within: .seconds(5)) { [weak self] in
-            self?.link?.send(.control(["register": .string(name)]))
+            self?.link?.send(RankMessage(type: .register))
         }
         link?.onFrame = { [weak self] in self?.registered($0) }
         link?.onClosed = { [weak self] in self?.lost($0) }
@@ -98,13 +61,11 @@ final class TransferRegistration {
     }
 
     private func registered(_ frame: RankFrame) {
-        guard let store = frame.document?["store"]?.stringValue else { return }
+        guard let message = frame.message, message.type == .store else { return }
         isConnected = true
-        if !stores.contains(store) { stores.append(store) }
+        stores = (stores + [message.text]).uniqued
         log("registered in the transfer store at \(endpoint)")
-        let completion = onFirst
-        onFirst = nil
-        completion?(true)
+        onFirst.take()?(true)
     }
 
     private func lost(_ reason: String) {
@@ -113,12 +74,7 @@ final class TransferRegistration {
         }
         isConnected = false
         attemptsLeft -= 1
-        if attemptsLeft <= 0, let completion = onFirst {
-            onFirst = nil
-            return completion(false)
-        }
+        if attemptsLeft <= 0, let completion = onFirst.take() { return completion(false) }
         retry = loop.after(.seconds(1)) { [weak self] in self?.dial() }
     }
 }
-
-@available(*, unavailable) extension TransferRegistration: Sendable {}

@@ -29,25 +29,18 @@ public final class EngineInstance {
     private let startSchedulers: ([String]) -> Void
     private var onExit: ((Exit) -> Void)?
 
-    private var ports: PortClaims?
+    private let client: HTTPClient
+    private let bootstrap: BootstrapServer
     private var meeting: WorldMeeting?
     private var fabric: ForwardFabric?
-    private var inference: Inference?
-    private var store: TransferStore?
     private var registration: TransferRegistration?
-    private var bootstrap: BootstrapServer?
-    private var bootstrapClient: HTTPClient?
-    private var service: GenerationService?
     private var surface: EngineSurface?
-    private var dummy: DummyHealthServer?
-    private var loadTimer: LoopTimer?
-    private var stepTimer: LoopTimer?
-    private var crashTimer: LoopTimer?
-    private var peerLossTimer: LoopTimer?
+    /// Listeners, servers and timers. They close when they are dropped.
+    private var resources: [AnyObject] = []
     private var loadStart = Instant.zero
     private var loadedRanks: Set<Int> = []
     private var isHangingInLoad = false
-    private var isWedged = false
+    private var isWedged = false { didSet { fabric?.isWedged = isWedged } }
 
     /// - Parameters:
     ///   - loop: the event loop to use.
@@ -63,13 +56,16 @@ public final class EngineInstance {
         output: @escaping (String) -> Void, spawn: @escaping ([String]) -> Void = { _ in },
         startSchedulers: @escaping ([String]) -> Void = { _ in },
         exit: @escaping (Exit) -> Void
-    ) throws(ArgumentError) {
+    ) throws {
         self.loop = loop
-        let version = environment["GLM_REHEARSAL_SGLANG"].flatMap { $0.isEmpty ? nil : $0 }
-        arguments = try EngineArguments(parsing: argv, as: version)
+        // An empty variable counts as missing.
+        let environment = environment.filter { !$0.value.isEmpty }
+        arguments = try EngineArguments(parsing: argv, as: environment["GLM_REHEARSAL_SGLANG"])
+        client = try HTTPClient(loop)
+        bootstrap = BootstrapServer(arguments.shape)
         settings = try EngineSettings(environment)
         let speaker = "\(arguments.role.rawValue)-node\(arguments.nodeRank)"
-        log = EngineLog(loop, speaker: speaker, output: output)
+        log = EngineLog(loop: loop, speaker: speaker, raw: output)
         self.spawn = spawn
         self.startSchedulers = startSchedulers
         onExit = exit
@@ -89,14 +85,7 @@ public final class EngineInstance {
             return die("HCCL: \(objection)")
         }
         if arguments.role == .prefill, arguments.nodeRank == 0 { openBootstrap() }
-        let ports = PortClaims(loop, arguments, within: settings.portTimeout) {
-            [weak self] objection in
-            guard let self else { return }
-            if let objection { return die("ValueError: \(objection)", .code(1)) }
-            meet()
-        }
-        self.ports = ports
-        ports.start()
+        bind(arguments.internalPorts[...], until: loop.now + settings.portTimeout)
     }
 
     /// Handles SIGTERM. A ready rank 0 finishes its current requests and then ends. All other ranks, and a rank 0 that
@@ -104,35 +93,28 @@ public final class EngineInstance {
     public func terminate() {
         guard let surface, surface.state != .warmingUp else { return end(.signalled(SIGTERM)) }
         guard surface.state == .ready else { return }
-        log("Gracefully exiting... remaining requests: \(service?.openCount ?? 0)")
+        log("Gracefully exiting... remaining requests: \(surface.openCount)")
         surface.state = .draining
-        service?.onAnswered = { [weak self] in self?.endWhenDrained() }
-        endWhenDrained()
+        surface.onIdle = { [weak self] in
+            // The last response has not been sent completely yet.
+            self?.after(.milliseconds(50)) { engine in
+                engine.log("Gracefully exited.")
+                engine.end(.killed)
+            }
+        }
+        if surface.openCount == 0 { surface.onIdle?() }
     }
 
     /// Releases all resources at once, like the kernel after SIGKILL. `exit` is not called.
     public func stop() {
         onExit = nil
-        (loadTimer, stepTimer, crashTimer, peerLossTimer) = (nil, nil, nil, nil)
-        ports?.close()
-        meeting?.close()
-        fabric?.close()
-        store?.close()
-        registration?.close()
-        bootstrap?.close()
-        bootstrapClient?.close()
-        service?.close()
-        surface?.close()
-        dummy?.close()
+        surface?.onIdle = nil
+        client.close()
+        (meeting, fabric, registration, surface, resources) = (nil, nil, nil, nil, [])
     }
 
-    private func endWhenDrained() {
-        guard service?.openCount == 0 else { return }
-        // The last response has not been sent completely yet.
-        stepTimer = loop.after(.milliseconds(50)) { [weak self] in
-            self?.log("Gracefully exited.")
-            self?.end(.killed)
-        }
+    private func after(_ delay: Duration, _ step: @escaping (EngineInstance) -> Void) {
+        resources.append(loop.after(delay) { [weak self] in self.map(step) })
     }
 
     private func end(_ exit: Exit) {
@@ -150,12 +132,8 @@ public final class EngineInstance {
     /// controller. Otherwise the main process continues forever.
     func schedulerEnded(_ title: String) {
         isWedged = true
-        fabric?.isWedged = true
-        guard arguments.nodeRank == 0, !arguments.usesDataParallelAttention, crashTimer == nil
-        else { return }
-        crashTimer = loop.after(.seconds(1)) { [weak self] in
-            self?.die("Subprocess \(title) died; SIGQUIT to this process")
-        }
+        guard arguments.nodeRank == 0, !arguments.usesDataParallelAttention else { return }
+        after(.seconds(1)) { $0.die("Subprocess \(title) died; SIGQUIT to this process") }
     }
 
     // MARK: - Faults
@@ -167,17 +145,14 @@ public final class EngineInstance {
             guard isStarting else { return false }
             die("RuntimeError: told to crash at start", .code(1))
             return false
-        case .crashAfter(let delay):
-            crashTimer = loop.after(delay) { [weak self] in self?.die("told to crash") }
+        case .crashAfter(let delay): after(delay) { $0.die("told to crash") }
         case .hangInLoad:
             isHangingInLoad = true
             return isStarting
         case .wedge:
             isWedged = true
-            fabric?.isWedged = true
             log("told to wedge: alive, but no forward pass completes")
-        case .fail(let said, let delay):
-            crashTimer = loop.after(delay) { [weak self] in self?.fail(saying: said) }
+        case .fail(let error, let delay): after(delay) { $0.fail(with: error) }
         case .leakChild: spawn(["leaked-child"])
         case .holdPort: spawn(["port-holder", arguments.host, String(arguments.port)])
         }
@@ -185,21 +160,22 @@ public final class EngineInstance {
     }
 
     /// Logs the error as the last device of the node and ends the engine as SGLang does.
-    private func fail(saying said: SaidError) {
-        let devices =
-            arguments.tensorParallel * arguments.pipelineParallel / max(1, arguments.nodeCount)
+    private func fail(with error: ImitatedError) {
+        let shape = arguments.shape
+        let devices = shape.devicesPerNode
         let worldRank = (arguments.nodeRank + 1) * devices - 1
         // The error blames the next node. On the last node it blames the first one.
-        let accusedNode = (arguments.nodeRank + 1) % max(1, arguments.nodeCount)
-        let address = fabric?.node.shape.nodes[accusedNode] ?? arguments.host
-        let lines = said.lines(
+        let accusedNode = (arguments.nodeRank + 1) % arguments.nodeCount
+        let address = fabric?.shape.nodes[accusedNode] ?? arguments.host
+        let (stage, tensor) = worldRank.quotientAndRemainder(dividingBy: shape.tensorParallel)
+        var scheduler = log
+        scheduler.speaker = (shape.pipelineParallel > 1 ? "PP\(stage) " : "") + "TP\(tensor)"
+        let (lines, exception) = error.text(
             device: devices - 1, accused: accusedNode * devices, address: address)
-        let scheduler = log.of(
-            pipeline: arguments.pipelineParallel > 1 ? worldRank / arguments.tensorParallel : nil,
-            tensor: worldRank % arguments.tensorParallel)
-        for line in lines {
-            // Only the first line of a message has a prefix.
-            if line.hasPrefix("Scheduler") { scheduler(line) } else { log.raw(line) }
+        lines.forEach(log.raw)
+        if let exception {
+            scheduler("Scheduler hit an exception: Traceback (most recent call last):")
+            (ImitatedError.traceback + [exception]).forEach(log.raw)
         }
         die("Received sigquit from a child process. It usually means the child failed.")
     }
@@ -207,11 +183,16 @@ public final class EngineInstance {
     // MARK: - Connecting the ranks
 
     private func openBootstrap() {
-        let bootstrap = BootstrapServer(arguments, log: log)
-        self.bootstrap = bootstrap
-        bootstrap.start(loop)
-        guard arguments.usesTransferStore, let url = settings.storeURL,
-            let endpoint = Endpoint(url: url, scheme: "tcp")
+        let own = Endpoint(host: arguments.host, port: arguments.bootstrapPort)
+        do {
+            resources.append(
+                try HTTPServer(loop, listen: .tcp(own), limits: .engine, handler: bootstrap.answer))
+        } catch {
+            // SGLang only logs this.
+            log("Server error: the bootstrap server cannot listen on \(own): \(error)")
+        }
+        guard arguments.usesTransferStore,
+            let endpoint = Endpoint(url: settings.storeURL, scheme: "tcp")
         else { return }
         // Every prefill engine tries to run the store, but only the one with the right address can bind it. On a
         // loopback address every process could, so the address is compared first.
@@ -219,30 +200,44 @@ public final class EngineInstance {
             return log("transfer store \(endpoint) is not on this node")
         }
         do throws(UVError) {
-            store = try TransferStore(loop, on: endpoint)
+            resources.append(try openTransferStore(loop, on: endpoint))
             log("transfer store listens on \(endpoint)")
         } catch {
             log("the transfer store cannot listen, ignored: \(error)")
         }
     }
 
+    /// Binds the ports one after the other. If one does not become free in time, the engine ends.
+    private func bind(_ ports: ArraySlice<Endpoint>, until deadline: Instant) {
+        guard let next = ports.first else { return meet() }
+        do {
+            resources.append(try StreamListener(loop, on: next) { $0.close() })
+            bind(ports.dropFirst(), until: deadline)
+        } catch {
+            guard loop.now < deadline, error.name == "EADDRINUSE" else {
+                return die("ValueError: Port \(next.port) is already in use: \(error)", .code(1))
+            }
+            after(.milliseconds(200)) { $0.bind(ports, until: deadline) }
+        }
+    }
+
     private func meet() {
         startSchedulers(arguments.schedulerTitles)
-        do throws(ArgumentError) {
-            let meeting = try WorldMeeting(
-                loop, arguments: arguments, ownAddress: ownAddress, log: log
-            ) { [weak self] outcome in
-                switch outcome {
-                case .formed(let members): self?.formed(members)
-                case .failed(let reason):
-                    self?.die("torch.distributed.DistStoreError: \(reason)")
-                }
+        meeting = WorldMeeting(loop, arguments, ownAddress: ownAddress, log: log) {
+            [weak self] event in
+            guard let self, meeting != nil else { return }
+            switch event {
+            case .formed(let shape): formed(shape)
+            case .failed(let reason): die("torch.distributed.DistStoreError: \(reason)")
+            case .lost(let rank, let reason): lostPeer(rank, reason)
+            case .frame where isWedged: break
+            case .frame(let frame, let rank) where frame.message?.type == .loaded:
+                log("node rank \(rank) has loaded")
+                loaded(rank)
+            case .frame(let frame, let rank): fabric?.receive(frame, from: rank)
             }
-            self.meeting = meeting
-            meeting.start()
-        } catch {
-            die(error.description, .code(error.exitCode))
         }
+        meeting?.start()
     }
 
     /// The address that this node sends to the other nodes. A loopback `--host` is useless if the ranks connect at
@@ -255,15 +250,12 @@ public final class EngineInstance {
         return isWildcard || isHidden ? nil : arguments.host
     }
 
-    private func formed(_ members: WorldMembers) {
-        let fabric = ForwardFabric(members)
-        self.fabric = fabric
-        fabric.isWedged = isWedged
-        fabric.onControl = { [weak self] document, rank in self?.hear(document, from: rank) }
-        fabric.onMisplaced = { [weak self] in self?.die("RuntimeError: \($0)") }
-        fabric.onPeerLost = { [weak self] rank, reason in self?.lostPeer(rank, reason) }
-        inference = Inference(loop, fabric, tokenInterval: settings.tokenInterval)
-        let shape = fabric.node.shape
+    private func formed(_ shape: WorldShape) {
+        fabric = ForwardFabric(shape, nodeRank: arguments.nodeRank) { [weak self] in
+            self?.meeting?.links[$1]?.send($0)
+        }
+        fabric?.isWedged = isWedged
+        fabric?.onRefusal = { [weak self] in self?.die("RuntimeError: \($0)") }
         log("world formed: \(shape.sizes), nodes \(shape.nodes.joined(separator: " "))")
         load()
     }
@@ -275,11 +267,10 @@ public final class EngineInstance {
         log(
             "ERROR [gloo/transport/tcp/pair.cc] Connection closed by peer: lost node rank \(rank) "
                 + "(\(reason)); no rank can go on without it")
-        fabric?.isWedged = true
-        guard settings.peerLoss == .exit, peerLossTimer == nil else { return }
-        peerLossTimer = loop.after(settings.peerLossTime) { [weak self] in
-            self?.die(
-                "Received sigquit from a child process. It usually means the child failed.")
+        isWedged = true
+        guard settings.peerLoss == .exit else { return }
+        after(settings.peerLossTime) {
+            $0.die("Received sigquit from a child process. It usually means the child failed.")
         }
     }
 
@@ -291,26 +282,25 @@ public final class EngineInstance {
     private func load() {
         log("Load weight begin. avail mem=60.90 GB")
         loadStart = loop.now
-        tellFiles(0)
+        logProgress(0)
         guard !isHangingInLoad else { return log("told to hang in load") }
         let pace = max(settings.loadTime / Self.weightFiles, .milliseconds(50))
-        loadTimer = loop.every(pace) { [weak self] in
+        let progress = loop.every(pace) { [weak self] in
             guard let self, settings.loadTime > .zero else { return }
             let share = (loop.now - loadStart).inSeconds / settings.loadTime.inSeconds
-            tellFiles(min(Self.weightFiles, Int(share * Double(Self.weightFiles))))
+            logProgress(min(Self.weightFiles, Int(share * Double(Self.weightFiles))))
         }
-        stepTimer = loop.after(settings.loadTime) { [weak self] in
-            guard let self else { return }
-            loadTimer = nil
-            tellFiles(Self.weightFiles)
-            log("Load weight end. type=ToyModel, avail mem=14.20 GB, mem usage=46.70 GB.")
-            log("KV Cache is allocated. #tokens: 64, KV size: 0.01 GB")
-            register()
+        after(settings.loadTime) { engine in
+            progress.cancel()
+            engine.logProgress(Self.weightFiles)
+            engine.log("Load weight end. type=ToyModel, avail mem=14.20 GB, mem usage=46.70 GB.")
+            engine.log("KV Cache is allocated. #tokens: 64, KV size: 0.01 GB")
+            engine.register()
         }
     }
 
     /// Logs a progress bar in SGLang's format.
-    private func tellFiles(_ done: Int) {
+    private func logProgress(_ done: Int) {
         let percent = String(done * 100 / Self.weightFiles)
         let padding = String(repeating: " ", count: 3 - percent.count)
         let elapsed = (loop.now - loadStart).wholeSeconds
@@ -321,117 +311,105 @@ public final class EngineInstance {
 
     private func register() {
         guard arguments.usesTransferStore else { return registered() }
-        guard let url = settings.storeURL, let endpoint = Endpoint(url: url, scheme: "tcp") else {
-            return die(
-                "Ascend Transfer Engine initialization failed. ASCEND_MF_STORE_URL is "
-                    + "'\(settings.storeURL ?? "")', not tcp://host:port")
+        let (url, failure) = (settings.storeURL, "Ascend Transfer Engine initialization failed.")
+        guard let endpoint = Endpoint(url: url, scheme: "tcp") else {
+            return die("\(failure) ASCEND_MF_STORE_URL is '\(url)', not tcp://host:port")
         }
-        let name = "\(arguments.role.rawValue) \(arguments.host) \(arguments.nodeRank)"
-        let registration = TransferRegistration(
-            loop, at: endpoint, name: name, attempts: settings.storeAttempts, log: log
+        registration = TransferRegistration(
+            loop, at: endpoint, attempts: settings.storeAttempts, log: log
         ) { [weak self] isRegistered in
             guard let self else { return }
             guard isRegistered else {
-                return die(
-                    "RuntimeError: Ascend Transfer Engine initialization failed. "
-                        + "Nobody answers at \(url)")
+                return die("RuntimeError: \(failure) Nobody answers at \(url)")
             }
             registered()
         }
-        self.registration = registration
-        registration.start()
+        registration?.dial()
     }
 
     private func registered() {
         if arguments.role == .prefill { registerAtBootstrap(attemptsLeft: 5) }
-        loaded()
+        if arguments.nodeRank == 0 { return loaded(0) }
+        meeting?.links[0]?.send(RankMessage(type: .loaded))
+        guard listen(orEnd: .killed) else { return }
+        log("dummy health check server scheduled on \(arguments.host):\(arguments.port)")
     }
 
     /// Tries five times, like SGLang. If the last attempt fails too, it only logs this.
     private func registerAtBootstrap(attemptsLeft: Int) {
         let host = arguments.distInit?.host ?? arguments.host
         let endpoint = Endpoint(host: host, port: arguments.bootstrapPort)
-        let devices = arguments.tensorParallel * arguments.pipelineParallel / arguments.nodeCount
-        do throws(UVError) {
-            let client = if let bootstrapClient { bootstrapClient } else { try HTTPClient(loop) }
-            bootstrapClient = client
-            let request = HTTPClientRequest.json(
-                .put, "http://\(endpoint)/route",
-                ["node_rank": JSONValue(arguments.nodeRank), "devices": JSONValue(devices)],
-                timeout: .seconds(5))
-            client.send(request) { [weak self] result in
-                if case .success(let response) = result, response.status.isSuccess { return }
-                self?.bootstrapRefused(endpoint, attemptsLeft: attemptsLeft - 1)
-            }
-        } catch {
-            log("ERROR cannot register at the bootstrap server: \(error)")
-        }
-    }
-
-    private func bootstrapRefused(_ endpoint: Endpoint, attemptsLeft: Int) {
         guard attemptsLeft > 0 else {
             return log("ERROR Prefill instance failed to register to bootstrap server \(endpoint)")
         }
-        loadTimer = loop.after(.seconds(1)) { [weak self] in
-            self?.registerAtBootstrap(attemptsLeft: attemptsLeft)
+        let rank = RankRegistration(
+            nodeRank: arguments.nodeRank, devices: arguments.shape.devicesPerNode)
+        client.send(.json(.put, "http://\(endpoint)/route", rank.json, timeout: .seconds(5))) {
+            [weak self] result in
+            if case .success(let response) = result, response.status.isSuccess { return }
+            self?.after(.seconds(1)) { $0.registerAtBootstrap(attemptsLeft: attemptsLeft - 1) }
         }
-    }
-
-    private func hear(_ document: JSONValue, from rank: Int) {
-        guard document["type"]?.stringValue == "loaded" else { return }
-        log("node rank \(rank) has loaded")
-        loadedRanks.insert(rank)
-        serveWhenAllLoaded()
-    }
-
-    private func loaded() {
-        guard arguments.nodeRank == 0 else {
-            fabric?.tell(0, ["type": "loaded"])
-            return openDummy()
-        }
-        loadedRanks.insert(0)
-        serveWhenAllLoaded()
     }
 
     // MARK: - Serving
 
-    private func openDummy() {
-        do throws(UVError) {
-            dummy = try DummyHealthServer(
-                loop, on: Endpoint(host: arguments.host, port: arguments.port)
-            ) { [weak self] in self?.takeFault($0) ?? false }
-            log("dummy health check server scheduled on \(arguments.host):\(arguments.port)")
-        } catch {
-            die("ERROR: [Errno 98] \(error)")
+    private func loaded(_ rank: Int) {
+        loadedRanks.insert(rank)
+        guard loadedRanks.count == arguments.nodeCount, let fabric, listen(orEnd: .code(1)) else {
+            return
         }
+        let inference = Inference(loop, fabric, tokenInterval: settings.tokenInterval)
+        let service = GenerationService(
+            loop: loop, arguments: arguments, settings: settings, client: client,
+            inference: inference, bootstrap: bootstrap
+        ) { [weak self] in self?.registration?.stores ?? [] }
+        surface = EngineSurface(service)
+        log("Uvicorn running on http://\(arguments.host):\(arguments.port)")
+        after(settings.warmupTime) { $0.warmUp(inference) }
     }
 
-    private func serveWhenAllLoaded() {
-        guard loadedRanks.count == arguments.nodeCount, let inference else { return }
-        do throws(UVError) {
-            let service = try GenerationService(
-                loop, arguments: arguments, settings: settings, inference: inference,
-                bootstrap: bootstrap, registration: registration)
-            let surface = EngineSurface(service, arguments, settings) { [weak self] in
-                self?.takeFault($0) ?? false
-            }
-            try surface.listen(loop)
-            self.service = service
-            self.surface = surface
-            log("Uvicorn running on http://\(arguments.host):\(arguments.port)")
-            stepTimer = loop.after(settings.warmupTime) { [weak self] in self?.warmUp() }
-        } catch {
-            die("ERROR: [Errno 98] \(error)", .code(1))
-        }
-    }
-
-    private func warmUp() {
-        inference?.probe(within: .seconds(600)) { [weak self] isHealthy in
+    private func warmUp(_ inference: Inference) {
+        inference.probe(within: .seconds(600)) { [weak self] isHealthy in
             guard let self else { return }
             guard isHealthy else { return die("Initialization failed. warmup error") }
             surface?.state = .ready
             log("The server is fired up and ready to roll!")
         }
+    }
+
+    private func listen(orEnd exit: Exit) -> Bool {
+        do {
+            let endpoint = Endpoint(host: arguments.host, port: arguments.port)
+            let server = try HTTPServer(loop, listen: .tcp(endpoint), limits: .engine) {
+                [weak self] in self?.answer($0, $1)
+            }
+            resources.append(server)
+            return true
+        } catch {
+            die("ERROR: [Errno 98] \(error)", exit)
+            return false
+        }
+    }
+
+    private func answer(_ request: HTTPRequest, _ responder: HTTPResponder) {
+        if request.method == .post, request.path == "/rehearsal/fault" {
+            return responder.respond(injectFault(request.body))
+        }
+        if let surface { return surface.answer(request, responder) }
+        // The other ranks have a dummy health server.
+        let isCheck = ["/ping", "/health", "/health_generate"].contains(request.path)
+        responder.respond(.text("", status: isCheck && request.method == .get ? .ok : .notFound))
+    }
+
+    private func injectFault(_ body: [UInt8]) -> HTTPResponse {
+        struct Order: Decodable { let fault: String }
+        guard let name = try? Order(json: JSONValue(parsing: body)).fault,
+            let fault = Fault(name[...])
+        else {
+            return .text("the body must be {\"fault\": …}\n", status: .badRequest)
+        }
+        if takeFault(fault) { return .text("") }
+        return .text("\(name) is too late for a running engine\n", status: .conflict)
     }
 }
 

@@ -2,31 +2,11 @@
 
 import EventLoop
 
-final class EngineLog {
-    private let loop: Loop
-    private let speaker: String
-    private let output: (String) -> Void
-
-    init(_ loop: Loop, speaker: String, output: @escaping (String) -> Void) {
-        self.loop = loop
-        self.speaker = speaker
-        self.output = output
-    }
-
-    func callAsFunction(_ text: String) {
-        output("[\(loop.wallTime) \(speaker)] \(text)")
-    }
-
-    /// The log of one device's scheduler. As in SGLang, its ranks are in the prefix.
-    func of(pipeline: Int?, tensor: Int) -> EngineLog {
-        let stage = pipeline.map { "PP\($0) " } ?? ""
-        return EngineLog(loop, speaker: "\(stage)TP\(tensor)", output: output)
-    }
-
+struct EngineLog {
+    let loop: Loop
+    var speaker: String
     /// Writes one line without a prefix, for example a progress bar.
-    func raw(_ text: String) {
-        output(text)
-    }
-}
+    let raw: (String) -> Void
 
-@available(*, unavailable) extension EngineLog: Sendable {}
+    func callAsFunction(_ text: String) { raw("[\(loop.wallTime) \(speaker)] \(text)") }
+}

@@ -13,7 +13,7 @@ struct EngineSettings: Sendable {
 
     // Settings of SGLang, HCCL and MemFabric.
     let hostAddress: String?
-    let storeURL: String?
+    let storeURL: String
     /// The interfaces that the collectives must use, by variable name.
     let interfaces: [String: String]
     let healthTimeout: Duration
@@ -29,6 +29,7 @@ struct EngineSettings: Sendable {
     let peerLoss: PeerLoss
     /// The time from the loss of another rank to the end of this one.
     let peerLossTime: Duration
+    /// There is one attempt per second.
     let storeAttempts: Int
     /// The time between two tokens. Zero means as fast as possible.
     let tokenInterval: Duration
@@ -36,51 +37,36 @@ struct EngineSettings: Sendable {
 
     /// - Throws: a check error if a value is invalid.
     init(_ environment: [String: String]) throws(ArgumentError) {
-        let reader = EnvironmentReader(environment)
-        hostAddress = reader.text("SGLANG_HOST_IP") ?? reader.text("HOST_IP")
-        storeURL = reader.text("ASCEND_MF_STORE_URL")
-        interfaces = ["GLOO_SOCKET_IFNAME", "HCCL_SOCKET_IFNAME"].reduce(into: [:]) {
-            $0[$1] = reader.text($1)
+        func seconds(_ name: String, _ otherwise: Double) throws(ArgumentError) -> Duration {
+            guard let text = environment[name] else { return .seconds(otherwise) }
+            if let duration = Duration(seconds: text[...]) { return duration }
+            throw .check("\(name) is '\(text)', which is no number from 0 up")
         }
-        healthTimeout = try reader.seconds("SGLANG_HEALTH_CHECK_TIMEOUT", 20)
-        portTimeout = try reader.seconds("SGLANG_WAIT_PORT_TIMEOUT", 30)
-        bootstrapTimeout = try reader.seconds("SGLANG_DISAGGREGATION_BOOTSTRAP_TIMEOUT", 300)
-        waitingTimeout = try reader.seconds("SGLANG_DISAGGREGATION_WAITING_TIMEOUT", 300)
-        loadTime = try reader.seconds("GLM_REHEARSAL_LOAD_SECONDS", 2)
-        warmupTime = try reader.seconds("GLM_REHEARSAL_WARMUP_SECONDS", 0.3)
-        let loss = reader.text("GLM_REHEARSAL_PEER_LOSS") ?? PeerLoss.exit.rawValue
+        hostAddress = environment["SGLANG_HOST_IP"] ?? environment["HOST_IP"]
+        storeURL = environment["ASCEND_MF_STORE_URL"] ?? ""
+        interfaces = environment.filter { $0.key.hasSuffix("_SOCKET_IFNAME") }
+        healthTimeout = try seconds("SGLANG_HEALTH_CHECK_TIMEOUT", 20)
+        portTimeout = try seconds("SGLANG_WAIT_PORT_TIMEOUT", 30)
+        bootstrapTimeout = try seconds("SGLANG_DISAGGREGATION_BOOTSTRAP_TIMEOUT", 300)
+        waitingTimeout = try seconds("SGLANG_DISAGGREGATION_WAITING_TIMEOUT", 300)
+        loadTime = try seconds("GLM_REHEARSAL_LOAD_SECONDS", 2)
+        warmupTime = try seconds("GLM_REHEARSAL_WARMUP_SECONDS", 0.3)
+        let loss = environment["GLM_REHEARSAL_PEER_LOSS"] ?? PeerLoss.exit.rawValue
         guard let peerLoss = PeerLoss(rawValue: loss) else {
             throw .check("GLM_REHEARSAL_PEER_LOSS is '\(loss)', not exit or hang")
         }
         self.peerLoss = peerLoss
-        peerLossTime = try reader.seconds("GLM_REHEARSAL_PEER_LOSS_SECONDS", 0.2)
-        storeAttempts = Int(try reader.number("GLM_REHEARSAL_STORE_ATTEMPTS", 120))
-        tokenInterval = try reader.seconds("GLM_REHEARSAL_TOKEN_SECONDS", 0)
-        faults = try TargetedFault.list(reader.text("GLM_REHEARSAL_FAULT") ?? "")
+        peerLossTime = try seconds("GLM_REHEARSAL_PEER_LOSS_SECONDS", 0.2)
+        storeAttempts = Int(try seconds("GLM_REHEARSAL_STORE_ATTEMPTS", 120).components.seconds)
+        tokenInterval = try seconds("GLM_REHEARSAL_TOKEN_SECONDS", 0)
+        let entries = environment["GLM_REHEARSAL_FAULT", default: ""].split(separator: ",")
+        faults = try entries.map(TargetedFault.init)
     }
 }
 
-/// Reads variables. An empty variable counts as missing.
-private struct EnvironmentReader {
-    let environment: [String: String]
-
-    init(_ environment: [String: String]) {
-        self.environment = environment
-    }
-
-    func text(_ name: String) -> String? {
-        environment[name].flatMap { $0.isEmpty ? nil : $0 }
-    }
-
-    func number(_ name: String, _ otherwise: Double) throws(ArgumentError) -> Double {
-        guard let text = text(name) else { return otherwise }
-        guard let number = Double(text), (0...1e9).contains(number) else {
-            throw .check("\(name) is '\(text)', which is no number from 0 up")
-        }
-        return number
-    }
-
-    func seconds(_ name: String, _ otherwise: Double) throws(ArgumentError) -> Duration {
-        .seconds(try number(name, otherwise))
+extension Duration {
+    init?(seconds text: Substring) {
+        guard let number = Double(text), (0...1e9).contains(number) else { return nil }
+        self = .seconds(number)
     }
 }

@@ -1,5 +1,4 @@
-// The HTTP endpoints of an engine. Those of rank 0 open only after all ranks have loaded. The other ranks have a dummy
-// health server that always returns 200.
+// The HTTP endpoints of rank 0. They open only after all ranks have loaded.
 
 import Base
 import EventLoop
@@ -12,48 +11,46 @@ final class EngineSurface {
     }
 
     var state = State.warmingUp
-    private let service: GenerationService
-    private let arguments: EngineArguments
-    private let settings: EngineSettings
-    private let onFault: (Fault) -> Bool
-    private var server: HTTPServer?
+    let service: GenerationService
+    /// The number of requests without a complete response.
+    private(set) var openCount = 0
+    /// Called when the last open request has been answered.
+    var onIdle: (() -> Void)?
+    private var requestCount = 0
+    private var arguments: EngineArguments { service.arguments }
 
-    init(
-        _ service: GenerationService, _ arguments: EngineArguments, _ settings: EngineSettings,
-        onFault: @escaping (Fault) -> Bool
-    ) {
+    init(_ service: GenerationService) {
         self.service = service
-        self.arguments = arguments
-        self.settings = settings
-        self.onFault = onFault
     }
 
-    /// - Throws: an error if the port cannot be bound.
-    func listen(_ loop: Loop) throws(UVError) {
-        server = try HTTPServer(
-            loop, listen: .tcp(Endpoint(host: arguments.host, port: arguments.port)),
-            limits: .engine
-        ) { [weak self] request, responder in self?.answer(request, responder) }
-    }
-
-    func close() {
-        server?.close()
-        server = nil
-    }
-
-    private func answer(_ request: HTTPRequest, _ responder: HTTPResponder) {
-        if request.method == .post, let dialect = Dialect(path: request.path) {
-            guard state == .ready else { return responder.respond(unavailable) }
-            return service.serve(dialect, request, responder)
+    func answer(_ request: HTTPRequest, _ responder: HTTPResponder) {
+        if request.method == .post, let dialect = Dialect(rawValue: request.path) {
+            return generate(dialect, request.body, responder)
         }
         switch (request.method, request.path) {
         case (.get, "/health"), (.get, "/health_generate"): health(responder)
-        case (.post, "/rehearsal/fault"):
-            responder.respond(FaultEndpoint.answer(request, onFault))
         case (.get, _): responder.respond(document(request.path) ?? notFound)
         case (.post, "/flush_cache"): responder.respond(.text("Cache flushed.\n"))
         case (.post, "/abort_request"): responder.respond(abort(request))
         default: responder.respond(notFound)
+        }
+    }
+
+    private func generate(_ dialect: Dialect, _ body: [UInt8], _ responder: HTTPResponder) {
+        guard state == .ready else { return responder.respond(unavailable) }
+        do {
+            let reply = GenerationReply(
+                try service.request(dialect, body), responder, number: requestCount + 1,
+                model: arguments.servedModelName, at: service.loop.wallTime)
+            requestCount += 1
+            openCount += 1
+            reply.onEnd.append { [weak self] in
+                self?.openCount -= 1
+                if self?.openCount == 0 { self?.onIdle?() }
+            }
+            service.serve(reply)
+        } catch {
+            responder.respond(.json(error.document, status: HTTPStatus(error.status)))
         }
     }
 
@@ -65,7 +62,7 @@ final class EngineSurface {
 
     private func health(_ responder: HTTPResponder) {
         guard state == .ready else { return responder.respond(unavailable) }
-        service.inference.probe(within: settings.healthTimeout) { [unavailable] isHealthy in
+        service.inference.probe(within: service.settings.healthTimeout) { [unavailable] isHealthy in
             responder.respond(isHealthy ? .text("") : unavailable)
         }
     }
@@ -88,12 +85,7 @@ final class EngineSurface {
         case "/v1/models": .json(models)
         case "/flush_cache": .text("Cache flushed.\n")
         case "/get_load":
-            .json([
-                [
-                    "dp_rank": 0, "num_reqs": JSONValue(service.openCount),
-                    "num_waiting_reqs": 0,
-                ]
-            ])
+            .json([["dp_rank": 0, "num_reqs": openCount.json, "num_waiting_reqs": 0]])
         case "/metrics" where arguments.flags.has("--enable-metrics"):
             HTTPResponse(
                 .ok, headers: ["Content-Type": "text/plain; version=0.0.4"],
@@ -104,37 +96,37 @@ final class EngineSurface {
 
     private var modelInfo: JSONValue {
         [
-            "model_path": .string(arguments.modelPath),
-            "tokenizer_path": .string(arguments.modelPath), "is_generation": true,
+            "model_path": arguments.modelPath.json,
+            "tokenizer_path": arguments.modelPath.json, "is_generation": true,
             "preferred_sampling_params": .null, "weight_version": "rehearsal",
         ]
     }
 
     private var models: JSONValue {
         let model: JSONValue = [
-            "id": .string(arguments.servedModelName), "object": "model", "created": 0,
-            "owned_by": "sglang", "root": .string(arguments.servedModelName),
-            "max_model_len": JSONValue(arguments.contextLength),
+            "id": arguments.servedModelName.json, "object": "model", "created": 0,
+            "owned_by": "sglang", "root": arguments.servedModelName.json,
+            "max_model_len": arguments.contextLength.json,
         ]
         return ["object": "list", "data": [model]]
     }
 
     private var serverInfo: JSONValue {
         [
-            "model_path": .string(arguments.modelPath),
-            "served_model_name": .string(arguments.servedModelName),
-            "host": .string(arguments.host), "port": JSONValue(Int(arguments.port)),
-            "tp_size": JSONValue(arguments.tensorParallel),
-            "pp_size": JSONValue(arguments.pipelineParallel),
-            "dp_size": JSONValue(arguments.dataParallel),
-            "ep_size": JSONValue(arguments.expertParallel),
-            "attn_cp_size": JSONValue(arguments.attentionContextParallel),
-            "nnodes": JSONValue(arguments.nodeCount), "node_rank": JSONValue(arguments.nodeRank),
+            "model_path": arguments.modelPath.json,
+            "served_model_name": arguments.servedModelName.json,
+            "host": arguments.host.json, "port": JSONValue(Int(arguments.port)),
+            "tp_size": arguments.shape.tensorParallel.json,
+            "pp_size": arguments.shape.pipelineParallel.json,
+            "dp_size": arguments.shape.dataParallel.json,
+            "ep_size": arguments.shape.expertParallel.json,
+            "attn_cp_size": arguments.shape.attentionContextParallel.json,
+            "nnodes": arguments.nodeCount.json, "node_rank": arguments.nodeRank.json,
             "dist_init_addr": JSONValue(arguments.distInit?.description),
             "disaggregation_mode": .string(
                 arguments.role == .mixed ? "null" : arguments.role.rawValue),
             "disaggregation_bootstrap_port": JSONValue(Int(arguments.bootstrapPort)),
-            "context_length": JSONValue(arguments.contextLength),
+            "context_length": arguments.contextLength.json,
             "status": .string(state == .ready ? "ready" : "starting"),
             "internal_states": [["running": JSONValue(service.inference.runningCount)]],
             "version": "rehearsal",
@@ -156,31 +148,13 @@ final class EngineSurface {
     }
 }
 
-@available(*, unavailable) extension EngineSurface: Sendable {}
-
-/// The health server of node ranks above 0.
-final class DummyHealthServer {
-    private var server: HTTPServer?
-
-    /// - Throws: an error if the port cannot be bound.
-    init(
-        _ loop: Loop, on endpoint: Endpoint, onFault: @escaping (Fault) -> Bool
-    ) throws(UVError) {
-        server = try HTTPServer(loop, listen: .tcp(endpoint)) { request, responder in
-            switch (request.method, request.path) {
-            case (.get, "/ping"), (.get, "/health"), (.get, "/health_generate"):
-                responder.respond(.text(""))
-            case (.post, "/rehearsal/fault"):
-                responder.respond(FaultEndpoint.answer(request, onFault))
-            default: responder.respond(.text("", status: .notFound))
-            }
-        }
-    }
-
-    func close() {
-        server?.close()
-        server = nil
+extension HTTPServerLimits {
+    /// A prompt of 128K words is about 1 MB. The published benchmarks use 320 connections.
+    static var engine: HTTPServerLimits {
+        var limits = HTTPServerLimits()
+        limits.bodyBytes = 16 << 20
+        limits.connections = 1024
+        limits.idleTimeout = .seconds(3600)
+        return limits
     }
 }
-
-@available(*, unavailable) extension DummyHealthServer: Sendable {}

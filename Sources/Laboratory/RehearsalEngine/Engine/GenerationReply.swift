@@ -1,75 +1,100 @@
 // The response to a client, either complete or as server-sent events.
 
 import Base
+import HTTP
 
-/// Formats the tokens of one request for the endpoint that the client used.
-struct GenerationReply: Sendable {
+/// The response to one request. It ends exactly once: finished, failed, or closed by the client.
+final class GenerationReply {
     let request: GenerationRequest
     let requestID: String
-    let model: String
-    let createdSeconds: Int64
+    /// These run when the response ends.
+    var onEnd: [() -> Void] = []
+    private(set) var isOver = false
 
-    private var promptTokens: Int { Vocabulary.count(request.prompt) }
+    private let promptTokens: Int
+    /// The members that all documents in OpenAI's format have.
+    private let envelope: JSONValue
+    private let responder: HTTPResponder
+    private var stream: HTTPStream?
 
-    /// The complete response.
-    func whole(_ tokens: [UInt64]) -> JSONValue {
-        let text = Vocabulary.text(of: tokens)
-        switch request.dialect {
-        case .native: return native(tokens, isLast: true)
-        case .completions:
-            return envelope(
-                "text_completion", choice: ["text": .string(text)], isLast: true,
-                usage: usage(tokens.count))
-        case .chat:
-            let message: JSONValue = ["role": "assistant", "content": .string(text)]
-            return envelope(
-                "chat.completion", choice: ["message": message], isLast: true,
-                usage: usage(tokens.count))
-        }
-    }
-
-    /// The events before the first token.
-    var opening: [String] {
-        guard request.dialect == .chat else { return [] }
-        let delta: JSONValue = ["role": "assistant", "content": ""]
-        return [event(envelope("chat.completion.chunk", choice: ["delta": delta], isLast: false))]
-    }
-
-    /// The event for the newest token.
-    func chunk(_ tokens: [UInt64]) -> String {
-        let isLast = tokens.count >= request.tokenLimit
-        let word = Vocabulary.text(of: tokens.suffix(1))
-        let text = JSONValue.string(tokens.count > 1 ? " " + word : word)
-        switch request.dialect {
-        case .native: return event(native(tokens, isLast: isLast))
-        case .completions:
-            return event(envelope("text_completion", choice: ["text": text], isLast: isLast))
-        case .chat:
-            return event(
-                envelope(
-                    "chat.completion.chunk", choice: ["delta": ["content": text]], isLast: isLast))
-        }
-    }
-
-    /// The events that end the stream.
-    func closing(_ tokens: [UInt64]) -> [String] {
-        guard request.wantsUsage, request.dialect != .native else { return ["data: [DONE]\n\n"] }
-        let object = request.dialect == .chat ? "chat.completion.chunk" : "text_completion"
-        let document: JSONValue = [
-            "id": .string(requestID), "object": .string(object),
-            "created": .integer(createdSeconds), "model": .string(model), "choices": [],
-            "usage": usage(tokens.count),
+    init(
+        _ request: GenerationRequest, _ responder: HTTPResponder, number: Int, model: String,
+        at time: WallTime
+    ) {
+        self.request = request
+        self.responder = responder
+        requestID = request.requestID ?? "rehearsal-\(number)"
+        promptTokens = Vocabulary.count(request.prompt)
+        let chat: JSONValue = request.isStreamed ? "chat.completion.chunk" : "chat.completion"
+        envelope = [
+            "id": requestID.json, "object": request.dialect == .chat ? chat : "text_completion",
+            "created": .integer(time.millisecondsSinceEpoch / 1000), "model": model.json,
         ]
-        return [event(document), "data: [DONE]\n\n"]
+        responder.onClosed { [weak self] in self?.end() }
     }
 
-    /// The events that end a stream after an error.
-    func failure(_ error: RequestError) -> [String] {
-        [event(error.document), "data: [DONE]\n\n"]
+    /// Takes the sequence after each of its tokens.
+    func add(_ sequence: ToySequence) {
+        if request.isStreamed, !isOver { sendNewest(of: sequence.tokens) }
+        if sequence.isComplete { finish(sequence.tokens) }
     }
 
-    private func event(_ document: JSONValue) -> String {
-        "data: \(document.compact)\n\n"
+    private func sendNewest(of tokens: [UInt64]) {
+        if stream == nil {
+            stream = responder.stream(headers: ["Content-Type": "text/event-stream; charset=utf-8"])
+            if request.dialect == .chat {
+                send(choice(["delta": ["role": "assistant", "content": ""]], isLast: false))
+            }
+        }
+        let isLast = tokens.count >= request.tokenLimit
+        let text = (tokens.count > 1 ? " " : "") + Vocabulary.text(of: tokens.suffix(1))
+        switch request.dialect {
+        case .native: send(native(tokens, isLast: isLast))
+        case .completions: send(choice(["text": text.json], isLast: isLast))
+        case .chat: send(choice(["delta": ["content": text.json]], isLast: isLast))
+        }
+    }
+
+    private func finish(_ tokens: [UInt64]) {
+        let usage: JSONValue = ["usage": usage(tokens.count)]
+        if request.isStreamed {
+            let hasUsage = request.wantsUsage && request.dialect != .native
+            return end(with: hasUsage ? envelope.adding(["choices": []]).adding(usage) : .none)
+        }
+        let text = Vocabulary.text(of: tokens).json
+        switch request.dialect {
+        case .native: end(with: native(tokens, isLast: true))
+        case .completions: end(with: choice(["text": text]).adding(usage))
+        case .chat:
+            end(with: choice(["message": ["role": "assistant", "content": text]]).adding(usage))
+        }
+    }
+
+    func fail(_ message: String) {
+        end(
+            with: RequestError(status: 500, message: message).document, status: .internalServerError
+        )
+    }
+
+    private func end(with document: JSONValue? = .none, status: HTTPStatus = .ok) {
+        guard !isOver else { return }
+        isOver = true
+        if let stream {
+            if let document { send(document) }
+            stream.write("data: [DONE]\n\n")
+            stream.finish()
+        } else if let document {
+            responder.respond(.json(document, status: status))
+        }
+        while let action = onEnd.popLast() { action() }
+    }
+
+    private func send(_ document: JSONValue) { stream?.write("data: \(document.compact)\n\n") }
+
+    private func choice(_ content: JSONValue, isLast: Bool = true) -> JSONValue {
+        let index: JSONValue = ["index": 0]
+        let choice = index.adding(content).adding(["finish_reason": isLast ? "length" : .null])
+        return envelope.adding(["choices": [choice]])
     }
 
     private func native(_ tokens: [UInt64], isLast: Bool) -> JSONValue {
@@ -84,22 +109,6 @@ struct GenerationReply: Sendable {
                 "completion_tokens": JSONValue(tokens.count), "cached_tokens": 0,
             ],
         ]
-    }
-
-    private func envelope(
-        _ object: String, choice: JSONValue, isLast: Bool, usage: JSONValue? = nil
-    ) -> JSONValue {
-        let reason: JSONValue = isLast ? "length" : .null
-        let fields = choice.objectValue ?? []
-        var members: [JSONValue.Member] = [
-            .init("id", .string(requestID)), .init("object", .string(object)),
-            .init("created", .integer(createdSeconds)), .init("model", .string(model)),
-            .init(
-                "choices",
-                [.object([.init("index", 0)] + fields + [.init("finish_reason", reason)])]),
-        ]
-        if let usage { members.append(.init("usage", usage)) }
-        return .object(members)
     }
 
     private func usage(_ completionTokens: Int) -> JSONValue {

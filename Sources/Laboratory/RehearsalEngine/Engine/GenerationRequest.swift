@@ -3,22 +3,10 @@
 import Base
 
 /// The format of the request and its response.
-enum Dialect: Sendable {
-    /// `/generate`.
-    case native
-    /// `/v1/completions`.
-    case completions
-    /// `/v1/chat/completions`.
-    case chat
-
-    init?(path: String) {
-        switch path {
-        case "/generate": self = .native
-        case "/v1/completions": self = .completions
-        case "/v1/chat/completions": self = .chat
-        default: return nil
-        }
-    }
+enum Dialect: String {
+    case native = "/generate"
+    case completions = "/v1/completions"
+    case chat = "/v1/chat/completions"
 }
 
 /// Why a request cannot be served: HTTP status and message.

@@ -23,7 +23,8 @@ enum HostChecks {
             }
         }
         for address in [settings.hostAddress, arguments.host].compactMap(\.self) {
-            guard isLocal(address, on: loop) else {
+            guard (try? StreamListener(loop, on: Endpoint(host: address, port: 0)) { _ in }) != nil
+            else {
                 return "\(address) is not an address of this host"
             }
         }
@@ -52,11 +53,5 @@ enum HostChecks {
             names.contains { isExact ? interface == $0 : interface.hasPrefix($0) }
         }
         return present.contains { isNamed($0) != isExclusion }
-    }
-
-    private static func isLocal(_ address: String, on loop: Loop) -> Bool {
-        let probe = try? StreamListener(loop, on: Endpoint(host: address, port: 0)) { $0.close() }
-        probe?.close()
-        return probe != nil
     }
 }

@@ -4,34 +4,20 @@
 import Base
 import EventLoop
 
-/// A sequence in progress.
-final class InferenceRun {
-    fileprivate(set) var sequence: ToySequence
-    let requestID: String
-    fileprivate var isOver = false
-    fileprivate var deadline: LoopTimer?
-    /// The timer that starts the next token.
-    fileprivate var pace: LoopTimer?
-    fileprivate let onToken: (ToySequence) -> Void
-    fileprivate let completion: (ToySequence?) -> Void
-
-    fileprivate init(
-        _ sequence: ToySequence, requestID: String, onToken: @escaping (ToySequence) -> Void,
-        completion: @escaping (ToySequence?) -> Void
-    ) {
-        self.sequence = sequence
-        self.requestID = requestID
-        self.onToken = onToken
-        self.completion = completion
-    }
-}
-
-/// All sequences in progress.
 final class Inference {
+    private struct Run {
+        var sequence: ToySequence
+        let requestID: String
+        let onToken: (ToySequence?) -> Void
+        var nextToken: LoopTimer?
+        var deadline: LoopTimer?
+    }
+
     private let loop: Loop
     private let fabric: ForwardFabric
     private let tokenInterval: Duration
-    private var runs: [ObjectIdentifier: InferenceRun] = [:]
+    private var runs: [Int: Run] = [:]
+    private var lastRun = 0
     /// The number of tokens generated since the start.
     private(set) var tokenCount = 0
 
@@ -43,75 +29,47 @@ final class Inference {
 
     var runningCount: Int { runs.count }
 
-    /// Starts a sequence.
-    /// - Parameters:
-    ///   - sequence: the sequence to compute.
-    ///   - requestID: the ID with which a client can abort it.
-    ///   - onToken: called after every token.
-    ///   - completion: gets the finished sequence, or nil if it was aborted.
-    /// - Returns: the run, which `cancel` accepts.
-    @discardableResult
+    /// Starts a sequence and returns the number of the run. `onToken` gets the sequence after every token, or nil if it
+    /// was aborted.
     func start(
-        _ sequence: ToySequence, requestID: String,
-        onToken: @escaping (ToySequence) -> Void = { _ in },
-        completion: @escaping (ToySequence?) -> Void
-    ) -> InferenceRun {
-        let run = InferenceRun(
-            sequence, requestID: requestID, onToken: onToken, completion: completion)
-        runs[ObjectIdentifier(run)] = run
-        advance(run)
-        return run
+        _ sequence: ToySequence, requestID: String, onToken: @escaping (ToySequence?) -> Void
+    ) -> Int {
+        lastRun += 1
+        runs[lastRun] = Run(sequence: sequence, requestID: requestID, onToken: onToken)
+        advance(lastRun)
+        return lastRun
     }
 
-    /// Ends a run without calling its completion.
-    func cancel(_ run: InferenceRun) {
-        run.isOver = true
-        run.deadline = nil
-        run.pace = nil
-        runs[ObjectIdentifier(run)] = nil
-    }
+    func abort(_ run: Int) { runs.removeValue(forKey: run)?.onToken(nil) }
 
     /// Aborts the runs of one request, or all runs if `requestID` is nil.
     func abort(requestID: String?) {
-        for run in runs.values where requestID == nil || run.requestID == requestID {
-            cancel(run)
-            run.completion(nil)
+        for run in runs.keys.sorted() where requestID == nil || runs[run]?.requestID == requestID {
+            abort(run)
         }
     }
 
-    /// Generates one token on all ranks, for a health check.
-    /// - Parameters:
-    ///   - limit: how long to wait.
-    ///   - completion: gets true if the token was generated in time.
+    /// Generates one token on all ranks, for a health check. `completion` gets true if the token came in time.
     func probe(within limit: Duration, completion: @escaping (Bool) -> Void) {
         let sequence = ToySequence(prompt: "health", tokenLimit: 1)
         let run = start(sequence, requestID: "HEALTH_CHECK") { completion($0 != nil) }
-        run.deadline = loop.after(limit) { [weak self, weak run] in
-            if let run { self?.cancel(run) }
-            completion(false)
-        }
+        runs[run]?.deadline = loop.after(limit) { [weak self] in self?.abort(run) }
     }
 
-    private func advance(_ run: InferenceRun) {
-        guard !run.isOver else { return }
-        guard let work = run.sequence.work else {
-            cancel(run)
-            return loop.soon { run.completion(run.sequence) }
-        }
-        fabric.compute(work) { [weak self] outputs in
-            guard let self, !run.isOver else { return }
+    private func advance(_ number: Int) {
+        guard let work = runs[number]?.sequence.work(in: fabric.shape) else { return }
+        fabric.scatter(.layer, work) { [weak self] outputs in
+            guard let self, var run = runs[number] else { return }
             let isToken = run.sequence.finishLayer(outputs)
-            if isToken {
-                tokenCount += 1
-                run.onToken(run.sequence)
+            if isToken, tokenInterval > .zero {
+                run.nextToken = loop.after(tokenInterval) { [weak self] in self?.advance(number) }
+            } else {
+                loop.soon { [weak self] in self?.advance(number) }
             }
-            guard isToken, run.sequence.work != nil, tokenInterval > .zero else {
-                return loop.soon { [weak self] in self?.advance(run) }
-            }
-            run.pace = loop.after(tokenInterval) { [weak self] in self?.advance(run) }
+            runs[number] = run.sequence.isComplete ? nil : run
+            guard isToken else { return }
+            tokenCount += 1
+            run.onToken(run.sequence)
         }
     }
 }
-
-@available(*, unavailable) extension Inference: Sendable {}
-@available(*, unavailable) extension InferenceRun: Sendable {}

@@ -29,65 +29,16 @@ public enum KnownAnswer {
     }
 
     private static func run(_ sequence: ToySequence, on shape: WorldShape) -> ToySequence {
-        let world = ToyWorld(shape: shape)
+        let marks = shape.marks
         var sequence = sequence
-        while let work = sequence.work {
-            guard let outputs = world.compute(work) else {
-                fatalError("a world of its own shape does not hold \(work)")
+        while !sequence.isComplete {
+            let outputs = sequence.work(in: shape).map { work in
+                let choices = ToyModel.route(work.value, layer: work.layer)
+                let results = choices.map { work.forExpert($0, in: shape).expertOutput(marks) }
+                return ToyModel.combine(work.value, choices, results, owner: marks[work.device])
             }
             _ = sequence.finishLayer(outputs)
         }
         return sequence
-    }
-}
-
-/// All nodes of a world in one process.
-struct ToyWorld {
-    let shape: WorldShape
-    /// The nodes by their node rank.
-    let nodes: [ToyNode]
-
-    init(shape: WorldShape) {
-        self.init(
-            shape: shape,
-            nodes: shape.nodes.enumerated().map { rank, address in
-                ToyNode(shape: shape, nodeRank: rank, address: address)
-            })
-    }
-
-    init(shape: WorldShape, nodes: [ToyNode]) {
-        self.shape = shape
-        self.nodes = nodes
-    }
-
-    /// Computes one layer on all nodes. Returns nil if a node refuses its part.
-    func compute(_ work: LayerWork) -> [Activation]? {
-        var outputs: [UInt32: Activation] = [:]
-        for (node, rows) in work.rowsByNode(shape) {
-            let owned = LayerWork(layer: work.layer, rows: rows)
-            guard let routed = try? nodes[node].route(owned) else { return nil }
-            var results: [Int: [Activation]] = [:]
-            for (target, calls) in routed.calls {
-                guard let made = try? nodes[target].compute(calls, layer: work.layer) else {
-                    return nil
-                }
-                results[target] = made
-            }
-            guard let combined = routed.combine(results) else { return nil }
-            for (row, output) in zip(rows, combined) { outputs[row.position] = output }
-        }
-        return work.rows.map { outputs[$0.position] ?? .zero }
-    }
-}
-
-extension LayerWork {
-    /// The rows grouped by the node that owns them, sorted by node rank.
-    func rowsByNode(_ shape: WorldShape) -> [(node: Int, rows: [Row])] {
-        var byNode: [Int: [Row]] = [:]
-        for row in rows {
-            let owner = shape.owner(ofPosition: row.position, layer: layer)
-            byNode[shape.node(ofDevice: owner), default: []].append(row)
-        }
-        return byNode.keys.sorted().map { ($0, byNode[$0] ?? []) }
     }
 }

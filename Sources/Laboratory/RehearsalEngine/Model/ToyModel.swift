@@ -6,13 +6,6 @@
 /// The hidden state of one token.
 typealias Activation = SIMD8<Int32>
 
-/// One token of a batch in some layer.
-struct Row: Hashable, Sendable {
-    /// The position in the sequence, starting with 0.
-    let position: UInt32
-    var activation: Activation
-}
-
 /// An expert that was selected for a token.
 struct Choice: Hashable, Sendable {
     let expert: Int
@@ -27,7 +20,7 @@ enum ToyModel {
     private static let seed: UInt64 = 0x474C_4D2D_352E_3100
 
     /// The input for a token at a position.
-    static func embed(token: UInt64, position: UInt32) -> Activation {
+    static func embed(token: UInt64, position: Int) -> Activation {
         activation(Hash.mix(Hash.mix(seed, token), UInt64(position)))
     }
 
@@ -73,9 +66,10 @@ enum ToyModel {
     /// The token after the layer: the input, the weighted outputs of the experts, and the mark of the device that owns
     /// the token.
     static func combine(
-        _ input: Activation, _ results: [(weight: Int32, output: Activation)], owner: UInt64
+        _ input: Activation, _ choices: [Choice], _ outputs: [Activation], owner: UInt64
     ) -> Activation {
-        let sum = results.reduce(input &+ activation(owner)) { $0 &+ $1.output &* $1.weight }
+        var sum = input &+ activation(owner)
+        for (choice, output) in zip(choices, outputs) { sum &+= output &* choice.weight }
         return sum ^ (sum &>> 13)
     }
 

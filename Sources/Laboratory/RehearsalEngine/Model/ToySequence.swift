@@ -1,112 +1,98 @@
 // One request as a state machine. It asks for one layer after the other and takes the outputs. It does not know whether
 // one process or 32 compute a layer. So the known answer and the distributed answer use the same code.
 
-import Base
-
 /// The data that prefill sends to decode.
-struct SequenceCache: Hashable, Sendable {
+struct SequenceCache: Codable, Hashable, Sendable {
     /// The running sum of each layer.
     var layers = [Activation](repeating: .zero, count: ToyModel.layerCount)
     /// The position of the next token.
-    var position: UInt32 = 0
+    var position = 0
     /// The last generated token.
     var token: UInt64 = 0
-}
 
-/// One layer to compute for some tokens.
-struct LayerWork: Hashable, Sendable {
-    let layer: Int
-    let rows: [Row]
+    var isValid: Bool { layers.count == ToyModel.layerCount && UInt32(exactly: position) != nil }
 }
 
 /// A request in progress.
 struct ToySequence: Sendable {
-    private enum Phase {
-        case reading, writing, done
-    }
-
     /// The generated tokens, including the one that came with the cache.
     private(set) var tokens: [UInt64] = []
-    private(set) var cache: SequenceCache
-    private var phase: Phase
-    private var rows: [Row] = []
-    private var layer = 0
+    private(set) var cache = SequenceCache()
+    /// The next layer to compute, and its inputs.
+    private(set) var layer = 0
+    private var inputs: [Activation] = []
+    private var isInPrompt = false
     private let tokenLimit: Int
 
-    /// Starts with a prompt.
     init(prompt: String, tokenLimit: Int) {
         self.tokenLimit = tokenLimit
-        cache = SequenceCache()
-        phase = .reading
-        rows = Vocabulary.tokens(of: prompt).enumerated().map { index, token in
-            let position = UInt32(index)
-            return Row(
-                position: position,
-                activation: ToyModel.embed(token: token, position: position))
-        }
-        cache.position = UInt32(rows.count)
-        cache.token = UInt64(rows.count)
-        enterLayer()
+        isInPrompt = true
+        begin(Vocabulary.tokens(of: prompt))
+        cache.token = UInt64(inputs.count)
     }
 
     /// Continues the work of another world.
     init(continuing cache: SequenceCache, tokenLimit: Int) {
         self.cache = cache
         self.tokenLimit = tokenLimit
-        phase = .writing
         tokens = [cache.token]
-        beginToken()
+        begin(tokens)
     }
 
-    /// The next layer to compute. Nil if all tokens have been generated.
-    var work: LayerWork? {
-        if case .done = phase { nil } else { LayerWork(layer: layer, rows: rows) }
+    var isComplete: Bool { tokens.count >= tokenLimit }
+
+    /// The inputs of the next layer, each for the device that owns its position.
+    func work(in shape: WorldShape) -> [DeviceWork] {
+        zip(inputs, (cache.position - inputs.count)...).map {
+            DeviceWork(device: shape.owner(ofPosition: $1, layer: layer), layer: layer, value: $0)
+        }
     }
 
-    /// Takes the outputs for ``work``, in the order of its rows.
-    /// - Returns: whether this completed a token.
+    /// Takes the outputs of the layer, in the order of its inputs. Returns whether this completed a token.
     mutating func finishLayer(_ outputs: [Activation]) -> Bool {
-        invariant(
-            outputs.count == rows.count,
-            "layer \(layer) gave \(outputs.count) outputs for \(rows.count) rows")
-        for index in rows.indices { rows[index].activation = outputs[index] }
-        layer += 1
-        if layer < ToyModel.layerCount {
-            enterLayer()
+        guard layer + 1 == ToyModel.layerCount else {
+            enter(layer + 1, with: outputs)
             return false
         }
-        guard case .writing = phase, let last = rows.last else {
-            phase = .writing
-            beginToken()
-            return false
+        let isToken = !isInPrompt
+        if isToken {
+            cache.token = ToyModel.sample(outputs[0])
+            tokens.append(cache.token)
         }
-        cache.token = ToyModel.sample(last.activation)
-        tokens.append(cache.token)
-        beginToken()
-        return true
+        isInPrompt = false
+        begin([cache.token])
+        return isToken
     }
 
-    private mutating func beginToken() {
-        guard tokens.count < tokenLimit else {
-            phase = .done
-            rows = []
-            return
-        }
-        let activation = ToyModel.embed(token: cache.token, position: cache.position)
-        rows = [Row(position: cache.position, activation: activation)]
-        cache.position += 1
-        layer = 0
-        enterLayer()
+    private mutating func begin(_ tokens: [UInt64]) {
+        guard !isComplete else { return }
+        enter(0, with: zip(tokens, cache.position...).map(ToyModel.embed))
+        cache.position += tokens.count
     }
 
-    private mutating func enterLayer() {
-        for index in rows.indices {
-            if case .writing = phase {
-                rows[index].activation = ToyModel.attend(
-                    rows[index].activation, to: cache.layers[layer])
-            }
-            cache.layers[layer] = ToyModel.remember(
-                rows[index].activation, in: cache.layers[layer])
+    private mutating func enter(_ next: Int, with values: [Activation]) {
+        layer = next
+        inputs = isInPrompt ? values : values.map { ToyModel.attend($0, to: cache.layers[layer]) }
+        for input in inputs {
+            cache.layers[layer] = ToyModel.remember(input, in: cache.layers[layer])
         }
+    }
+}
+
+/// One token for one device: for its owner, or for one of its experts.
+struct DeviceWork: Hashable, Sendable {
+    var device = 0
+    var layer = 0
+    var expert = 0
+    let value: Activation
+
+    /// The work for one of the experts that the owner has selected.
+    func forExpert(_ choice: Choice, in shape: WorldShape) -> DeviceWork {
+        let holder = shape.holder(ofExpert: choice.expert, layer: layer)
+        return DeviceWork(device: holder, layer: layer, expert: choice.expert, value: value)
+    }
+
+    func expertOutput(_ marks: [UInt64]) -> Activation {
+        ToyModel.expert(expert, layer: layer, on: marks[device], value)
     }
 }

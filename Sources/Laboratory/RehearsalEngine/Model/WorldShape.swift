@@ -15,50 +15,32 @@ public struct WorldShape: Hashable, Sendable {
     public let dataParallel: Int
     public let attentionContextParallel: Int
     /// The address with which each node joins its world, by node rank.
-    public let nodes: [String]
+    public private(set) var nodes: [String]
 
-    /// - Throws: ``ArgumentError`` if such a world is impossible.
-    public init(
-        role: Role, tensorParallel: Int, pipelineParallel: Int = 1, expertParallel: Int,
-        dataParallel: Int = 1, attentionContextParallel: Int = 1, nodes: [String]
-    ) throws(ArgumentError) {
-        self.role = role
-        self.tensorParallel = tensorParallel
-        self.pipelineParallel = pipelineParallel
-        self.expertParallel = expertParallel
-        self.dataParallel = dataParallel
-        self.attentionContextParallel = attentionContextParallel
-        self.nodes = nodes
-        try check()
-    }
-
-    /// The shape of an engine with these arguments on these nodes.
-    /// - Parameters:
-    ///   - arguments: the arguments of any shard of the group.
-    ///   - nodes: the address of each node, by node rank.
-    /// - Throws: ``ArgumentError`` if the nodes do not match the arguments.
+    /// The shape of an engine with the arguments of any of its shards, on the nodes with these addresses.
     public init(_ arguments: EngineArguments, nodes: [String]) throws(ArgumentError) {
         guard nodes.count == arguments.nodeCount else {
             throw .check("--nnodes is \(arguments.nodeCount), but \(nodes.count) nodes are given")
         }
-        try self.init(
-            role: arguments.role, tensorParallel: arguments.tensorParallel,
-            pipelineParallel: arguments.pipelineParallel,
-            expertParallel: arguments.expertParallel, dataParallel: arguments.dataParallel,
-            attentionContextParallel: arguments.attentionContextParallel, nodes: nodes)
+        self = arguments.shape
+        self.nodes = nodes
     }
 
-    private func check() throws(ArgumentError) {
-        let sizes = [
-            tensorParallel, pipelineParallel, expertParallel, dataParallel,
-            attentionContextParallel, nodes.count,
-        ]
-        guard sizes.allSatisfy({ (1...4096).contains($0) }) else {
-            throw .check("every parallel size must be from 1 to 4096, not \(sizes)")
-        }
+    /// - Throws: ``ArgumentError`` if such a world is impossible.
+    init(_ flags: FlagList) throws(ArgumentError) {
+        let mode = try flags.choice("--disaggregation-mode", of: ["null", "prefill", "decode"])
+        role = mode.flatMap(Role.init(rawValue:)) ?? .mixed
+        tensorParallel = try flags.size("--tp-size/--tensor-parallel-size/--tp")
+        pipelineParallel = try flags.size("--pp-size/--pipeline-parallel-size/--pp")
+        dataParallel = try flags.size("--dp-size/--data-parallel-size/--dp")
+        attentionContextParallel = try flags.size(
+            "--attn-cp-size/--attention-context-parallel-size")
+        let experts = try flags.size("--ep-size/--expert-parallel-size/--ep")
+        // DeepEP's all-to-all uses the whole tensor parallel group.
+        expertParallel = try flags.text("--moe-a2a-backend") == "deepep" ? tensorParallel : experts
+        nodes = Array(repeating: "", count: try flags.size("--nnodes"))
         guard deviceCount.isMultiple(of: nodes.count) else {
-            throw .check(
-                "tp_size * pp_size (\(deviceCount)) must divide by nnodes (\(nodes.count))")
+            throw .check("tp_size * pp_size must be divisible by number of nodes")
         }
         guard tensorParallel.isMultiple(of: expertParallel),
             ToyModel.expertCount.isMultiple(of: expertParallel)
@@ -91,8 +73,8 @@ public struct WorldShape: Hashable, Sendable {
     }
 
     /// The device that owns a token position in a layer. It selects the experts and adds up their results.
-    func owner(ofPosition position: UInt32, layer: Int) -> Int {
-        stage(ofLayer: layer) * tensorParallel + Int(position) % tensorParallel
+    func owner(ofPosition position: Int, layer: Int) -> Int {
+        stage(ofLayer: layer) * tensorParallel + position % tensorParallel
     }
 
     /// The node ranks of the stage that computes a layer, ascending.
@@ -107,6 +89,10 @@ public struct WorldShape: Hashable, Sendable {
             + "dp=\(dataParallel) attn-cp=\(attentionContextParallel) nnodes=\(nodes.count)"
     }
 
-    /// A hash of the role and the sizes.
-    var digest: UInt64 { sizes.utf8.fnv1a }
+    /// A hash for each device, of the role, the sizes, the address of its node and its rank. It enters every result of
+    /// the device. So the answer is correct only if every rank runs where the plan says.
+    var marks: [UInt64] {
+        let marks = nodes.map { Hash.mix(sizes.utf8.fnv1a, $0.utf8.fnv1a) }
+        return (0..<deviceCount).map { Hash.mix(marks[node(ofDevice: $0)], UInt64($0)) }
+    }
 }

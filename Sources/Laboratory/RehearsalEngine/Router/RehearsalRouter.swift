@@ -8,14 +8,13 @@ import HTTP
 
 public final class RehearsalRouter {
     private let loop: Loop
-    private let arguments: RouterArguments
+    let arguments: RouterArguments
     private let log: EngineLog
-    private let workers = RouterWorkers()
-    private let client: HTTPClient
+    let workers = RouterWorkers()
+    let client: HTTPClient
     private var server: HTTPServer?
     private var checks: LoopTimer?
-    private var proxies: [ObjectIdentifier: RouterProxy] = [:]
-    private var rooms: SeededGenerator
+    private var openCount = 0
     private var isDraining = false
     private var onExit: ((Int32) -> Void)?
 
@@ -35,17 +34,12 @@ public final class RehearsalRouter {
     public init(
         _ loop: Loop, argv: [String], output: @escaping (String) -> Void,
         exit: @escaping (Int32) -> Void
-    ) throws(ArgumentError) {
+    ) throws {
         self.loop = loop
         arguments = try RouterArguments(parsing: argv)
-        log = EngineLog(loop, speaker: "router", output: output)
+        log = EngineLog(loop: loop, speaker: "router", raw: output)
         onExit = exit
-        rooms = SeededGenerator(seed: UInt64(bitPattern: loop.now.nanoseconds))
-        do throws(UVError) {
-            client = try HTTPClient(loop)
-        } catch {
-            throw .check("\(error)")
-        }
+        client = try HTTPClient(loop)
     }
 
     /// Starts to listen and to check the workers.
@@ -67,7 +61,7 @@ public final class RehearsalRouter {
     /// Handles SIGTERM. The router accepts no new requests, finishes the current ones and ends with exit code 0.
     public func terminate() {
         isDraining = true
-        if proxies.isEmpty { end(0) }
+        if openCount == 0 { end(0) }
     }
 
     /// Releases all resources at once.
@@ -75,9 +69,7 @@ public final class RehearsalRouter {
         onExit = nil
         checks = nil
         client.close()
-        server?.close()
         server = nil
-        proxies = [:]
     }
 
     private func end(_ code: Int32) {
@@ -123,7 +115,7 @@ public final class RehearsalRouter {
     // MARK: - Requests
 
     private func answer(_ request: HTTPRequest, _ responder: HTTPResponder) {
-        if request.method == .post, Dialect(path: request.path) != nil {
+        if request.method == .post, Dialect(rawValue: request.path) != nil {
             return proxy(request, responder)
         }
         if request.path.hasPrefix("/workers/") {
@@ -135,9 +127,8 @@ public final class RehearsalRouter {
         case (.get, "/health_generate"):
             let isAny = workers.all.contains(where: \.isHealthy)
             responder.respond(.text("", status: isAny ? .ok : .serviceUnavailable))
-        case (.get, "/workers"): responder.respond(.json(list))
+        case (.get, "/workers"), (.get, "/get_server_info"): responder.respond(.json(list))
         case (.post, "/workers"): responder.respond(addWorker(request))
-        case (.get, "/get_server_info"): responder.respond(.json(list))
         case (.get, "/v1/models"), (.get, "/get_model_info"):
             forward(request.path, responder)
         default: responder.respond(.text("", status: .notFound))
@@ -188,7 +179,7 @@ public final class RehearsalRouter {
     }
 
     private func worker(_ id: String, _ method: HTTPMethod) -> HTTPResponse {
-        guard let worker = workers.worker(id: id) else {
+        guard let worker = workers.all.first(where: { $0.id == id }) else {
             return .json(["error": "worker not found"], status: .notFound)
         }
         guard method == .delete else { return .json(worker.document) }
@@ -204,11 +195,7 @@ public final class RehearsalRouter {
         else { return responder.respond(.text("", status: .serviceUnavailable)) }
         client.send(HTTPClientRequest(.get, worker.address.url + path)) { result in
             switch result {
-            case .success(let response):
-                responder.respond(
-                    HTTPResponse(
-                        response.status, headers: ["Content-Type": "application/json"],
-                        body: response.body))
+            case .success(let response): responder.respond(response.forwarded)
             case .failure(let error):
                 responder.respond(.text("\(error)\n", status: .badGateway))
             }
@@ -220,18 +207,13 @@ public final class RehearsalRouter {
         guard let body = try? JSONValue(parsing: request.body), body.objectValue != nil else {
             return responder.respond(.text("the body is no JSON object\n", status: .badRequest))
         }
-        let proxy = RouterProxy(
-            workers, client, path: request.path, body: body, responder: responder,
-            timeout: arguments.requestTimeout,
-            room: { [weak self] in Int64((self?.rooms.next() ?? 0) >> 1) },
-            onOver: { [weak self] in self?.finished($0) })
-        proxies[ObjectIdentifier(proxy)] = proxy
-        proxy.start(isDisaggregated: arguments.isDisaggregated)
+        openCount += 1
+        RouterProxy(self, path: request.path, body: body, responder: responder).start()
     }
 
-    private func finished(_ proxy: RouterProxy) {
-        proxies[ObjectIdentifier(proxy)] = nil
-        if isDraining, proxies.isEmpty {
+    func requestEnded() {
+        openCount -= 1
+        if isDraining, openCount == 0 {
             loop.soon { [weak self] in self?.end(0) }
         }
     }

@@ -4,223 +4,134 @@
 // the next one, as long as the client has received nothing.
 
 import Base
-import EventLoop
 import HTTP
 
-/// The state of a forwarded request.
+/// The state of a forwarded request. Its calls keep it alive.
 final class RouterProxy {
-    private let workers: RouterWorkers
-    private let client: HTTPClient
+    private typealias Outcome = Result<HTTPResponse, HTTPClientError>
+    private static let attemptLimit = 5
+
+    /// Nil once the request has ended.
+    private var router: RehearsalRouter?
     private let path: String
     private let body: JSONValue
     private let responder: HTTPResponder
-    private let room: () -> Int64
-    private let timeout: Duration
-    private var onOver: ((RouterProxy) -> Void)?
-
-    private var prefillCall: HTTPCall?
-    private var answerCall: HTTPCall?
-    private var prefill: RouterWorker?
-    private var answering: RouterWorker?
-    private var tried: Set<String> = []
-    private var attempts = 0
-    private static let attemptLimit = 5
+    private var calls: [(worker: RouterWorker, call: HTTPCall)] = []
+    private var failedWorkers: Set<String> = []
     private var stream: HTTPStream?
     /// The complete answer of the decode engine. It is kept until prefill has finished too.
     private var held: HTTPResponse?
-    private var isPrefillDone = false
+    private var waitsForPrefill = false
 
-    init(
-        _ workers: RouterWorkers, _ client: HTTPClient, path: String, body: JSONValue,
-        responder: HTTPResponder, timeout: Duration, room: @escaping () -> Int64,
-        onOver: @escaping (RouterProxy) -> Void
-    ) {
-        self.workers = workers
-        self.client = client
+    init(_ router: RehearsalRouter, path: String, body: JSONValue, responder: HTTPResponder) {
+        self.router = router
         self.path = path
         self.body = body
         self.responder = responder
-        self.timeout = timeout
-        self.room = room
-        self.onOver = onOver
-        responder.onClosed { [weak self] in self?.over() }
+        responder.onClosed { [weak self] in self?.end() }
     }
 
     private var isStreamed: Bool { body["stream"]?.boolValue ?? false }
 
     /// Sends the request to one worker, or to a prefill and a decode engine.
-    func start(isDisaggregated: Bool) {
-        guard isDisaggregated else { return startRegular() }
-        guard let prefill = workers.next(.prefill, avoiding: tried),
-            let decode = workers.next(.decode, avoiding: tried)
-        else { return refuse() }
-        take(prefill, decode)
-        let document = body.adding([
-            .init("bootstrap_host", .string(prefill.address.host)),
-            .init("bootstrap_port", JSONValue(prefill.address.bootstrapPort.map { Int($0) })),
-            .init("bootstrap_room", .integer(room())),
-        ])
-        prefillCall = client.send(request(prefill, document)) { [weak self] result in
-            self?.prefillEnded(result)
+    func start() {
+        guard let router else { return }
+        (held, waitsForPrefill) = (nil, router.arguments.isDisaggregated)
+        let kinds: [WorkerKind] = waitsForPrefill ? [.prefill, .decode] : [.regular]
+        let workers = kinds.compactMap { router.workers.next($0, avoiding: failedWorkers) }
+        guard workers.count == kinds.count else {
+            return fail(.serviceUnavailable, "server_selection_failed", "No available workers")
         }
-        ask(decode, document)
+        let bootstrap: JSONValue = [
+            "bootstrap_host": workers[0].address.endpoint.host.json,
+            "bootstrap_port": workers[0].address.bootstrapPort.json,
+            "bootstrap_room": .integer(.random(in: 0...Int64.max)),
+        ]
+        let document = waitsForPrefill ? body.adding(bootstrap) : body
+        calls = workers.map { ($0, send(document, to: $0, router)) }
     }
 
-    private func startRegular() {
-        guard let worker = workers.next(.regular, avoiding: tried) else { return refuse() }
-        isPrefillDone = true
-        take(nil, worker)
-        ask(worker, body)
-    }
-
-    private func request(_ worker: RouterWorker, _ document: JSONValue) -> HTTPClientRequest {
-        .json(.post, worker.address.url + path, document, timeout: timeout)
-    }
-
-    private func ask(_ worker: RouterWorker, _ document: JSONValue) {
-        let request = request(worker, document)
-        guard isStreamed else {
-            answerCall = client.send(request) { [weak self] in self?.answered($0) }
-            return
+    private func send(_ document: JSONValue, to worker: RouterWorker, _ router: RehearsalRouter)
+        -> HTTPCall
+    {
+        worker.load += 1
+        let request = HTTPClientRequest.json(
+            .post, worker.address.url + path, document, timeout: router.arguments.requestTimeout)
+        guard isStreamed, worker.address.kind != .prefill else {
+            return router.client.send(request) { self.answered($0, by: worker) }
         }
         var status = HTTPStatus.ok
         var refusal: [UInt8] = []
-        answerCall = client.stream(request) {
+        return router.client.stream(request) {
             status = $0.status
-        } onBody: { [weak self] bytes in
+        } onBody: { [self] bytes in
             guard status.isSuccess else { return refusal += bytes }
-            self?.pass(bytes)
-        } completion: { [weak self] result in
-            self?.streamEnded(
-                result.map { HTTPResponse($0.status, headers: $0.headers, body: refusal) })
+            stream = stream ?? responder.stream(headers: ["Content-Type": "text/event-stream"])
+            stream?.write(bytes)
+        } completion: { outcome in
+            let whole = outcome.map { HTTPResponse($0.status, headers: $0.headers, body: refusal) }
+            self.answered(whole, by: worker)
         }
     }
 
-    // MARK: - Prefill
-
-    private func prefillEnded(_ result: Result<HTTPResponse, HTTPClientError>) {
-        prefillCall = nil
-        switch result {
-        case .success(let response) where response.status.isSuccess:
-            isPrefillDone = true
-            if let held { deliver(held) }
-        case .success(let response): giveUp(response)
-        case .failure(let error):
-            prefill?.refusedRequest()
-            guard stream == nil else { return giveUp(nil) }
-            retry(prefill, after: error)
-        }
-    }
-
-    // MARK: - The answer
-
-    private func answered(_ result: Result<HTTPResponse, HTTPClientError>) {
-        answerCall = nil
-        switch result {
-        case .success(let response):
-            // An error can be forwarded at once. An answer is valid only after prefill has finished.
-            if isPrefillDone || !response.status.isSuccess { return deliver(response) }
-            held = response
-        case .failure(let error):
-            answering?.refusedRequest()
-            retry(isPrefillDone ? answering : nil, after: error)
-        }
-    }
-
-    private func pass(_ bytes: [UInt8]) {
-        if stream == nil {
-            stream = responder.stream(headers: ["Content-Type": "text/event-stream"])
-            stream?.onClosed { [weak self] in self?.over() }
-        }
-        stream?.write(bytes)
-    }
-
-    private func streamEnded(_ result: Result<HTTPResponse, HTTPClientError>) {
-        answerCall = nil
-        switch result {
-        case .success(let response) where response.status.isSuccess:
+    private func answered(_ outcome: Outcome, by worker: RouterWorker) {
+        switch outcome {
+        case .failure(let error): return retry(without: worker, after: error)
+        // An error can be forwarded at once. An answer is valid only after prefill has finished.
+        case .success(let response) where !response.status.isSuccess: return end(response)
+        case .success where worker.address.kind == .prefill: waitsForPrefill = false
+        case .success where isStreamed:
             stream?.finish()
-            over()
-        case .success(let response): deliver(response)
-        case .failure(let error):
-            answering?.refusedRequest()
-            guard stream == nil else { return giveUp(nil) }
-            retry(answering, after: error)
+            return end()
+        case .success(let response): held = response
         }
+        if let held, !waitsForPrefill { end(held) }
     }
 
-    private func deliver(_ response: HTTPResponse) {
-        responder.respond(
-            HTTPResponse(
-                response.status,
-                headers: ["Content-Type": response.headers["Content-Type"] ?? "application/json"],
-                body: response.body))
-        over()
-    }
-
-    // MARK: - Failure
-
-    private func retry(_ failed: RouterWorker?, after error: HTTPClientError) {
-        let isDisaggregated = prefill != nil
-        release()
-        attempts += 1
-        guard let failed, attempts < Self.attemptLimit else {
+    private func retry(without worker: RouterWorker, after error: HTTPClientError) {
+        // A refused request counts as a failed check.
+        _ = worker.checked(false)
+        failedWorkers.insert(worker.id)
+        let isFinal = worker.address.kind == .decode && waitsForPrefill && !isStreamed
+        guard stream == nil, !isFinal, failedWorkers.count < Self.attemptLimit else {
             return fail(.badGateway, "worker_failed", error.description)
         }
-        tried.insert(failed.id)
-        held = nil
-        isPrefillDone = false
-        start(isDisaggregated: isDisaggregated)
-    }
-
-    /// Ends the request without another attempt, because prefill refused it or the client has already received a part.
-    private func giveUp(_ response: HTTPResponse?) {
-        if let response, stream == nil { return deliver(response) }
-        stream = nil
-        over()
-    }
-
-    private func refuse() {
-        fail(.serviceUnavailable, "server_selection_failed", "No available workers")
+        cancelCalls()
+        start()
     }
 
     private func fail(_ status: HTTPStatus, _ code: String, _ message: String) {
-        responder.respond(
-            .json(
-                ["error": ["code": .string(code), "message": .string(message)]], status: status))
-        over()
+        end(.json(["error": ["code": code.json, "message": message.json]], status: status))
     }
 
-    private func take(_ prefill: RouterWorker?, _ answering: RouterWorker) {
-        self.prefill = prefill
-        self.answering = answering
-        prefill?.load += 1
-        answering.load += 1
+    /// If the client has already received a part of a stream, the stream is cut off and the response is not sent.
+    private func end(_ response: HTTPResponse? = nil) {
+        if stream.take() == nil, let response { responder.respond(response.forwarded) }
+        cancelCalls()
+        router.take()?.requestEnded()
     }
 
-    private func release() {
-        prefillCall?.cancel()
-        answerCall?.cancel()
-        (prefillCall, answerCall) = (nil, nil)
-        prefill?.load -= 1
-        answering?.load -= 1
-        (prefill, answering) = (nil, nil)
-    }
-
-    private func over() {
-        guard let action = onOver else { return }
-        onOver = nil
-        release()
-        action(self)
+    private func cancelCalls() {
+        while let (worker, call) = calls.popLast() {
+            worker.load -= 1
+            call.cancel()
+        }
     }
 }
 
-@available(*, unavailable) extension RouterProxy: Sendable {}
+extension HTTPResponse {
+    /// The response of a worker, without the headers of its connection.
+    var forwarded: HTTPResponse {
+        let type = headers["Content-Type"] ?? "application/json"
+        return HTTPResponse(status, headers: ["Content-Type": type], body: body)
+    }
+}
 
 extension JSONValue {
-    /// The object with these members at its end. They replace members with the same name.
-    func adding(_ members: [Member]) -> JSONValue {
-        let names = Set(members.map(\.name))
-        return .object((objectValue ?? []).filter { !names.contains($0.name) } + members)
+    /// The object with the members of the other one at its end. They replace members with the same name.
+    func adding(_ other: JSONValue) -> JSONValue {
+        let added = other.objectValue ?? []
+        let names = added.map(\.name)
+        return .object((objectValue ?? []).filter { !names.contains($0.name) } + added)
     }
 }

@@ -6,7 +6,7 @@ import Base
 final class RouterWorker {
     let id: String
     let address: WorkerAddress
-    private(set) var isHealthy = false
+    var isHealthy: Bool { hasBeenHealthy && failures < Self.failureLimit }
     private(set) var hasBeenHealthy = false
     let addedAt: Instant
     /// The number of its current requests.
@@ -27,20 +27,9 @@ final class RouterWorker {
     /// - Returns: whether its health has changed.
     func checked(_ answered: Bool) -> Bool {
         let before = isHealthy
-        if answered {
-            failures = 0
-            isHealthy = true
-            hasBeenHealthy = true
-        } else {
-            failures += 1
-            if failures >= Self.failureLimit { isHealthy = false }
-        }
+        failures = answered ? 0 : failures + 1
+        hasBeenHealthy = hasBeenHealthy || answered
         return before != isHealthy
-    }
-
-    /// Counts a refused request as a failed check.
-    func refusedRequest() {
-        _ = checked(false)
     }
 
     var document: JSONValue {
@@ -52,8 +41,6 @@ final class RouterWorker {
         ]
     }
 }
-
-@available(*, unavailable) extension RouterWorker: Sendable {}
 
 /// The workers in the order in which they were added.
 final class RouterWorkers {
@@ -75,10 +62,6 @@ final class RouterWorkers {
         all.removeAll { $0 === worker }
     }
 
-    func worker(id: String) -> RouterWorker? {
-        all.first { $0.id == id }
-    }
-
     func count(_ kind: WorkerKind, healthyOnly: Bool = false) -> Int {
         all.count { $0.address.kind == kind && ($0.isHealthy || !healthyOnly) }
     }
@@ -94,5 +77,3 @@ final class RouterWorkers {
         return healthy[turn % healthy.count]
     }
 }
-
-@available(*, unavailable) extension RouterWorkers: Sendable {}

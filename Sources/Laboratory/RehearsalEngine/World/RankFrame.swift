@@ -32,84 +32,82 @@ struct RankFrame: Hashable, Sendable {
     let tag: UInt32
     let payload: [UInt8]
 
-    static func control(_ document: JSONValue) -> RankFrame {
-        RankFrame(kind: .control, tag: 0, payload: Array(document.compact.utf8))
-    }
-
     var bytes: [UInt8] {
-        var writer = ByteWriter()
-        writer.bytes = Self.magic + [kind.rawValue, 0, 0, 0]
-        writer.append(UInt32(payload.count + 4))
-        writer.append(tag)
-        return writer.bytes + payload
+        let header = Self.magic + [kind.rawValue, 0, 0, 0]
+        return header + bigEndian([UInt32(payload.count + 4), tag]) + payload
     }
 
     /// Removes all complete frames from the front of the buffer. An incomplete frame stays.
     /// - Returns: the frames, or nil if the bytes do not follow this protocol.
     static func take(from buffer: inout [UInt8]) -> [RankFrame]? {
         var frames: [RankFrame] = []
-        var offset = 0
-        while buffer.count - offset >= headerCount {
-            guard Array(buffer[offset..<offset + 4]) == magic,
-                let kind = Kind(rawValue: buffer[offset + 4])
+        while buffer.count >= headerCount {
+            let length = buffer.number(at: 8)
+            guard buffer.starts(with: magic), let kind = Kind(rawValue: buffer[4]),
+                (4...payloadLimit).contains(length)
             else { return nil }
-            var header = ByteReader(bytes: buffer[(offset + 8)...])
-            guard let length = header.number(), (4...UInt32(payloadLimit)).contains(length) else {
-                return nil
-            }
-            guard buffer.count - offset - headerCount >= Int(length) else { break }
-            guard let tag = header.number() else { return nil }
-            let start = offset + headerCount + 4
-            let end = offset + headerCount + Int(length)
-            frames.append(RankFrame(kind: kind, tag: tag, payload: Array(buffer[start..<end])))
-            offset = end
+            guard buffer.count >= headerCount + length else { break }
+            let payload = Array(buffer[headerCount...].prefix(length).dropFirst(4))
+            frames.append(
+                RankFrame(kind: kind, tag: UInt32(buffer.number(at: 12)), payload: payload))
+            buffer.removeFirst(headerCount + length)
         }
-        buffer.removeFirst(offset)
         return frames
     }
 }
 
-/// Writes big-endian numbers.
-struct ByteWriter {
-    var bytes: [UInt8] = []
+/// The content of a control frame.
+struct RankMessage: Codable, Hashable {
+    enum Kind: String, Codable { case hello, refused, peers, meshed, go, loaded, register, store }
 
-    mutating func append(_ number: UInt32) {
-        for shift in [24, 16, 8, 0] { bytes.append(UInt8(truncatingIfNeeded: number >> shift)) }
+    let type: Kind
+    /// The sizes in `hello`, the reason in `refused`, the ID in `store`.
+    var text = ""
+    var nodeRank = 0
+    /// The address of the sender in `hello`, those of all ranks in `peers`.
+    var addresses: [Endpoint] = []
+}
+
+extension RankFrame {
+    init(_ message: RankMessage) {
+        self.init(kind: .control, tag: 0, payload: Array(message.json.compact.utf8))
     }
 
-    mutating func append(_ activation: Activation) {
-        for lane in 0..<Activation.scalarCount { append(UInt32(bitPattern: activation[lane])) }
+    /// Each token has eleven numbers: device, layer, expert and the eight lanes of its value.
+    init(_ kind: Kind, tag: UInt32, _ work: [DeviceWork]) {
+        let numbers = work.flatMap { token -> [UInt32] in
+            let lanes = token.value.indices.map { UInt32(bitPattern: token.value[$0]) }
+            return [token.device, token.layer, token.expert].map { UInt32($0) } + lanes
+        }
+        self.init(kind: kind, tag: tag, payload: bigEndian(numbers))
+    }
+
+    var message: RankMessage? {
+        kind == .control ? try? RankMessage(json: JSONValue(parsing: payload)) : nil
+    }
+
+    /// Nil if the payload is no list of tokens.
+    var work: [DeviceWork]? {
+        guard payload.count.isMultiple(of: 44) else { return nil }
+        let work = stride(from: 0, to: payload.count, by: 44).map { start in
+            let numbers = stride(from: start, to: start + 44, by: 4).map(payload.number)
+            let value = Activation(numbers[3...].map { Int32(truncatingIfNeeded: $0) })
+            return DeviceWork(
+                device: numbers[0], layer: numbers[1], expert: numbers[2], value: value)
+        }
+        let isValid = work.allSatisfy {
+            $0.layer < ToyModel.layerCount && $0.expert < ToyModel.expertCount
+        }
+        return isValid ? work : nil
     }
 }
 
-/// Reads big-endian numbers.
-struct ByteReader {
-    var bytes: ArraySlice<UInt8>
+private func bigEndian(_ numbers: [UInt32]) -> [UInt8] {
+    numbers.map { $0.bigEndian }.withUnsafeBytes { Array($0) }
+}
 
-    mutating func number() -> UInt32? {
-        guard bytes.count >= 4 else { return nil }
-        let number = bytes.prefix(4).reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
-        bytes = bytes.dropFirst(4)
-        return number
-    }
-
-    mutating func activation() -> Activation? {
-        var activation = Activation.zero
-        for lane in 0..<Activation.scalarCount {
-            guard let number = number() else { return nil }
-            activation[lane] = Int32(bitPattern: number)
-        }
-        return activation
-    }
-
-    /// Reads a count and that number of elements. Returns nil if there are more bytes.
-    mutating func list<Element>(_ element: (inout ByteReader) -> Element?) -> [Element]? {
-        guard let count = number(), count <= RankFrame.payloadLimit / 4 else { return nil }
-        var elements: [Element] = []
-        for _ in 0..<count {
-            guard let next = element(&self) else { return nil }
-            elements.append(next)
-        }
-        return bytes.isEmpty ? elements : nil
+extension [UInt8] {
+    fileprivate func number(at offset: Int) -> Int {
+        withUnsafeBytes { Int($0.loadUnaligned(fromByteOffset: offset, as: UInt32.self).bigEndian) }
     }
 }

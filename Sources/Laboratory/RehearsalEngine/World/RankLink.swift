@@ -35,6 +35,7 @@ final class RankLink {
         connection.start { [weak self] in self?.handle($0) }
     }
 
+    var isOpen: Bool { connection != nil }
     var peerName: String { connection?.peerName ?? "nobody" }
     var localHost: String? { connection?.localEndpoint?.host }
 
@@ -43,9 +44,11 @@ final class RankLink {
         if connection.closeReason == nil { fail("does not read what it is sent") }
     }
 
-    /// Sends a last frame and closes the connection after it.
-    func sendLast(_ frame: RankFrame) {
-        send(frame)
+    func send(_ message: RankMessage) { send(RankFrame(message)) }
+
+    /// Sends a last message and closes the connection after it.
+    func sendLast(_ message: RankMessage) {
+        send(message)
         connection?.closeWhenWritten(within: .seconds(2))
         connection = nil
         onClosed = nil
@@ -60,10 +63,7 @@ final class RankLink {
 
     private func handle(_ event: StreamEvent) {
         switch event {
-        case .opened:
-            let opened = onOpened
-            onOpened = nil
-            opened?()
+        case .opened: onOpened.take()?()
         case .received(let bytes): receive(bytes)
         case .closed(let reason): fail(reason.description)
         case .peerFinished, .drained: break
@@ -84,5 +84,3 @@ final class RankLink {
         closed?(reason)
     }
 }
-
-@available(*, unavailable) extension RankLink: Sendable {}
