@@ -1,7 +1,7 @@
 // Tests the goals of waiting commands with recorded statuses and with small ones made here.
 
 import Base
-import Node
+@testable import Node
 import Supervision
 import Testing
 
@@ -72,8 +72,9 @@ import Testing
     @Test func `a command does not wait for an obstacle that only an operator can remove`() {
         let waits = "for n1: port 8000 is held by nginx"
         #expect(pending(ServingGoal(), status(state: "waiting", why: waits)) == ["decode-0"])
-        let why = "\(waits); \(GroupDecision.needsSomebody) (it has lasted for more than 300 s)"
-        #expect(pending(ServingGoal(), status(state: "waiting", why: why)) == ["decode-0!"])
+        var stuck = status(state: "waiting", why: waits)
+        stuck.groups[0].standing.needsOperator = true
+        #expect(pending(ServingGoal(), stuck) == ["decode-0!"])
     }
 
     @Test func `a group that waits for a node needs the node's agent or a spare`() {

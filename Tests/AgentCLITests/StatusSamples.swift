@@ -5,7 +5,7 @@ import Base
 import ClusterState
 import Diagnosis
 import Doctor
-import Node
+@testable import Node
 import Supervision
 
 /// The statuses of a cluster with two prefill nodes and two decode nodes.
@@ -145,8 +145,8 @@ enum StatusSamples {
             detectedAt: start)
         status.groups[1].generation = 2
         status.groups[1].restarts = 1
-        status.groups[1].restartCost = ClusterStatus.RestartCost(
-            tally: RepairTally(group: record.group), last: record)
+        status.groups[1].repairs = RepairSummary(RepairTally(group: record.group))
+        status.groups[1].lastRestart = record
         status.ready = false
         status.reasons = ["prefill-0 serves, but is degraded: \(status.groups[0].why)"]
         return status

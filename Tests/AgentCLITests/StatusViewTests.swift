@@ -1,7 +1,7 @@
 // Tests the text and JSON output of the status against recorded files. Another check compares the JSON with the schema.
 
 import Base
-import Node
+@testable import Node
 import Testing
 
 @testable import AgentCLI

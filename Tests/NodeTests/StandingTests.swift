@@ -270,6 +270,6 @@ import Testing
         cluster.wait(.seconds(60)) { (try? $0.group("decode-0", by: 0).generation) == 2 }
         let group = try cluster.group("decode-0", by: 0)
         #expect(group.lastFailure == nil)
-        #expect(group.restartCost?.last?.kind == .dependency)
+        #expect(group.lastRestart?.kind == .dependency)
     }
 }

@@ -2,7 +2,7 @@
 
 import Base
 import ClusterState
-import Node
+@testable import Node
 import Planning
 import Testing
 import WireProtocol
@@ -57,6 +57,7 @@ import WireProtocol
             for index in cluster.indices where cluster.simulation.machines[index] != nil {
                 let quorum = try cluster.status(index).quorum
                 #expect(quorum.ok == (quorum.why == nil))
+                #expect(quorum.why?.hasSuffix(" ") != true, "the list of names is empty")
                 if !quorum.ok, quorum.have >= quorum.need { reasons.insert(quorum.why ?? "") }
             }
         }
@@ -84,6 +85,13 @@ import WireProtocol
                 $0.hasPrefix("3 of 5 voters are here, but node-3 is on probation")
                     && $0.hasSuffix("missing: node-1, node-2")
             }, "\(reasons)")
+        let notes = try cluster.status(2).notes
+        #expect(notes.contains { $0.contains("knows again what is agreed. Leave") }, "\(notes)")
+    }
+
+    @Test func `a reason does not introduce an empty list of names`() {
+        #expect([NodeID]().names(after: "; missing: ").isEmpty)
+        #expect([NodeID("a")].names(after: "; missing: ") == "; missing: a")
     }
 
     @Test func `reasons that need an operator come before temporary ones`() throws {

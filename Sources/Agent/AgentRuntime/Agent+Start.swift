@@ -68,6 +68,7 @@ extension LedgerEvent {
     func logLine(at now: WallTime) -> String {
         let subject = group.map { "\($0)\(generation.map { ".g\($0)" } ?? ""): " } ?? ""
         let isOld = now - time > .seconds(5)
-        return "\(kind.rawValue): \(subject)\(text)" + (isOld ? " (at \(time))" : "")
+        let tail = logTail.isEmpty ? "" : "; its log ends: " + logTail.joined(separator: " | ")
+        return "\(kind.rawValue): \(subject)\(text)\(tail)" + (isOld ? " (at \(time))" : "")
     }
 }

@@ -180,7 +180,7 @@ extension ReplicatedState {
         note(
             command, isTerminal ? .failed : .ended, node: cause.node, group: group,
             generation: generation,
-            text: cause.told + (cause.lastWords.isEmpty ? "" : "; \(cause.lastWords)"))
+            text: cause.told, logTail: cause.quotedLog)
         return nil
     }
 
@@ -393,12 +393,12 @@ extension ReplicatedState {
 
     mutating func note(
         _ command: Command, _ kind: LedgerEvent.Kind, node: NodeID? = nil,
-        group: GroupName? = nil, generation: Generation? = nil, text: String
+        group: GroupName? = nil, generation: Generation? = nil, text: String, logTail: [String] = []
     ) {
         ledger.append(
             LedgerEvent(
                 sequence: nextSequence, time: command.time, kind: kind, node: node, group: group,
-                generation: generation, text: text))
+                generation: generation, text: text, logTail: logTail))
         nextSequence += 1
         if kind.isChatter, ledger.count(where: { $0.kind == kind }) > Self.chatterLimit,
             let oldest = ledger.firstIndex(where: { $0.kind == kind })

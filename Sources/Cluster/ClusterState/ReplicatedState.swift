@@ -178,10 +178,12 @@ public struct LedgerEvent: JSONInlined, Hashable, Sendable {
     public let group: GroupName?
     public let generation: Generation?
     public let text: String
+    /// The last lines in the log of the rank that failed. Empty for other events.
+    public let logTail: [String]
 
     public init(
         sequence: UInt64, time: WallTime, kind: Kind, node: NodeID?, group: GroupName?,
-        generation: Generation?, text: String
+        generation: Generation?, text: String, logTail: [String] = []
     ) {
         self.sequence = sequence
         self.time = time
@@ -190,5 +192,6 @@ public struct LedgerEvent: JSONInlined, Hashable, Sendable {
         self.group = group
         self.generation = generation
         self.text = text
+        self.logTail = logTail
     }
 }

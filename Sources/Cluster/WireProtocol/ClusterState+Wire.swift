@@ -240,10 +240,12 @@ extension GroupFailure: WireCodable {
 
 extension LedgerEvent: WireCodable {
     public var cbor: CBORValue {
-        .array([
-            .unsigned(sequence), CBORValue(time), .text(kind.rawValue), CBORValue(node?.name),
-            CBORValue(group?.name), generation.map { .unsigned($0.value) } ?? .null, .text(text),
-        ])
+        .array(
+            [
+                .unsigned(sequence), CBORValue(time), .text(kind.rawValue), CBORValue(node?.name),
+                CBORValue(group?.name), generation.map { .unsigned($0.value) } ?? .null,
+                .text(text),
+            ] + logTail.map(CBORValue.text))
     }
 
     public init(cbor: CBORValue) throws(CBORError) {
@@ -258,9 +260,12 @@ extension LedgerEvent: WireCodable {
             var single = try CBORRecord(.array([item]), "generation")
             generation = try single.generation()
         }
+        let text = try record.text()
+        var logTail: [String] = []
+        while !record.isAtEnd { logTail.append(try record.text()) }
         self.init(
             sequence: sequence, time: time, kind: kind, node: node, group: group,
-            generation: generation, text: try record.text())
+            generation: generation, text: text, logTail: logTail)
     }
 }
 

@@ -180,6 +180,7 @@ extension GroupSummary: WireCodable {
 
     /// Elements that later versions added. Empty elements at the end are left out.
     private var addedLater: [CBORValue] {
+        if needsOperator { return [.list(gate), serves.map { .bool($0) } ?? .null, .null] }
         if let launchAt {
             return [.list(gate), serves.map { .bool($0) } ?? .null, CBORValue(launchAt)]
         }
@@ -196,7 +197,10 @@ extension GroupSummary: WireCodable {
         let isGateLast = record.isAtEnd
         let serves = record.isAtEnd ? nil : try record.optionalBool()
         let isServesLast = record.isAtEnd
-        let launchAt = record.isAtEnd ? nil : try record.wallTime()
+        // A group that needs an operator has null as the time of its launch.
+        var ahead = record
+        let needsOperator = try !isServesLast && ahead.optional() == nil
+        let launchAt = isServesLast || needsOperator ? nil : try record.wallTime()
         // The last of the added elements must not be empty, because an empty one is left out.
         guard gate?.isEmpty != true || !isGateLast, serves != nil || isGateLast || !isServesLast
         else {
@@ -205,6 +209,7 @@ extension GroupSummary: WireCodable {
         self.init(
             group: group, condition: condition, why: why, gate: gate ?? [], serves: serves,
             launchAt: launchAt)
+        self.needsOperator = needsOperator
     }
 }
 

@@ -156,6 +156,8 @@ public struct GroupSummary: Hashable, Sendable {
     public let serves: Bool?
     /// The time of the next launch, by the leader's clock; nil if the group does not wait for a time.
     public let launchAt: WallTime?
+    /// Whether the group waits for something that only an operator can change.
+    public var needsOperator = false
 
     public init(
         group: GroupName, condition: GroupCondition, why: String, gate: [GateFinding] = [],

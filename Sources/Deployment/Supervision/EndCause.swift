@@ -60,9 +60,8 @@ public struct EndCause: Hashable, Sendable {
     private static let quotedCharacters = 200
 
     /// The end of the failed rank's log, for people. Empty if there is no log.
-    public var lastWords: String {
-        let lines = logTail.suffix(Self.quotedLines).map { $0.shortened(to: Self.quotedCharacters) }
-        return lines.isEmpty ? "" : "its log ends: " + lines.joined(separator: " | ")
+    public var quotedLog: [String] {
+        logTail.suffix(Self.quotedLines).map { $0.shortened(to: Self.quotedCharacters) }
     }
 
     /// What happened, and the diagnosis in one line.

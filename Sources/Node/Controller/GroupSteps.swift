@@ -30,6 +30,7 @@ extension Controller {
             group: name, condition: decision.condition, why: decision.why + untilText(decision),
             gate: gates[name]?.findings ?? [], serves: serves(decision, name),
             launchAt: decision.launchAt.map { wall.second(of: $0, at: now) })
+        conditions[name]?.needsOperator = decision.needsOperator
         callOperator(decision, for: name)
         examine(state.plan?.group(name), isLaunchNear: decision.isLaunchNear)
         if let adoption = forgotten?.proposal, notUnderstood() == nil {

@@ -33,7 +33,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     /// Why the cluster is not ready, most important first.
     public var reasons: [String]
     /// Facts that an operator should know, although they do not prevent serving.
-    public var notes: [String]
+    public var notes: [String] = []
     /// The rollout under way. Nil if no group runs an outdated deployment.
     public var rollout: Rollout?
 
@@ -46,12 +46,6 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var waits: String?
         /// Whether the rollout has stopped and needs an operator.
         public var isHalted: Bool
-        public init(profile: String, pending: [String], waits: String?, isHalted: Bool) {
-            self.profile = profile
-            self.pending = pending
-            self.waits = waits
-            self.isHalted = isHalted
-        }
 
         enum CodingKeys: String, CodingKey {
             case profile, pending
@@ -65,20 +59,10 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var need: Int
         /// The number of voters, and the voters that are absent as far as the answering node knows.
         public var voters: Int
-        public var missing: [String]
+        public var missing: [String] = []
         public var ok: Bool
         /// Why there is no leader. Nil if there is one.
         public var why: String?
-        public init(
-            have: Int, need: Int, voters: Int, missing: [String] = [], ok: Bool, why: String? = nil
-        ) {
-            self.why = why
-            self.have = have
-            self.need = need
-            self.voters = voters
-            self.missing = missing
-            self.ok = ok
-        }
     }
 
     public struct Member: Codable, Hashable, Sendable {
@@ -87,30 +71,16 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var state: String
         public var since: WallTime
         /// `voter`, `learner`, `joining` (added, but not yet in the log) or `leaving` (removed, but still in the log).
-        public var role: String
+        public var role = "voter"
         /// How the node's file differs from the agreed state, as text. Nil if it does not differ.
         public var fileDifferences: String?
         /// `cordoned`, `draining` or `drained`. Nil if no operator has cordoned the node.
         public var cordon: String?
         /// The last inventory digest of the node. It arrives by gossip, without a leader. Nil if none has arrived yet.
         public var inventory: InventoryDigest?
-        public init(
-            node: String, address: String, state: String, since: WallTime,
-            role: String = "voter", fileDifferences: String? = nil,
-            inventory: InventoryDigest? = nil, cordon: String? = nil
-        ) {
-            self.cordon = cordon
-            self.node = node
-            self.address = address
-            self.state = state
-            self.since = since
-            self.role = role
-            self.fileDifferences = fileDifferences
-            self.inventory = inventory
-        }
     }
 
-    public struct Group: Restartable, Codable, Hashable, Sendable {
+    public struct Group: Codable, Hashable, Sendable {
         public var name: String
         public var role: String
         public var generation: UInt64
@@ -125,34 +95,37 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var restarts: Int
         public var lastFailure: Failure?
         /// The findings of the launch gate on the group's nodes. Findings that prevent the launch come first.
-        public var gate: [GateFinding]
+        public var gate: [GateFinding] = []
         /// How long the restarts took. Nil before the first one.
         public var repairs: RepairSummary?
         public var lastRestart: RestartRecord?
         public var ranks: [Rank]
-        public init(
-            name: String, role: String, generation: UInt64, state: String, why: String,
-            master: String?, url: String, bootstrapPort: UInt16?, restarts: Int,
-            lastFailure: Failure?, gate: [GateFinding] = [], ranks: [Rank]
-        ) {
-            self.name = name
-            self.role = role
-            self.generation = generation
-            self.state = state
-            self.why = why
-            self.master = master
-            self.url = url
-            self.bootstrapPort = bootstrapPort
-            self.restarts = restarts
-            self.lastFailure = lastFailure
-            self.gate = gate
-            self.ranks = ranks
-        }
 
         enum CodingKeys: String, CodingKey {
             case name, role, generation, state, why, standing
             case master = "dist_init_master"
             case url, bootstrapPort, restarts, lastFailure, gate, repairs, lastRestart, ranks
+        }
+    }
+
+    /// How reliable the status of a group is now. The state alone does not show whether a degraded group still serves,
+    /// or whether the observation is outdated.
+    public struct Standing: JSONInlined, Hashable, Sendable {
+        /// Whether its engine answers requests. Nil if this is not known.
+        public var serving: Bool?
+        /// Seconds since the leader last reported on the group. Nil if no leader has.
+        public var ageSeconds: Double?
+        /// There is no leader, so nobody updates the status of the group.
+        public var isStale = false
+        /// When the group will be launched next. Nil if it does not wait for a fixed time.
+        public var nextLaunch: WallTime?
+        /// Whether the group waits for something that only an operator can change.
+        public var needsOperator = false
+
+        enum CodingKeys: String, CodingKey {
+            case serving, ageSeconds
+            case isStale = "stale"
+            case nextLaunch, needsOperator
         }
     }
 
@@ -168,19 +141,6 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var logTail: [String]
         /// The diagnosis from the logs of all ranks.
         public var diagnosis: Diagnosis?
-        public init(
-            generation: UInt64, time: WallTime, kind: String, why: String, node: String?,
-            rank: Int?, logTail: [String], diagnosis: FailureDiagnosis? = nil
-        ) {
-            self.generation = generation
-            self.time = time
-            self.kind = kind
-            self.why = why
-            self.node = node
-            self.rank = rank
-            self.logTail = logTail
-            self.diagnosis = diagnosis.map { Diagnosis($0) }
-        }
     }
 
     public struct Rank: Codable, Hashable, Sendable {
@@ -193,19 +153,6 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var why: String
         /// The progress of loading, according to the log. Nil if the rank is not loading.
         public var progress: Progress?
-        public init(
-            rank: Int, node: String, state: String, pid: Int32?, restarts: Int, since: WallTime?,
-            why: String, progress: LoadingProgress? = nil
-        ) {
-            self.rank = rank
-            self.node = node
-            self.state = state
-            self.pid = pid
-            self.restarts = restarts
-            self.since = since
-            self.why = why
-            self.progress = progress.map { Progress(phase: $0.phase, fraction: $0.fraction) }
-        }
     }
 
     /// The progress of loading. The fraction is that of the current phase, if its steps are counted.
@@ -214,7 +161,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public let fraction: Double?
     }
 
-    public struct Router: Restartable, Codable, Hashable, Sendable {
+    public struct Router: Codable, Hashable, Sendable {
         public var node: String
         public var url: String
         public var state: String
@@ -227,43 +174,22 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var lastFailure: Failure?
         public var repairs: RepairSummary?
         public var lastRestart: RestartRecord?
-        public init(
-            node: String, url: String, state: String, generation: UInt64, pid: Int32?,
-            restarts: Int, since: WallTime?, why: String, lastFailure: Failure?
-        ) {
-            self.node = node
-            self.url = url
-            self.state = state
-            self.generation = generation
-            self.pid = pid
-            self.restarts = restarts
-            self.since = since
-            self.why = why
-            self.lastFailure = lastFailure
-        }
     }
 
-    public init(
-        node: String, cluster: String, version: String, term: UInt64, leader: String?,
-        quorum: Quorum, ageSeconds: Double?, epoch: UInt64, profile: String?, wanted: String,
-        members: [Member], groups: [Group], router: Router?, ready: Bool, reasons: [String],
-        notes: [String] = []
-    ) {
-        self.node = node
-        self.cluster = cluster
-        self.version = version
-        self.term = term
-        self.leader = leader
-        self.quorum = quorum
-        self.ageSeconds = ageSeconds
-        self.epoch = epoch
-        self.profile = profile
-        self.wanted = wanted
-        self.members = members
-        self.groups = groups
-        self.router = router
-        self.ready = ready
-        self.reasons = reasons
-        self.notes = notes
+}
+
+extension ClusterStatus {
+    /// The engine groups, and the router as a group of one rank.
+    public var allGroups: [Group] {
+        guard let router else { return groups }
+        let rank = Rank(
+            rank: 0, node: router.node, state: router.state, pid: router.pid,
+            restarts: router.restarts, since: router.since, why: "")
+        let group = Group(
+            name: Role.router.rawValue, role: Role.router.rawValue, generation: router.generation,
+            state: router.state, why: router.why, standing: router.standing, url: router.url,
+            restarts: router.restarts, lastFailure: router.lastFailure, repairs: router.repairs,
+            lastRestart: router.lastRestart, ranks: [rank])
+        return groups + [group]
     }
 }

@@ -33,30 +33,30 @@ extension StatusReport {
         let judgement = judgement(of: record)
         let condition = judgement.condition
         let shown = record.phase == .running ? record.launched ?? group : group
-        var status = ClusterStatus.Group(
+        let ledger = state.restartLedger
+        let restart = ledger.last(of: group.name)
+        return ClusterStatus.Group(
             name: group.name.name, role: group.role.rawValue,
             generation: record.generation.value, state: condition.rawValue, why: judgement.why,
+            standing: judgement.standing,
             master: shown.distInit.flatMap { _ in shown.ranks.first?.node.name },
             url: "\(shown.role == .store ? "tcp" : "http")://\(shown.http)",
             bootstrapPort: shown.bootstrap?.port, restarts: record.restarts,
             lastFailure: record.lastFailure.map { ClusterStatus.Failure($0) },
             gate: leaderView.groups.first { $0.group == group.name }?.gate ?? [],
-            ranks: rankStatus(of: shown, record, condition))
-        status.restartCost = restartCost(of: group.name)
-        status.standing = judgement.standing
-        return status
+            repairs: restart.map { _ in RepairSummary(ledger.tally(of: group.name)) },
+            lastRestart: restart, ranks: rankStatus(of: shown, record, condition))
     }
 
     func routerStatus(_ group: PlannedGroup) -> ClusterStatus.Router {
         let status = status(of: group)
         let rank = status.ranks.first
-        var router = ClusterStatus.Router(
+        return ClusterStatus.Router(
             node: rank?.node ?? "", url: status.url, state: status.state,
             generation: status.generation, pid: rank?.pid, restarts: status.restarts,
-            since: rank?.since, why: status.why, lastFailure: status.lastFailure)
-        router.restartCost = status.restartCost
-        router.standing = status.standing
-        return router
+            since: rank?.since, why: status.why, standing: status.standing,
+            lastFailure: status.lastFailure, repairs: status.repairs,
+            lastRestart: status.lastRestart)
     }
 
     private func rankStatus(
@@ -90,13 +90,15 @@ extension StatusReport {
                 takesPart && condition == .degraded && !report.why.isEmpty
                 && leaderView.groups.first { $0.group == record.name }?.serves != true
             let state = hinders ? .unresponsive : takesPart ? .ready : report.state
+            let progress = takesPart ? nil : report.progress
             let failing =
                 state == .ready && report.why.isEmpty
                 ? failingRequests(of: shard, on: planned.node) : nil
             return ClusterStatus.Rank(
                 rank: index, node: planned.node.name, state: state.rawValue,
                 pid: report.processID, restarts: record.restarts, since: since,
-                why: failing ?? report.why, progress: takesPart ? nil : report.progress)
+                why: failing ?? report.why,
+                progress: progress.map { .init(phase: $0.phase, fraction: $0.fraction) })
         }
     }
 
@@ -127,31 +129,20 @@ extension StatusReport {
         return view.reports[node]?.shards.first { $0.shard == shard }
     }
 
-    /// The restart records of a group. Nil if no generation of it has ended yet.
-    func restartCost(of group: GroupName) -> ClusterStatus.RestartCost? {
-        guard let last = state.restartLedger.last(of: group) else { return nil }
-        return ClusterStatus.RestartCost(
-            tally: state.restartLedger.tally(of: group), last: last)
-    }
-
     // MARK: - How current the status is
 
     private func judgement(of record: GroupRecord) -> GroupJudgement {
-        let summary = leaderView.groups.first { $0.group == record.name }
-        var judgement = summary.map { told($0) } ?? unseen(record)
-        judgement.standing.isStale = !consensus.hasQuorum
-        guard let summary else { return judgement }
-        judgement.standing.ageSeconds = view.leaderViewAt.map { (now - $0).inSeconds }
-        if judgement.standing.isStale { grow(&judgement, old: summary, record) }
+        guard let summary = leaderView.groups.first(where: { $0.group == record.name }) else {
+            return unseen(record)
+        }
+        let standing = ClusterStatus.Standing(
+            serving: summary.serves, ageSeconds: view.leaderViewAt.map { (now - $0).inSeconds },
+            isStale: !consensus.hasQuorum, nextLaunch: summary.launchAt,
+            needsOperator: summary.needsOperator)
+        var judgement = GroupJudgement(
+            condition: summary.condition, why: summary.why, standing: standing)
+        if standing.isStale { outdate(&judgement, record) }
         return judgement
-    }
-
-    private func told(_ summary: GroupSummary) -> GroupJudgement {
-        // A leader of an older version sends only the condition.
-        let serves = summary.serves ?? (summary.condition == .ready ? true : nil)
-        return GroupJudgement(
-            condition: summary.condition, why: summary.why,
-            standing: ClusterStatus.Standing(serving: serves, nextLaunch: summary.launchAt))
     }
 
     private func unseen(_ record: GroupRecord) -> GroupJudgement {
@@ -165,17 +156,15 @@ extension StatusReport {
         let isDown = view.agreed.isCaughtUp && record.phase != .running
         return GroupJudgement(
             condition: condition, why: why,
-            standing: ClusterStatus.Standing(serving: isDown ? false : nil))
+            standing: .init(serving: isDown ? false : nil, isStale: !consensus.hasQuorum))
     }
 
     /// Marks the last view of a running generation as outdated. If rank 0 runs on this node, the node still probes it.
-    private func grow(
-        _ judgement: inout GroupJudgement, old summary: GroupSummary, _ record: GroupRecord
-    ) {
+    private func outdate(_ judgement: inout GroupJudgement, _ record: GroupRecord) {
         judgement.standing.nextLaunch = nil
         guard record.phase == .running else { return }
         let age = view.leaderViewAt.map { (now - $0).wholeSeconds } ?? "some time"
-        let answered = "it answered \(age) ago, nobody asks now"
+        let hasAnswered = judgement.standing.serving == true
         judgement.standing.serving = nil
         let master = ShardID(
             group: record.name, generation: record.generation, rank: .master)
@@ -186,10 +175,8 @@ extension StatusReport {
             judgement.standing.serving = answers
             judgement.why =
                 answers ? "rank 0 is here and answers; no leader looks" : "rank 0 \(own.why)"
-        } else if summary.condition == .ready {
-            judgement.why = answered
-        } else if let place = judgement.why.firstRange(of: GroupDecision.answers) {
-            judgement.why.replaceSubrange(place, with: answered)
+        } else if hasAnswered {
+            judgement.why = "it answered \(age) ago, nobody asks now"
         } else {
             let why = judgement.why.isEmpty ? "" : "\(judgement.why); "
             judgement.why = "\(why)seen \(age) ago, nobody looks now"
@@ -227,6 +214,6 @@ extension ClusterStatus.Failure {
         self.init(
             generation: failure.generation.value, time: failure.time, kind: cause.kind.rawValue,
             why: cause.why, node: cause.node?.name, rank: cause.rank?.value,
-            logTail: cause.logTail, diagnosis: cause.diagnosis)
+            logTail: cause.logTail, diagnosis: cause.diagnosis.map { .init($0) })
     }
 }

@@ -46,9 +46,7 @@ extension StatusReport {
             ofGroups.append((urgency, "the router is \(text(router.state, router.why))"))
         }
         // Groups that need an operator come first. Groups of the same urgency stay in the plan's order.
-        let levels = Set(ofGroups.map(\.urgency)).sorted()
-        return reasons
-            + levels.flatMap { level in ofGroups.filter { $0.urgency == level }.map(\.text) }
+        return reasons + ofGroups.sorted { $0.urgency < $1.urgency }.map(\.text)
     }
 
     private func urgency(_ state: String) -> Int {
@@ -93,7 +91,7 @@ extension StatusReport {
         let missing = quorum.voters.filter { !here.contains($0) }
         let count = "\(here.count) of \(quorum.voters.count) voters are here"
         guard here.count >= quorum.size else {
-            return "\(count), \(quorum.size) are needed, missing: \(missing.names)"
+            return "\(count), \(quorum.size) are needed" + missing.names(after: ", missing: ")
         }
         if let wait = waitForMemories { return "\(count), and \(wait)" }
         if consensus.memoryRank == .behind {
@@ -101,7 +99,7 @@ extension StatusReport {
                 .sorted()
             return
                 "\(count). \(local) remembers less of the cluster than others, and waits until one of them "
-                + "leads: \(remembering.names)"
+                + "leads" + remembering.names(after: ": ")
         }
         let doubted = here.filter(consensus.onProbation.contains)
         let remembering = here.count - doubted.count
@@ -112,7 +110,7 @@ extension StatusReport {
                 "\(count), but \(doubted.names) \(isOne ? "is" : "are") on probation: the state directory is new "
                 + "or a copy, so \(isOne ? "this vote does" : "these votes do") not count in full. "
                 + "\(quorum.rememberingSize) voters that know what was agreed are needed, and \(remembering) "
-                + "\(remembering == 1 ? "is" : "are") here; missing: \(absent.names)"
+                + "\(remembering == 1 ? "is" : "are") here" + absent.names(after: "; missing: ")
         }
         let refusing = consensus.refusingVoters.filter(here.contains)
         guard refusing.isEmpty else {
@@ -147,4 +145,9 @@ extension StatusReport {
             "what runs on \(local) is stopped at \(until) (isolation: stop-after), "
             + "and nothing is restarted"
     }
+}
+
+extension [NodeID] {
+    /// The introduction and the names. Empty if there are no names.
+    func names(after introduction: String) -> String { isEmpty ? "" : introduction + names }
 }

@@ -26,7 +26,7 @@ struct StatusReport: NodePart {
         let router = groups.first { $0.role == .router }.map { routerStatus($0) }
         let quorum = quorumStatus
         let reasons = reasons(engines, router, quorum)
-        var told = ClusterStatus(
+        return ClusterStatus(
             node: local.name, cluster: configuration.cluster,
             version: configuration.version, term: consensus.term.value,
             leader: consensus.leader?.name, quorum: quorum,
@@ -34,12 +34,10 @@ struct StatusReport: NodePart {
             profile: state.deployment?.profileName,
             wanted: state.isWanted ? "running" : "stopped",
             members: memberStatus, groups: engines, router: router,
-            ready: reasons.isEmpty, reasons: reasons,
+            ready: reasons.isEmpty, serving: serving(engines, router), reasons: reasons,
             notes: [unagreedFile, pendingDeployment, rolloutNote].compactMap { $0 }
-                + unaskedNotes + probationNotes + nodeNotes + gateNotes + clockNotes)
-        told.rollout = rolloutStatus
-        told.serving = serving(engines, router)
-        return told
+                + unaskedNotes + probationNotes + nodeNotes + gateNotes + clockNotes,
+            rollout: rolloutStatus)
     }
 
     /// Before a deployment is agreed, only the file of this node is known.
@@ -97,8 +95,8 @@ struct StatusReport: NodePart {
                 node: node.node.name, address: node.address,
                 state: member?.state.rawValue ?? MemberState.dead.rawValue, since: since,
                 role: role(of: node.node), fileDifferences: fileDifferences(of: node.node),
-                inventory: member.flatMap { InventoryDigest($0.metadata) },
-                cordon: cordonWord(of: node.node))
+                cordon: cordonWord(of: node.node),
+                inventory: member.flatMap { InventoryDigest($0.metadata) })
         }
     }
 
@@ -154,7 +152,7 @@ struct StatusReport: NodePart {
         return [
             "\(doubted.names) \(isOne ? "is" : "are") on probation: the state directory is new or a copy, or the "
                 + "vote is changing. \(isOne ? "Its vote does" : "Their votes do") not count in full until "
-                + "the node knows again what is view.agreed. Leave the other voters running until then"
+                + "the node knows again what is agreed. Leave the other voters running until then"
         ]
     }
 
