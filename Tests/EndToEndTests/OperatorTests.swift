@@ -7,6 +7,16 @@ import Testing
 
 extension EndToEnd {
     @Suite struct OperatorTests {
+        /// Without a group and without a terminal, `stop` does nothing unless --yes is given.
+        private func checkThatStopNeedsYes(_ cluster: TestCluster) throws {
+            let asked = try cluster.ask(cluster.nodes[3], ["stop"])
+            #expect(asked.code == 1, "\(asked.output)")
+            for part in ["nothing was done", "in flight", "--yes"] {
+                #expect(asked.output.contains(part), "\(part): \(asked.output)")
+            }
+            #expect(try cluster.status(cluster.nodes[3]).json["wanted"] == "running")
+        }
+
         @Test
         func `stop ends all shards, start launches them again, and restart restarts one group`()
             throws
@@ -16,6 +26,7 @@ extension EndToEnd {
                 let log = try cluster.begin(
                     ["logs", "decode-0/1", "-f", "--socket", cluster.nodes[0].socket])
                 try cluster.wait(for: "the log") { log.output.contains("node rank 1 of 2") }
+                try checkThatStopNeedsYes(cluster)
                 let stop = try cluster.ask(cluster.nodes[3], ["stop", "--yes"])
                 #expect(stop.code == 0, "\(stop.output)")
                 #expect(stop.output.hasPrefix("the deployment: stop agreed"), "\(stop.output)")
@@ -44,6 +55,7 @@ extension EndToEnd {
                 #expect(
                     restart.output.hasPrefix(
                         "decode-0: restart agreed; generation 2 ends, generation 3 follows; "))
+                #expect(restart.output.contains(", since 20"), "\(restart.output)")
                 #expect(restart.output.hasSuffix("done: decode-0 serves\n"), "\(restart.output)")
                 let after = try cluster.waitUntilReady()
                 #expect(after.group("decode-0")?.generation == 3)

@@ -86,6 +86,16 @@ extension EndToEnd {
                 let path = "\(cluster.nodes[0].directory)/broken.yaml"
                 let text = String(
                     decoding: try Files.read(cluster.nodes[0].configuration), as: UTF8.self)
+                // A misspelt argument of the engine is refused before anything changes.
+                let misspelt =
+                    "overrides:\n  roles: {decode: {arguments: {--mem-fraction-statik: 0.8}}}\n"
+                try Files.replace(
+                    path, with: Array(text.replacing("overrides:\n", with: misspelt).utf8))
+                let refused = try cluster.ask(cluster.nodes[2], ["apply", path, "--yes"])
+                #expect(refused.code == 2, "\(refused.output)")
+                #expect(refused.output.contains("--mem-fraction-static"), "\(refused.output)")
+                #expect(try cluster.status(cluster.nodes[2]).launches == before.launches)
+
                 let broken = text.replacing(
                     "  environment:\n",
                     with: "  environment:\n    GLM_REHEARSAL_FAULT: \"crash-at-start\"\n")

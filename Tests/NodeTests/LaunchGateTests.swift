@@ -93,6 +93,9 @@ import Testing
         cluster.pass(.seconds(60))
         let why = try cluster.group("decode-0", by: 0).why
         #expect(why.contains(Self.held) && why.contains("an operator must act"), "\(why)")
+        for node in 0..<2 {
+            #expect(try cluster.group("decode-0", by: node).standing.needsOperator)
+        }
         let calls = cluster.simulation.transcript.filter { $0.contains("cannot be launched") }
         #expect(calls.count == 1, "\(calls)")
 

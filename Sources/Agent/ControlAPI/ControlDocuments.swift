@@ -165,13 +165,24 @@ public struct OrderAnswer: Codable, Sendable {
     public let text: String
 }
 
+/// The fault that a drill injects.
+public enum DrillKind: String, Codable, Sendable, CaseIterable {
+    case killShard = "kill-shard"
+    case freezeShard = "freeze-shard"
+    case thawShard = "thaw-shard"
+    case killAgent = "kill-agent"
+    case freezeAgent = "freeze-agent"
+
+    public var isOfShard: Bool { self != .killAgent && self != .freezeAgent }
+}
+
 /// The body of `POST /v1/drill`.
 public struct DrillBody: Codable, Sendable {
-    public let what: String
+    public let what: DrillKind
     public let target: String
     public let seconds: UInt64?
 
-    public init(what: String, target: String, seconds: UInt64? = nil) {
+    public init(what: DrillKind, target: String, seconds: UInt64? = nil) {
         self.what = what
         self.target = target
         self.seconds = seconds
@@ -191,7 +202,7 @@ public struct StruckAnswer: Codable, Sendable {
 
 /// The answer to `POST /v1/drill`.
 public struct DrillAnswer: Codable, Sendable {
-    public let what: String
+    public let what: DrillKind
     public let target: String
     public let node: String
     /// By the leader's clock if the clocks were compared, otherwise by the clock of the node.

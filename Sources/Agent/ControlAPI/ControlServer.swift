@@ -30,7 +30,8 @@ public final class ControlServer {
         self.source = source
         self.takesOrders = takesOrders
         server = try HTTPServer(loop, listen: address) { [weak self] request, responder in
-            self?.handle(request, responder)
+            let exchange = Exchange(request: request, responder: responder)
+            exchange.attempt { try self?.route(exchange) }
         }
     }
 
@@ -48,174 +49,181 @@ public final class ControlServer {
     /// Sends newly committed events to all clients that follow them.
     public func ledgerGrew() {
         followers.removeAll { $0.stream.isClosed }
-        for follower in followers { follower.send(source.state) }
+        for index in followers.indices { followers[index].send(source.state) }
     }
 
     // MARK: - Routes
 
-    private func handle(_ request: HTTPRequest, _ responder: HTTPResponder) {
-        guard request.method == .get, request.parameter("confirmed") == "true" else {
-            return refresh(request, responder)
+    private typealias Handler = (Exchange) throws -> Void
+
+    private var questions: KeyValuePairs<String, Handler> {
+        [
+            "/metrics": withReports(metrics),
+            "/v1/status": withReports { [source] in $0.answer(source.status) },
+            "/v1/members": withReports(members),
+            "/v1/plan": withReports(plan),
+            "/v1/deployment": deployment,
+            "/v1/events": events,
+            "/v1/restarts": { [source] in $0.answer(RestartsAnswer(source.state.restartLedger)) },
+            "/v1/logs": logs,
+            "/v1/why": withReports(why),
+            "/v1/doctor": doctor,
+            "/v1/inventory": inventory,
+        ]
+    }
+
+    private var orders: KeyValuePairs<String, Handler> {
+        [
+            "/v1/restart": order, "/v1/stop": order, "/v1/start": order, "/v1/apply": order,
+            "/v1/cordon": order, "/v1/uncordon": order, "/v1/drain": order,
+            "/v1/members": orderMembers, "/v1/drill": drill, "/v1/diff": difference,
+        ]
+    }
+
+    private func route(_ exchange: Exchange) throws {
+        let (method, path) = (exchange.request.method, exchange.request.path)
+        if method == .post, let order = orders.first(where: { $0.key == path }) {
+            try requireOperator("this listener is read-only")
+            return try order.value(exchange)
         }
-        source.operate(.confirm) { [weak self] confirmation in
-            switch confirmation {
-            case .confirmed: self?.refresh(request, responder)
-            case .refused(_, let text, _):
-                responder.fail(
+        guard method == .get, let question = questions.first(where: { $0.key == path }) else {
+            let paths = (questions.map(\.key) + orders.map(\.key)).uniqued
+            throw paths.contains(path)
+                ? Rejection(.methodNotAllowed, "\(path) has no \(method.rawValue)")
+                : Rejection(
+                    .notFound, "no \(path) here", "there are \(paths.joined(separator: ", "))")
+        }
+        guard exchange["confirmed"] == "true" else { return try question.value(exchange) }
+        operate(.confirm, for: exchange) { answer in
+            if case .refused(_, let text, _) = answer {
+                throw Rejection(
                     .serviceUnavailable, "nothing is confirmed: \(text)",
-                    whatToDo: "as this node knows it: the same without --confirmed")
-            case .accepted, .log, .document:
-                responder.fail(.internalServerError, "the leader answered something else")
+                    "as this node knows it: the same without --confirmed")
             }
+            guard case .confirmed = answer else { throw Rejection(answer) }
+            try question.value(exchange)
         }
     }
 
-    /// These answers describe all nodes. Only the leader receives all reports, so the node must ask for them first.
-    private static let pathsWithReports = [
-        "/v1/status", "/v1/members", "/v1/plan", "/v1/why", "/metrics",
-    ]
-
-    private func refresh(_ request: HTTPRequest, _ responder: HTTPResponder) {
-        guard request.method == .get, Self.pathsWithReports.contains(request.path) else {
-            return answer(request, responder)
-        }
-        source.operate(.refresh) { [weak self] _ in self?.answer(request, responder) }
+    /// For answers that describe all nodes. Only the leader receives all reports, so the node must ask for them first.
+    private func withReports(_ handler: @escaping Handler) -> Handler {
+        { exchange in self.operate(.refresh, for: exchange) { _ in try handler(exchange) } }
     }
 
-    /// All paths. The answer to an unknown path lists them.
-    private static let paths =
-        ["/metrics"]
-        + [
-            "status", "members", "plan", "deployment", "events", "restarts", "logs", "why",
-            "doctor",
-            "inventory", "restart", "stop", "start", "apply", "cordon", "uncordon", "drain",
-            "drill",
-            "diff",
-        ].map { "/v1/\($0)" }
-
-    private func answer(_ request: HTTPRequest, _ responder: HTTPResponder) {
-        switch (request.method, request.path) {
-        case (.get, "/v1/status"): responder.tell(source.status)
-        case (.get, "/v1/members"):
-            let status = source.status
-            responder.tell(MembersAnswer(members: status.members, leader: status.leader))
-        case (.post, "/v1/members"): orderMembers(request, responder)
-        case (.get, "/v1/plan"):
-            responder.tell(
-                PlanAnswer(
-                    source.state, notes: source.planNotes, explanation: source.planExplanation,
-                    members: source.status.members))
-        case (.get, "/v1/deployment"): deployment(request, responder)
-        case (.get, "/v1/events"): events(request, responder)
-        case (.get, "/v1/restarts"):
-            responder.tell(RestartsAnswer(source.state.restartLedger))
-        case (.get, "/v1/logs"): logs(request, responder)
-        case (.get, "/v1/why"): why(request, responder)
-        case (.get, "/v1/doctor"): doctor(request, responder)
-        case (.get, "/v1/inventory"): inventory(request, responder)
-        case (.get, "/metrics"):
-            let text = Metrics(source.status, source.state).text
-            responder.respond(
-                HTTPResponse(
-                    .ok, headers: ["Content-Type": Metrics.contentType], body: Array(text.utf8)))
-        case (.post, "/v1/restart"), (.post, "/v1/stop"), (.post, "/v1/start"),
-            (.post, "/v1/apply"), (.post, "/v1/cordon"), (.post, "/v1/uncordon"),
-            (.post, "/v1/drain"):
-            order(request, responder)
-        case (.post, "/v1/drill"): drill(request, responder)
-        case (.post, "/v1/diff"): difference(request, responder)
-        case (_, let path) where Self.paths.contains(path):
-            responder.fail(.methodNotAllowed, "\(path) has no \(request.method.rawValue)")
-        default:
-            responder.fail(
-                .notFound, "no \(request.path) here",
-                whatToDo: "there are \(Self.paths.joined(separator: ", "))")
+    /// Asks the node machine, and continues with its answer unless the server was closed meanwhile.
+    func operate(
+        _ request: OperatorRequest, for exchange: Exchange,
+        then step: @escaping (PeerAnswer) throws -> Void
+    ) {
+        source.operate(request) { [weak self] answer in
+            if self?.server != nil { exchange.attempt { try step(answer) } }
         }
+    }
+
+    private func requireOperator(_ reason: String) throws {
+        if takesOrders { return }
+        throw Rejection(.forbidden, reason, "send the request on the node, over the control socket")
+    }
+
+    // MARK: - Questions
+
+    private func metrics(_ exchange: Exchange) {
+        let body = Array(Metrics(source.status, source.state).text.utf8)
+        exchange.responder.respond(
+            HTTPResponse(.ok, headers: ["Content-Type": Metrics.contentType], body: body))
+    }
+
+    private func members(_ exchange: Exchange) {
+        let status = source.status
+        exchange.answer(MembersAnswer(members: status.members, leader: status.leader))
+    }
+
+    private func plan(_ exchange: Exchange) {
+        exchange.answer(
+            PlanAnswer(
+                source.state, notes: source.planNotes, explanation: source.planExplanation,
+                members: source.status.members))
     }
 
     /// Returns the leader's latest inventory of one node at once. Without a name, every node is asked.
-    private func inventory(_ request: HTTPRequest, _ responder: HTTPResponder) {
-        guard let node = request.parameter("node") else {
-            return tellProgress(of: source.takeInventories, responder)
+    private func inventory(_ exchange: Exchange) {
+        guard let node = exchange["node"] else {
+            return sendProgress(of: source.takeInventories, to: exchange.lines())
         }
-        source.operate(.inventory(NodeID(node))) { answer in
-            switch answer {
-            case .document(let text): responder.tell(document: text)
-            case .refused(let refusal, let text, let advice):
-                responder.fail(refusal, text, advice, isUnknownName: refusal == .notFound)
-            case .accepted, .log, .confirmed:
-                responder.fail(.internalServerError, "the leader answered something else")
-            }
+        operate(.inventory(NodeID(node)), for: exchange) { answer in
+            guard case .document(let text) = answer else { throw Rejection(answer) }
+            exchange.answer(try JSONValue(parsing: text))
         }
     }
 
-    private func why(_ request: HTTPRequest, _ responder: HTTPResponder) {
-        guard let group = request.parameter("group") else {
-            return responder.fail(
-                .badRequest, "group=NAME is missing", whatToDo: Advice.groups)
+    private func why(_ exchange: Exchange) throws {
+        guard let group = exchange["group"] else {
+            throw Rejection(.badRequest, "group=NAME is missing", Advice.groups)
         }
         guard let answer = WhyAnswer(group, source.status, source.state) else {
             let known = (source.state.plan?.groups ?? []).map(\.name.name)
-            return responder.fail(
-                Refusal.notFound, unknown("group", group, known: known), Advice.groups,
-                isUnknownName: true)
+            throw Rejection(
+                .notFound, unknown("group", group, known: known), Advice.groups, isUnknownName: true
+            )
         }
-        responder.tell(answer)
+        exchange.answer(answer)
     }
 
     /// The environment in a profile may contain secrets, so only the operator may read it.
-    private func deployment(_ request: HTTPRequest, _ responder: HTTPResponder) {
-        guard takesOrders else {
-            return responder.fail(
-                .forbidden, "the deployment is told over the control socket alone",
-                whatToDo: "ask on the node, as who may open it")
-        }
-        if request.parameter("before") == "true" { return deploymentBefore(responder) }
+    private func deployment(_ exchange: Exchange) throws {
+        try requireOperator("only the control socket shows the deployment")
+        if exchange["before"] == "true" { return exchange.answer(try deploymentBefore()) }
         guard let deployment = source.state.deployment else {
-            return responder.fail(
+            throw Rejection(
                 .notFound, "no deployment is agreed on yet",
-                whatToDo: "`glm-agent status` tells what it waits for")
+                "`glm-agent status` tells what it waits for")
         }
-        responder.tell(deployment)
+        exchange.answer(deployment)
     }
 
-    private func events(_ request: HTTPRequest, _ responder: HTTPResponder) {
-        let text = request.parameter("after") ?? "0"
+    /// The deployment that `apply --undo` restores.
+    private func deploymentBefore() throws -> Deployment {
+        // While a rollout runs or has stopped, the pending groups still run the last good deployment.
+        let pending = (source.status.rollout?.pending ?? []).map {
+            source.state.record(of: GroupName($0)).launchedSerial
+        }
+        let past = source.state.rollout.past
+        guard let before = past.last(where: { pending.contains($0.serial) }) ?? past.last else {
+            throw Rejection(
+                .notFound, "there is nothing to go back to: the deployment was never changed",
+                "`glm-agent apply FILE` runs another one")
+        }
+        return before.deployment
+    }
+
+    private func events(_ exchange: Exchange) throws {
+        let text = exchange["after"] ?? "0"
         guard let after = UInt64(text) else {
-            responder.fail(.badRequest, "after=\(text) is no sequence number")
-            return
+            throw Rejection(.badRequest, "after=\(text) is no sequence number")
         }
-        let stream = responder.stream(headers: ["Content-Type": "application/x-ndjson"])
-        let follower = EventFollower(stream: stream, after: after)
+        var follower = EventFollower(stream: exchange.lines(), after: after)
         follower.send(source.state)
-        if request.parameter("follow") == "1" {
-            followers.append(follower)
-        } else {
-            stream.finish()
-        }
+        guard exchange["follow"] == "1" else { return follower.stream.finish() }
+        followers.append(follower)
     }
 
-    private func doctor(_ request: HTTPRequest, _ responder: HTTPResponder) {
+    private func doctor(_ exchange: Exchange) throws {
         let visit = DoctorVisit(
-            isStressing: request.parameter("stress") == "1",
-            hasPreflight: request.parameter("preflight") == "1")
-        guard takesOrders || visit == DoctorVisit() else {
-            return responder.fail(
-                .forbidden, "this listener is read-only, and that costs the engines",
-                whatToDo: "ask on the node, over the control socket")
+            isStressing: exchange["stress"] == "1", hasPreflight: exchange["preflight"] == "1")
+        if visit != DoctorVisit() {
+            try requireOperator("this listener is read-only, and these checks slow the engines")
         }
-        tellProgress(
-            of: { source.diagnose(visit, onProgress: $0, completion: $1) }, responder)
+        sendProgress(
+            of: { source.diagnose(visit, onProgress: $0, completion: $1) }, to: exchange.lines())
     }
 
     /// Sends one line for each step of progress, and then the answer as the last line.
-    private func tellProgress(
+    private func sendProgress(
         of question: (
             _ onProgress: @escaping (String) -> Void, _ completion: @escaping (JSONValue) -> Void
         ) -> Void,
-        _ responder: HTTPResponder
+        to stream: HTTPStream
     ) {
-        let stream = responder.stream(headers: ["Content-Type": "application/x-ndjson"])
         question(
             { text in
                 guard !stream.isClosed else { return }
@@ -228,148 +236,19 @@ public final class ControlServer {
             })
     }
 
-    // MARK: - Orders
-
-    private func order(_ request: HTTPRequest, _ responder: HTTPResponder) {
-        guard mayOrder(responder) else { return }
-        let command = String(request.path.dropFirst(4))
-        guard let body: OrderBody = responder.read(request, help: command) else { return }
-        guard let order = OperatorRequest(path: request.path, body: body) else {
-            let isOfNode = request.path != "/v1/restart"
-            responder.fail(
-                .badRequest,
-                isOfNode ? "the order names a node" : "a restart names a group",
-                whatToDo: isOfNode ? Advice.nodes : Advice.groups)
-            return
-        }
-        give(order, of: request, group: body.group, node: body.node, responder)
-    }
-
-    func mayOrder(_ responder: HTTPResponder) -> Bool {
-        if takesOrders { return true }
-        responder.fail(
-            .forbidden, "this listener is read-only",
-            whatToDo: "give the order on the node, over the control socket")
-        return false
-    }
-
-    func give(
-        _ order: OperatorRequest, of request: HTTPRequest, group: String? = nil, node: String?,
-        _ responder: HTTPResponder
-    ) {
-        let generation = group.map { source.state.record(of: GroupName($0)).generation.value }
-        source.operate(order) { answer in
-            switch answer {
-            case .accepted(let text):
-                responder.tell(
-                    OrderAnswer(
-                        accepted: true, order: String(request.path.dropFirst(4)), group: group,
-                        node: node, generation: generation, text: text))
-            case .refused(let refusal, let text, let advice):
-                // The order itself exists, so `notFound` means that the named group or node does not exist.
-                responder.fail(refusal, text, advice, isUnknownName: refusal == .notFound)
-            case .log, .document, .confirmed:
-                responder.fail(.internalServerError, "an order was answered with something else")
-            }
-        }
-    }
 }
 
 @available(*, unavailable) extension ControlServer: Sendable {}
 
-extension OperatorRequest {
-    /// The request for the order at this path. Nil if the body lacks a required name.
-    fileprivate init?(path: String, body: OrderBody) {
-        let group = body.group.map { GroupName($0) }
-        let node = body.node.map { NodeID($0) }
-        switch (path, group, node) {
-        case ("/v1/apply", _, _):
-            self =
-                body.deployment.map { .propose(.apply($0, atOnce: body.atOnce ?? false)) }
-                ?? .apply
-        case ("/v1/stop", _, _): self = .propose(.stop(group))
-        case ("/v1/start", _, _): self = .propose(.start(group))
-        case ("/v1/restart", let group?, _): self = .propose(.restart(group))
-        case ("/v1/cordon", _, let node?): self = .propose(.cordon(node, .cordon))
-        case ("/v1/uncordon", _, let node?): self = .propose(.uncordon(node))
-        case ("/v1/drain", _, let node?):
-            self = .propose(.cordon(node, body.force == true ? .force : .drain))
-        default: return nil
-        }
-    }
-}
-
 /// A client that follows the events.
-private final class EventFollower {
+private struct EventFollower {
     let stream: HTTPStream
-    private var after: UInt64
+    var after: UInt64
 
-    init(stream: HTTPStream, after: UInt64) {
-        self.stream = stream
-        self.after = after
-    }
-
-    func send(_ state: ReplicatedState) {
+    mutating func send(_ state: ReplicatedState) {
         for event in state.ledger where event.sequence > after {
             after = event.sequence
             stream.write(EventLine(event, in: state).json.compact + "\n")
         }
-    }
-}
-
-extension HTTPResponder {
-    func tell(_ answer: some Encodable, status: HTTPStatus = .ok) {
-        respond(.json(answer.json, status: status))
-    }
-
-    /// Sends the document that another node has returned.
-    func tell(document text: String) {
-        do {
-            tell(try JSONValue(parsing: text))
-        } catch {
-            fail(.internalServerError, "the answer is \(error)")
-        }
-    }
-
-    /// Reads the body. If it is invalid, this refuses the request and returns nil. A missing body counts as an empty
-    /// object.
-    func read<Body: Decodable>(_ request: HTTPRequest, help command: String) -> Body? {
-        do {
-            return try Body(
-                json: request.body.isEmpty ? [:] : JSONValue(parsing: request.body))
-        } catch {
-            fail(
-                .badRequest, "the body is not right: \(error)",
-                whatToDo: "`glm-agent \(command) --help` tells more")
-            return nil
-        }
-    }
-
-    func fail(_ status: HTTPStatus, _ error: String, whatToDo: String? = nil) {
-        fail(status, error, whatToDo: whatToDo, isUnknownName: false)
-    }
-
-    /// Refuses a request with the reason and the advice of the node that refused it. `isUnknownName` is true if the
-    /// cluster does not know the requested name. This is the user's mistake, not a failure of the cluster.
-    func fail(_ refusal: Refusal, _ error: String, _ advice: String?, isUnknownName: Bool = false) {
-        let status: HTTPStatus =
-            switch refusal {
-            case .notFound: .notFound
-            case .unavailable: .serviceUnavailable
-            case .unsafe: .conflict
-            case .timedOut: .gatewayTimeout
-            }
-        let late = "`glm-agent events` shows whether it was done; then try again"
-        fail(
-            status, error, whatToDo: advice ?? (refusal == .timedOut ? late : nil),
-            isUnknownName: isUnknownName)
-    }
-
-    private func fail(
-        _ status: HTTPStatus, _ error: String, whatToDo: String?, isUnknownName: Bool
-    ) {
-        tell(
-            RefusalAnswer(error: error, whatToDo: whatToDo, unknownName: isUnknownName),
-            status: status)
     }
 }

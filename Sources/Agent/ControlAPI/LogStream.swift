@@ -18,14 +18,7 @@ struct FollowedRank {
     var next: UInt64
     var lines = TimedLines()
     /// The log has ended, and no other log follows it.
-    fileprivate var hasEnded = false
-
-    init(name: String, label: String? = nil, shard: String?, next: UInt64) {
-        self.name = name
-        self.label = label
-        self.shard = shard
-        self.next = next
-    }
+    var hasEnded = false
 
     fileprivate mutating func begin(_ successor: String) {
         shard = successor
@@ -62,7 +55,7 @@ final class LogStream {
     private func read() {
         guard !stream.isClosed, let source else { return }
         texts = ranks.map { _ in "" }
-        let newest = ranks.map { source.state.newestShard($0.name) }
+        let newest = ranks.map { source.state.newestShard($0.name)?.description }
         let open = ranks.indices.filter { index in
             ranks[index].shard = ranks[index].shard ?? newest[index]
             return ranks[index].shard != nil && !ranks[index].hasEnded

@@ -17,23 +17,17 @@ struct Metrics {
     init(_ status: ClusterStatus, _ state: ReplicatedState) {
         addAgent(status)
         addMembers(status)
-        addGroups(status.allGroups.map { Group($0, state) })
+        addGroups(status.allGroups, state)
         text += "# EOF\n"
     }
 
     // MARK: - Families
 
     private mutating func addAgent(_ status: ClusterStatus) {
-        family("build", "info", "The agent that answers.") {
-            [
-                Sample(
-                    "_info",
-                    [
-                        ("cluster", status.cluster), ("node", status.node),
-                        ("version", status.version),
-                    ], 1)
-            ]
-        }
+        let build = [
+            ("cluster", status.cluster), ("node", status.node), ("version", status.version),
+        ]
+        family("build", "info", "The agent that answers.") { [Sample("_info", build, 1)] }
         gauge("ready", "Whether everything wanted serves.", status.ready)
         if let serving = status.serving {
             gauge("serving", "Whether a request is answered.", serving)
@@ -60,71 +54,51 @@ struct Metrics {
         }
     }
 
-    private mutating func addGroups(_ groups: [Group]) {
-        family("group_state", "stateset", "The state of each group and of the router.") {
-            groups.flatMap { group in
-                GroupCondition.allCases.map { condition in
-                    Sample(
-                        "",
-                        group.labels + [("glm_agent_group_state", condition.rawValue)],
-                        group.status.state == condition.rawValue ? 1 : 0)
+    private mutating func addGroups(_ groups: [ClusterStatus.Group], _ state: ReplicatedState) {
+        typealias Group = ClusterStatus.Group
+        func add(_ name: String, _ type: String, _ help: String, _ samples: (Group) -> [Sample]) {
+            family("group_" + name, type, help) {
+                groups.flatMap { group in
+                    let labels = [("group", group.name), ("role", group.role)]
+                    return samples(group).map { Sample($0.suffix, labels + $0.labels, $0.value) }
                 }
             }
         }
-        family("group_generation", "gauge", "The newest launch.") {
-            groups.map { Sample("", $0.labels, Double($0.status.generation)) }
-        }
-        family("group_restarts", "counter", "Launches that were restarts.") {
-            groups.map { Sample("_total", $0.labels, Double($0.status.restarts)) }
-        }
-        addRestarts(groups)
-        family("group_failures", "gauge", "Failures in a row.") {
-            groups.map { Sample("", $0.labels, Double($0.failures)) }
-        }
-        family("group_last_failure_timestamp_seconds", "gauge", "When it last failed.") {
-            groups.compactMap { group in
-                group.status.lastFailure.map {
-                    Sample("", group.labels, Double($0.time.millisecondsSinceEpoch) / 1000)
-                }
+        func one(_ value: Double?) -> [Sample] { value.map { [Sample("", [], $0)] } ?? [] }
+        let tally = { (group: Group) in state.restartLedger.tally(of: GroupName(group.name)) }
+        add("state", "stateset", "The state of each group and of the router.") { group in
+            GroupCondition.allCases.map(\.rawValue).map {
+                Sample("", [("glm_agent_group_state", $0)], group.state == $0 ? 1 : 0)
             }
         }
-    }
-
-    /// Metrics from the recorded restarts.
-    private mutating func addRestarts(_ groups: [Group]) {
-        family("group_ends", "counter", "Ended generations by cause.") {
-            groups.flatMap { group in
-                EndCause.Kind.allCases.map { kind in
-                    Sample(
-                        "_total", group.labels + [("cause", kind.rawValue)],
-                        Double(group.tally.ends(by: kind)))
-                }
+        add("generation", "gauge", "The newest launch.") { one(Double($0.generation)) }
+        add("restarts", "counter", "Launches that were restarts.") {
+            [Sample("_total", [], Double($0.restarts))]
+        }
+        add("ends", "counter", "Ended generations by cause.") { group in
+            EndCause.Kind.allCases.map {
+                Sample("_total", [("cause", $0.rawValue)], Double(tally(group).ends(by: $0)))
             }
         }
-        family(
-            "group_repair_seconds", "summary",
-            "From a failure or a lost node until the group served again."
-        ) {
-            groups.flatMap { group in
-                [
-                    Sample("_count", group.labels, Double(group.tally.repairs)),
-                    Sample("_sum", group.labels, Double(group.tally.milliseconds) / 1000),
-                ]
+        let repair = "From a failure or a lost node until the group served again."
+        add("repair_seconds", "summary", repair) {
+            let seconds = Double(tally($0).milliseconds) / 1000
+            return [Sample("_count", [], Double(tally($0).repairs)), Sample("_sum", [], seconds)]
+        }
+        add("mttr_seconds", "gauge", "The mean time to repair.") {
+            one(tally($0).meanTimeToRepair?.inSeconds)
+        }
+        add("last_restart_seconds", "gauge", "The parts of the last restart.") { group in
+            let last = state.restartLedger.last(of: GroupName(group.name))
+            return RestartRecord.Part.allCases.compactMap { part in
+                last?.duration(of: part).map { Sample("", [("part", part.rawValue)], $0.inSeconds) }
             }
         }
-        family("group_mttr_seconds", "gauge", "The mean time to repair.") {
-            groups.compactMap { group in
-                group.tally.meanTimeToRepair.map { Sample("", group.labels, $0.inSeconds) }
-            }
+        add("failures", "gauge", "Failures in a row.") {
+            one(Double(state.record(of: GroupName($0.name)).failures))
         }
-        family("group_last_restart_seconds", "gauge", "The parts of the last restart.") {
-            groups.flatMap { group in
-                RestartRecord.Part.allCases.compactMap { part in
-                    group.lastRestart?.duration(of: part).map {
-                        Sample("", group.labels + [("part", part.rawValue)], $0.inSeconds)
-                    }
-                }
-            }
+        add("last_failure_timestamp_seconds", "gauge", "When it last failed.") { group in
+            one(group.lastFailure.map { Double($0.time.millisecondsSinceEpoch) / 1000 })
         }
     }
 
@@ -168,33 +142,7 @@ struct Metrics {
     }
 
     private func escaped(_ label: String) -> String {
-        label.map { character in
-            switch character {
-            case "\\": "\\\\"
-            case "\"": "\\\""
-            case "\n": "\\n"
-            default: String(character)
-            }
-        }
-        .joined()
-    }
-
-    // MARK: - Groups and the router
-
-    private struct Group {
-        let status: ClusterStatus.Group
-        let failures: Int
-        let tally: RepairTally
-        let lastRestart: RestartRecord?
-
-        var labels: [(String, String)] { [("group", status.name), ("role", status.role)] }
-
-        init(_ status: ClusterStatus.Group, _ state: ReplicatedState) {
-            let name = GroupName(status.name)
-            self.status = status
-            failures = state.record(of: name).failures
-            tally = state.restartLedger.tally(of: name)
-            lastRestart = state.restartLedger.last(of: name)
-        }
+        label.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"").replacing(
+            "\n", with: "\\n")
     }
 }

@@ -7,13 +7,12 @@ import Planning
 extension ReplicatedState {
     /// The newest shard of the rank with that short name. Nil if the rank was never launched, or if this is not the
     /// short name of a rank.
-    func newestShard(_ name: String) -> String? {
+    func newestShard(_ name: String) -> ShardID? {
         for record in groups {
             guard let launched = record.launched, let rank = launched.rank(of: name) else {
                 continue
             }
             return ShardID(group: record.name, generation: record.generation, rank: rank)
-                .description
         }
         return nil
     }

@@ -1,0 +1,143 @@
+// The POST requests. Only the control socket accepts them.
+
+import Base
+import ClusterState
+import EventLoop
+import HTTP
+import Node
+import Planning
+import WireProtocol
+import YAML
+
+extension ControlServer {
+    func order(_ exchange: Exchange) throws {
+        let body: OrderBody = try exchange.body()
+        let group = body.group.map { GroupName($0) }
+        let order: OperatorRequest
+        switch (exchange.command, group, body.node.map { NodeID($0) }) {
+        case ("apply", _, _):
+            let atOnce = body.atOnce ?? false
+            order = body.deployment.map { .propose(.apply($0, atOnce: atOnce)) } ?? .apply
+        case ("stop", _, _): order = .propose(.stop(group))
+        case ("start", _, _): order = .propose(.start(group))
+        case ("restart", let group?, _): order = .propose(.restart(group))
+        case ("restart", _, _):
+            throw Rejection(.badRequest, "a restart names a group", Advice.groups)
+        case ("cordon", _, let node?): order = .propose(.cordon(node, .cordon))
+        case ("uncordon", _, let node?): order = .propose(.uncordon(node))
+        case ("drain", _, let node?):
+            order = .propose(.cordon(node, body.force == true ? .force : .drain))
+        default: throw Rejection(.badRequest, "the order names a node", Advice.nodes)
+        }
+        give(order, group: body.group, node: body.node, exchange)
+    }
+
+    func orderMembers(_ exchange: Exchange) throws {
+        let body: MembersBody = try exchange.body(help: "members add")
+        let help = "`glm-agent members add --help` tells more"
+        guard body.node.isSafeName else {
+            throw Rejection(
+                .badRequest,
+                "\"node\" must be a name of letters, digits, dots, hyphens and underscores", help)
+        }
+        let node = NodeID(body.node)
+        let order: MembersOrder
+        switch body.order {
+        case .add:
+            let text = body.address ?? ""
+            guard let address = try? Endpoint(host: text, port: 1).canonical().host else {
+                throw Rejection(
+                    .badRequest,
+                    "\"\(text)\" is no IPv4 or IPv6 address; engines are started with addresses, "
+                        + "not names", help)
+            }
+            order = .add(ConfiguredNode(node: node, address: address, superPod: body.superPod))
+        case .remove: order = .remove(node, isForced: body.force ?? false)
+        case .promote: order = .promote(node)
+        case .demote: order = .demote(node)
+        case .lead: order = .lead(node)
+        }
+        give(.members(order), group: nil, node: body.node, exchange)
+    }
+
+    private func give(_ order: OperatorRequest, group: String?, node: String?, _ exchange: Exchange)
+    {
+        let generation = group.map { source.state.record(of: GroupName($0)).generation.value }
+        operate(order, for: exchange) { answer in
+            guard case .accepted(let text) = answer else { throw Rejection(answer) }
+            exchange.answer(
+                OrderAnswer(
+                    accepted: true, order: exchange.command, group: group, node: node,
+                    generation: generation, text: text))
+        }
+    }
+
+    /// Shows what a deployment would change. The answer contains the values of environment variables.
+    func difference(_ exchange: Exchange) throws {
+        let body: OrderBody = try exchange.body(help: "plan")
+        // Without a deployment in the body, the deployment in this node's file is compared, as for `apply`.
+        operate(.compare(body.deployment ?? source.ownDeployment), for: exchange) { answer in
+            if case .refused(_, let text, _) = answer { throw Rejection(.badRequest, text) }
+            guard case .document(let text) = answer else { throw Rejection(answer) }
+            exchange.answer(try JSONValue(parsing: text))
+        }
+    }
+
+    // MARK: - Drills
+
+    /// Injects a fault on the node that runs the target.
+    func drill(_ exchange: Exchange) throws {
+        let body: DrillBody = try exchange.body()
+        let (node, strike) = try body.what.isOfShard ? shardFault(body) : agentFault(body)
+        operate(.examine(node, .strike(strike)), for: exchange) { [self] answer in
+            guard case .document(let text) = answer else {
+                throw Rejection(answer, isNameKnown: true)
+            }
+            let struck = try StruckAnswer(json: JSONValue(parsing: text))
+            exchange.answer(
+                DrillAnswer(
+                    what: body.what, target: body.target, node: node.name,
+                    struckAt: leaderTime(of: struck.struckAt, node), processes: struck.processes))
+        }
+    }
+
+    private func agentFault(_ body: DrillBody) throws -> (NodeID, Strike) {
+        let known = source.status.members.map(\.node)
+        guard known.contains(body.target) else {
+            let text = unknown("node", body.target, known: known)
+            throw Rejection(.notFound, text, Advice.nodes, isUnknownName: true)
+        }
+        let freeze = Strike.freezeAgent(seconds: max(1, body.seconds ?? 10))
+        return (NodeID(body.target), body.what == .killAgent ? .killAgent : freeze)
+    }
+
+    private func shardFault(_ body: DrillBody) throws -> (NodeID, Strike) {
+        let state = source.state
+        guard state.plansShard(body.target) else {
+            let text = unknown("shard", body.target, known: state.shardNames)
+            throw Rejection(.notFound, text, Advice.groups, isUnknownName: true)
+        }
+        guard let shard = state.newestShard(body.target),
+            state.record(of: shard.group).phase == .running,
+            let node = state.nodeOfShard(body.target)?.node
+        else {
+            throw Rejection(
+                .notFound, "nothing of that name runs: \(body.what.rawValue) \(body.target)",
+                "`glm-agent status` lists groups, ranks and nodes")
+        }
+        switch body.what {
+        case .killShard: return (node, .killShard(shard))
+        case .freezeShard: return (node, .freezeShard(shard))
+        default: return (node, .thawShard(shard))
+        }
+    }
+
+    /// Converts the time of the fault to the leader's clock, because the events use that clock. If the clocks were not
+    /// compared, the time stays the same.
+    private func leaderTime(of time: WallTime, _ node: NodeID) -> WallTime {
+        guard let leader = source.status.leader, let ahead = source.clockAhead(of: node),
+            let leaderAhead = source.clockAhead(of: NodeID(leader))
+        else { return time }
+        return time + (leaderAhead - ahead)
+    }
+}

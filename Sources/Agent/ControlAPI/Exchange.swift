@@ -1,0 +1,82 @@
+// One request of the control API, and the ways to answer or reject it.
+
+import Base
+import HTTP
+import WireProtocol
+
+/// Why a request is not carried out.
+struct Rejection: Error {
+    let status: HTTPStatus
+    let answer: RefusalAnswer
+
+    /// `isUnknownName` is true if the cluster does not know the requested name. This is the user's mistake.
+    init(
+        _ status: HTTPStatus, _ error: String, _ whatToDo: String? = nil,
+        isUnknownName: Bool = false
+    ) {
+        self.status = status
+        answer = RefusalAnswer(error: error, whatToDo: whatToDo, unknownName: isUnknownName)
+    }
+
+    /// The rejection for a node's refusal, or for an answer of the wrong kind. `isNameKnown` is true if
+    /// `notFound` cannot mean that the request has a wrong name.
+    init(_ answer: PeerAnswer, isNameKnown: Bool = false) {
+        guard case .refused(let refusal, let text, let advice) = answer else {
+            self.init(.internalServerError, "the answer of the node does not match the request")
+            return
+        }
+        switch refusal {
+        case .notFound: self.init(.notFound, text, advice, isUnknownName: !isNameKnown)
+        case .unavailable: self.init(.serviceUnavailable, text, advice)
+        case .unsafe: self.init(.conflict, text, advice)
+        case .timedOut:
+            let check = "`glm-agent events` shows whether it was done; then try again"
+            self.init(.gatewayTimeout, text, advice ?? check)
+        }
+    }
+}
+
+/// A request with its responder.
+struct Exchange {
+    let request: HTTPRequest
+    let responder: HTTPResponder
+
+    /// The value of a query parameter.
+    subscript(name: String) -> String? { request.parameter(name) }
+
+    /// The path without `/v1/`.
+    var command: String { String(request.path.dropFirst(4)) }
+
+    func answer(_ document: some Encodable) { responder.respond(.json(document.json, status: .ok)) }
+
+    /// Begins an answer that has one JSON document per line.
+    func lines() -> HTTPStream {
+        responder.stream(headers: ["Content-Type": "application/x-ndjson"])
+    }
+
+    /// Runs one step of the request. If the step throws, the request is rejected.
+    func attempt(_ step: () throws -> Void) {
+        do {
+            try step()
+        } catch {
+            reject(
+                error as? Rejection
+                    ?? Rejection(.internalServerError, "the answer cannot be read: \(error)"))
+        }
+    }
+
+    func reject(_ rejection: Rejection) {
+        responder.respond(.json(rejection.answer.json, status: rejection.status))
+    }
+
+    /// Reads the body. A missing body counts as an empty object.
+    func body<Body: Decodable>(help: String? = nil) throws -> Body {
+        do {
+            return try Body(json: request.body.isEmpty ? [:] : JSONValue(parsing: request.body))
+        } catch {
+            throw Rejection(
+                .badRequest, "the body is not right: \(error)",
+                "`glm-agent \(help ?? command) --help` tells more")
+        }
+    }
+}
