@@ -105,7 +105,7 @@ import Testing
     func `an impossible load is refused`(arguments: [String: String]) throws {
         var benchmark = try #require(ProfileCatalog.published.first?.benchmark)
         benchmark.arguments = arguments.map { Argument($0.key, [$0.value]) }
-        #expect(throws: BenchmarkFailure.self) { try BenchmarkLoad(benchmark) }
+        #expect(throws: CommandFailure.self) { try BenchmarkLoad(benchmark) }
     }
 
     // MARK: - One request
@@ -146,7 +146,7 @@ import Testing
         [event(6)], [event(3), "[DONE]"],
     ])
     func `an incomplete answer is a failure`(events: [String]) {
-        #expect(throws: RequestFailure.self) {
+        #expect(throws: CommandFailure.self) {
             var meter = RequestMeter(Self.request, at: .zero)
             for event in events { try meter.take(event, at: moment(1)) }
             _ = try meter.finished()
@@ -173,7 +173,7 @@ import Testing
         #expect(metrics.firstToken == nil, "without its median")
         #expect(metrics.throughput(metrics.outputTokens) == 8)
         for text in ["", "\n", "{}", "[]", "{\"completed\": -1, \"duration\": 1}", "no JSON"] {
-            #expect(throws: BenchmarkFailure.self) { try BenchmarkMetrics(resultFile: text) }
+            #expect(throws: CommandFailure.self) { try BenchmarkMetrics(resultFile: text) }
         }
     }
 

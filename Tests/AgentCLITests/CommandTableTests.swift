@@ -8,7 +8,7 @@ import Testing
 @testable import AgentCLI
 
 @Suite struct CommandTableTests {
-    static let commands = commandTable().map(\.spec)
+    static let commands = ArgumentParser.glmAgent.commands
     static let visible = commands.filter { !$0.isHidden }
 
     @Test func `the names of commands are unique`() {

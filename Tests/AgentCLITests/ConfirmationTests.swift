@@ -58,10 +58,10 @@ import Testing
                 arguments: try ArgumentParser.glmAgent.parse(words), console: testConsole().0)
         }
         #expect(try invocation("stop", "--yes").confirms("all ends"))
-        let refusal = #expect(throws: ControlError.self) {
+        let refusal = #expect(throws: CommandFailure.self) {
             try invocation("stop").confirms("all ends")
         }
         #expect(
-            refusal?.message == "nothing was done: all ends\n  To do it from a script: --yes")
+            refusal?.description == "nothing was done: all ends\n  To do it from a script: --yes")
     }
 }

@@ -21,17 +21,17 @@ struct ControlClientTests {
         client.patience = .milliseconds(100)
         var waits: [String] = []
         client.onWaiting = { waits.append($0) }
-        let asked = try #require(throws: ControlError.self) {
-            try client.get(ControlPath("/v1/status")) as JSONValue
+        let asked = try #require(throws: CommandFailure.self) {
+            try client.get("/v1/status") as JSONValue
         }
-        let streamed = try #require(throws: ControlError.self) {
-            try client.stream(ControlPath("/v1/events")) { _ in }
+        let streamed = try #require(throws: CommandFailure.self) {
+            try client.stream("/v1/events") { _ in }
         }
         for error in [asked, streamed] {
-            #expect(error == .silent(socket: agent.path, waited: .milliseconds(600)))
+            #expect(error.reason.hasPrefix("the agent at \(agent.path) runs, and has not"))
             #expect(error.exitCode == .noAgent)
-            #expect(error.message.contains("systemctl restart glm-agent"))
-            #expect(error.message.contains("This does not affect any engine"))
+            #expect(error.description.contains("systemctl restart glm-agent"))
+            #expect(error.description.contains("This does not affect any engine"))
         }
         #expect(waits == Array(repeating: "waiting for the agent at \(agent.path)", count: 2))
     }
@@ -45,7 +45,7 @@ struct ControlClientTests {
         var client = ControlClient(socket: agent.path)
         client.timeout = .milliseconds(200)
         var text = ""
-        try client.stream(ControlPath("/v1/events")) { text += $0 }
+        try client.stream("/v1/events") { text += $0 }
         #expect(text == "hello")
     }
 
@@ -146,6 +146,11 @@ struct ControlClientTests {
         #expect(printed.complaints.contains("the cluster other"))
         #expect(printed.complaints.contains("`cluster: glm`"))
         #expect(agent.asked().map { $0.split(separator: " ")[1] } == ["/v1/status"])
+    }
+
+    @Test func `the values of a query are escaped, and absent ones are left out`() {
+        let path = controlPath("/v1/logs", ["shard": "a-0/1 &é", "since": nil, "lines": ""])
+        #expect(path == "/v1/logs?shard=a-0%2F1%20%26%C3%A9&lines=")
     }
 
     // MARK: - Logs

@@ -15,7 +15,7 @@ import Testing
         let answer: JSONValue = [
             "profile": "b", "from": "a", "groups": .array(groups), "restart_with_the_store": [],
         ]
-        let text = DifferenceView(answer: try DeploymentDifference(json: answer), colour: false)
+        let text = DifferenceView(answer: try DeploymentDifference(json: answer))
             .text
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
         return lines.split(whereSeparator: \.isEmpty).dropFirst().first.map { Array($0) } ?? []

@@ -42,7 +42,7 @@ struct DoctorCommandTests {
             ],
             "failed_groups": ["decode-0"], "unexamined": [],
         ]
-        let text = DoctorView(diagnosis: try Diagnosis(json: diagnosis), colour: false).text
+        let text = DoctorView(diagnosis: try Diagnosis(json: diagnosis)).text
         #expect(
             text.hasPrefix(
                 """
@@ -78,7 +78,7 @@ struct DoctorCommandTests {
                 finding(8, "node-1"), finding(8, "node-2"),
             ],
         ]
-        let text = DoctorView(diagnosis: try Diagnosis(json: diagnosis), colour: false).text
+        let text = DoctorView(diagnosis: try Diagnosis(json: diagnosis)).text
         #expect(
             text.hasPrefix(
                 """

@@ -18,8 +18,7 @@ import Testing
     /// The result of a drill that freezes rank 1. Each status is read this many seconds after the fault.
     private func result(_ seen: [(seconds: Int, status: ClusterStatus)]) -> DrillReport? {
         let order = DrillOrder(
-            what: "freeze-shard", target: "decode-0/1", seconds: 10, limit: .seconds(60),
-            isOfShard: true)
+            what: .freezeShard, target: "decode-0/1", seconds: 10, limit: .seconds(60))
         let struck = DrillAnswer(
             what: order.what, target: order.target, node: "node-4", struckAt: StatusSamples.start,
             processes: [7])

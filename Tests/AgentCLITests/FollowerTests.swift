@@ -83,7 +83,7 @@ import Testing
         #expect(follow(looks).news == [["is gone"], ["is gone"]])
     }
 
-    @Test func `a terminal also shows how long each item has been pending`() {
+    @Test func `the output shows since when each item is pending, with and without a terminal`() {
         var follower = Follower(at: Self.start, limit: .seconds(60))
         var look = loading("loads")
         look.pending[0].progress = "weights 40 %"
@@ -92,6 +92,11 @@ import Testing
                 subject: "n4", state: "is gone",
                 since: WallTime(millisecondsSinceEpoch: 1_795_547_100_000 - 300_000)))
         _ = follower.sees(look, at: Self.start, wall: Self.noon)
+        #expect(
+            look.pending.map(follower.logLine) == [
+                "  decode-0: loads, since 2026-11-24T19:05:00.000Z",
+                "  n4: is gone, since 2026-11-24T19:00:00.000Z",
+            ])
         let later = WallTime(millisecondsSinceEpoch: 1_795_547_112_000)
         #expect(
             follower.lines(at: later) == [

@@ -25,11 +25,14 @@ import Testing
 
     @Test func `a status with control characters from a log has the usual number of lines`() {
         var status = StatusSamples.backoff
-        let plain = StatusView(status: status, now: StatusSamples.now, colour: false).text
+        let plain = StatusView(
+            status: status, screen: Screen(colour: false, now: StatusSamples.now)
+        ).text
         status.groups[0].why = hostile
         status.reasons = [hostile, hostile]
         status.notes = [hostile]
-        let text = StatusView(status: status, now: StatusSamples.now, colour: false).text
+        let text = StatusView(status: status, screen: Screen(colour: false, now: StatusSamples.now))
+            .text
         #expect(!text.contains("\u{1B}") && !text.contains("\u{9B}"))
         // The notes and the reasons, each with an empty line and a title above.
         #expect(
@@ -46,11 +49,11 @@ import Testing
         #expect(text(of: why("failed", saying: hostile)).contains(": \(tamed)\n"))
         var diagnosis = Diagnosis()
         diagnosis.report(.holders, .error, nil, hostile)
-        #expect(DoctorView(diagnosis: diagnosis, colour: false).text.contains(tamed))
+        #expect(DoctorView(diagnosis: diagnosis).text.contains(tamed))
     }
 
     private func text(of answer: WhyAnswer) -> String {
-        WhyView(answer: answer, now: StatusSamples.now, colour: false).text
+        WhyView(answer: answer, screen: Screen(colour: false, now: StatusSamples.now)).text
     }
 
     private func why(
@@ -87,6 +90,19 @@ import Testing
             "\(text)")
     }
 
+    @Test(arguments: ["ready", "starting"])
+    func `why does not explain a failure from before an ordered restart`(state: String) {
+        var failure = StatusSamples.failure
+        failure.diagnosis = StatusSamples.diagnosis()
+        let restart = RestartRecord(
+            group: GroupName("a"), ended: Generation(4), epoch: Epoch(1), kind: .byOperator,
+            why: "restarted by the operator", node: nil, rank: nil, isOrdered: true, leader: nil,
+            failedAt: nil, detectedAt: StatusSamples.start)
+        let text = text(of: why(state, failure, restart: restart))
+        #expect(text.contains("last restart: generation 4, restarted by the operator"), "\(text)")
+        #expect(!text.contains("What failed first") && !text.contains("OTHER RANKS"), "\(text)")
+    }
+
     @Test(arguments: [
         ("backoff", false, true), ("ready", true, true), ("waiting", false, true),
         ("waiting", true, false), ("degraded", true, false), ("stopped", false, false),
@@ -108,14 +124,15 @@ import Testing
     @Test func `without a plan the output has no table and no epoch`() {
         let plan = PlanAnswer(
             epoch: .none, profile: nil, groups: [], spares: [], explanation: ["nobody leads"])
-        #expect(PlanView(plan: plan, colour: false).text == "no plan yet\nnobody leads\n")
+        #expect(PlanView(plan: plan).text == "no plan yet\nnobody leads\n")
     }
 
     @Test func `a group that does not serve has no address in the output`() {
         var status = StatusSamples.stopped
         status.groups[0].state = "starting"
         status.router?.state = "stopped"
-        let text = StatusView(status: status, now: StatusSamples.now, colour: false).text
+        let text = StatusView(status: status, screen: Screen(colour: false, now: StatusSamples.now))
+            .text
         #expect(!text.contains("http://"))
         #expect(text.contains("stopped by the operator"))
     }

@@ -43,7 +43,10 @@ import Testing
         #expect(printed.out.contains("1 and more\n\u{1B}") && !printed.out.contains("2"))
         let status = StatusSamples.recovered
         let texts = [false, true].map { isBrief in
-            StatusView(status: status, now: StatusSamples.now, colour: false, isBrief: isBrief).text
+            StatusView(
+                status: status, screen: Screen(colour: false, now: StatusSamples.now),
+                isBrief: isBrief
+            ).text
         }
         #expect(texts[0].contains("last failure: ") && !texts[1].contains("last failure: "))
     }
@@ -60,7 +63,8 @@ import Testing
         (failed.name, failed.state, failed.why) = ("prefill-1", "failed", reason)
         status.groups += [failed]
         let view = StatusView(
-            status: status, now: StatusSamples.now, colour: false, width: size.columns,
+            status: status,
+            screen: Screen(colour: false, width: size.columns, now: StatusSamples.now),
             isBrief: true)
         LiveView(console).draw(view.text, brief: view.text, sorted: view.sortedText)
         let lines = printed.out.split(separator: "\n").map(String.init)
@@ -88,8 +92,10 @@ import Testing
         for _ in 0..<3 {
             view.draw(
                 StatusView(
-                    status: sample.status, now: StatusSamples.now, colour: true,
-                    width: size.columns
+                    status: sample.status,
+                    screen: Screen(
+                        colour: true,
+                        width: size.columns, now: StatusSamples.now)
                 ).text)
             screen.write(printed.out)
             printed.out = ""
@@ -121,13 +127,16 @@ import Testing
 }
 
 @Suite struct EventViewTests {
-    private func event(_ kind: LedgerEvent.Kind, _ group: String?, _ node: String?, _ text: String)
+    private func event(
+        _ kind: LedgerEvent.Kind, _ group: String?, _ node: String?, _ text: String,
+        log: [String] = []
+    )
         -> LedgerEvent
     {
         LedgerEvent(
             sequence: 1, time: WallTime(millisecondsSinceEpoch: 1_795_547_128_120), kind: kind,
             node: node.map { NodeID($0) }, group: group.map { GroupName($0) },
-            generation: group.map { _ in Generation(3) }, text: text)
+            generation: group.map { _ in Generation(3) }, text: text, logTail: log)
     }
 
     @Test func `events are shown in columns, with the last log lines below`() {
@@ -135,7 +144,7 @@ import Testing
         let long = String(repeating: "x", count: 300)
         let lines = [
             event(.deployed, nil, nil, "deployment a"),
-            event(.ended, "prefill-0", "node-2", "rank 1 ended; its log ends: one | \(long)"),
+            event(.ended, "prefill-0", "node-2", "rank 1 ended", log: ["one", long]),
             event(.settled, "prefill-0", nil, "prefill-0 serves"),
         ]
         .flatMap { view.text(of: $0).split(separator: "\n").map(String.init) }

@@ -34,7 +34,7 @@ import Testing
 
     @Test func `colour does not change the width of a cell`() {
         var table = Table("A", "B")
-        table.add(.state("ready"), "x")
+        table.add(Table.Cell.state("ready"), "x")
         let expected = "  \u{1B}[32mready\u{1B}[0m  x"
         #expect(table.lines(colour: true).last == expected)
     }
@@ -139,7 +139,7 @@ import Testing
     }
 
     @Test func `special characters in the query of an API path are escaped`() {
-        let path = ControlPath("/v1/logs", ["shard": "prefill-0/1 & more", "lines": "5"])
+        let path = controlPath("/v1/logs", ["shard": "prefill-0/1 & more", "lines": "5"])
         #expect(path.text == "/v1/logs?shard=prefill-0%2F1%20%26%20more&lines=5")
     }
 }

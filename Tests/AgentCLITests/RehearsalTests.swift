@@ -146,7 +146,7 @@ import YAML
     {
         let profile = try profile()
         let long = "/tmp/" + String(repeating: "x", count: 100)
-        let failure = #expect(throws: RehearsalFailure.self) {
+        let failure = #expect(throws: CommandFailure.self) {
             try RehearsalSite(directory: long, profile: profile, nodeCount: 4)
         }
         #expect(failure?.reason.contains("--dir") == true)

@@ -11,7 +11,8 @@ import Testing
     @Test(arguments: StatusSamples.all.map(\.name))
     func `the text output of a status is as recorded`(name: String) throws {
         let sample = try #require(StatusSamples.all.first { $0.name == name })
-        let view = StatusView(status: sample.status, now: StatusSamples.now, colour: false)
+        let view = StatusView(
+            status: sample.status, screen: Screen(colour: false, now: StatusSamples.now))
         expectGolden(view.text, "Tests/Golden/status-\(name).txt")
     }
 
@@ -21,7 +22,8 @@ import Testing
 
     @Test func `the text output of the members is as recorded`() {
         let view = MembersView(
-            answer: answer(StatusSamples.ready.members), now: StatusSamples.now, colour: false)
+            answer: answer(StatusSamples.ready.members),
+            screen: Screen(colour: false, now: StatusSamples.now))
         expectGolden(view.text, "Tests/Golden/members.txt")
     }
 
@@ -31,7 +33,9 @@ import Testing
                 node: $0, address: "10.0.0.1", state: "alive", since: StatusSamples.start,
                 fileDifferences: $1)
         }
-        let text = MembersView(answer: answer(members), now: StatusSamples.now, colour: false).text
+        let text = MembersView(
+            answer: answer(members), screen: Screen(colour: false, now: StatusSamples.now)
+        ).text
         #expect(text.hasSuffix("\na, c: still the old file\n"), "\(text)")
     }
 
@@ -81,8 +85,12 @@ import Testing
 
     @Test func `colour only adds escape sequences`() {
         let status = StatusSamples.backoff
-        let plain = StatusView(status: status, now: StatusSamples.now, colour: false).text
-        let coloured = StatusView(status: status, now: StatusSamples.now, colour: true).text
+        let plain = StatusView(
+            status: status, screen: Screen(colour: false, now: StatusSamples.now)
+        ).text
+        let coloured = StatusView(
+            status: status, screen: Screen(colour: true, now: StatusSamples.now)
+        ).text
         #expect(!plain.contains("\u{1B}"))
         #expect(coloured.contains("\u{1B}[31mexited\u{1B}[0m"))
         #expect(coloured.replacing(/\u{1B}\[[0-9;]*m/, with: "") == plain)

@@ -199,7 +199,7 @@ extension GroupSummary: WireCodable {
         let isServesLast = record.isAtEnd
         // A group that needs an operator has null as the time of its launch.
         var ahead = record
-        let needsOperator = try !isServesLast && ahead.optional() == nil
+        let needsOperator = isServesLast ? false : try ahead.optional() == nil
         let launchAt = isServesLast || needsOperator ? nil : try record.wallTime()
         // The last of the added elements must not be empty, because an empty one is left out.
         guard gate?.isEmpty != true || !isGateLast, serves != nil || isGateLast || !isServesLast

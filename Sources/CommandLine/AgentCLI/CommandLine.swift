@@ -1,5 +1,7 @@
 // The entry point of the command line.
 
+import Base
+
 /// Runs the command that the arguments name.
 /// - Parameter arguments: the arguments after the program's name.
 /// - Returns: the exit code of the process.
@@ -9,20 +11,24 @@ public func runCommandLine(_ arguments: [String]) -> ExitCode {
 
 func runCommandLine(_ arguments: [String], on console: Console) -> ExitCode {
     let parser = ArgumentParser.glmAgent
-    let words = asCommands(arguments)
-    do throws(UsageError) {
-        let parsed = try parser.parse(words)
+    var isJSON = false
+    do {
+        let parsed = try parser.parse(asCommands(arguments))
         if parsed.asksForHelp {
             console.show(parser.help(of: parsed.command))
             return .success
         }
-        guard let command = commandTable().first(where: { $0.spec.name == parsed.command.name })
-        else { fatalError("the parser knows \(parsed.command.name), the table does not") }
-        return command.run(Invocation(arguments: parsed, console: console))
-    } catch {
+        isJSON = parsed.has(.json)
+        return try parsed.command.run(Invocation(arguments: parsed, console: console))
+    } catch let error as UsageError {
         let help = error.command.map { "glm-agent \($0) --help" } ?? "glm-agent help"
         console.complain("\(error.message)\n  See `\(help)`.")
         return .usage
+    } catch {
+        let failure = CommandFailure(wrapping: error)
+        console.complain(failure.description)
+        if isJSON, failure.request != nil { console.outRaw(failure.document.json.compact + "\n") }
+        return failure.exitCode
     }
 }
 

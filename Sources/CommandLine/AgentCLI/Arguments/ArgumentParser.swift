@@ -15,32 +15,24 @@ struct UsageError: Error, Hashable, Sendable {
 /// The valid arguments of a command.
 struct ParsedArguments: Sendable {
     let command: CommandSpec
-    private(set) var values: [String: [String]] = [:]
-    private(set) var flags: Set<String> = []
+    /// The last value of each option. A flag has an empty value.
+    fileprivate(set) var values: [String: String] = [:]
     fileprivate(set) var positionals: [String] = []
     fileprivate(set) var asksForHelp = false
 
-    init(command: CommandSpec) {
-        self.command = command
-    }
-
     /// The last value of that option.
-    subscript(option: OptionSpec) -> String? { values[option.name]?.last }
+    subscript(option: OptionSpec) -> String? { values[option.name] }
 
-    /// Whether the flag was given.
-    func has(_ flag: OptionSpec) -> Bool { flags.contains(flag.name) }
+    /// Whether the option was given.
+    func has(_ flag: OptionSpec) -> Bool { self[flag] != nil }
+
+    fileprivate func mistake(_ message: String) -> UsageError {
+        UsageError(message: message, command: command.name)
+    }
 
     /// The positional argument with that index, if given.
     func positional(_ index: Int) -> String? {
         positionals.indices.contains(index) ? positionals[index] : nil
-    }
-
-    fileprivate mutating func take(_ option: OptionSpec, value: String?) {
-        if let value {
-            values[option.name, default: []].append(value)
-        } else {
-            flags.insert(option.name)
-        }
     }
 }
 
@@ -92,8 +84,10 @@ struct ArgumentParser: Sendable {
         return (found, words.isEmpty ? arguments[...] : arguments.dropFirst())
     }
 
-    private func unknownCommand(_ name: String) -> UsageError {
-        let known = commands.filter { !$0.isHidden }.map(\.name)
+    var visible: [CommandSpec] { commands.filter { !$0.isHidden } }
+
+    func unknownCommand(_ name: String) -> UsageError {
+        let known = visible.map(\.name)
         return UsageError(
             message: "there is no command \"\(name)\"" + suggestion(for: name, in: known),
             command: nil)
@@ -127,25 +121,20 @@ struct ArgumentParser: Sendable {
         let name = String(parts[0])
         guard let option = parsed.command.options.first(where: { $0.isNamed(name) }) else {
             let known = parsed.command.options.map { "--\($0.name)" } + ["--help"]
-            throw UsageError(
-                message: "there is no option \(name)" + suggestion(for: name, in: known),
-                command: parsed.command.name)
+            throw parsed.mistake("there is no option \(name)" + suggestion(for: name, in: known))
         }
         let attached = parts.count == 2 ? String(parts[1]) : nil
         guard let valueName = option.valueName else {
             guard attached == nil else {
-                throw UsageError(
-                    message: "--\(option.name) takes no value", command: parsed.command.name)
+                throw parsed.mistake("--\(option.name) takes no value")
             }
-            parsed.take(option, value: nil)
+            parsed.values[option.name] = ""
             return
         }
         guard let value = attached ?? rest.popFirst() else {
-            throw UsageError(
-                message: "--\(option.name) needs a value: --\(option.name) \(valueName)",
-                command: parsed.command.name)
+            throw parsed.mistake("--\(option.name) needs a value: --\(option.name) \(valueName)")
         }
-        parsed.take(option, value: value)
+        parsed.values[option.name] = value
     }
 
     private func checkPositionals(of parsed: ParsedArguments) throws(UsageError) {
@@ -153,21 +142,18 @@ struct ArgumentParser: Sendable {
         let required = command.positionals.filter { !$0.isOptional }.count
         if parsed.positionals.count < required {
             let missing = command.positionals[parsed.positionals.count]
-            throw UsageError(
-                message: "\(missing.name) is missing: \(missing.summary)", command: command.name)
+            throw parsed.mistake("\(missing.name) is missing: \(missing.summary)")
         }
         if parsed.positionals.count > command.positionals.count,
             !(command.positionals.last?.repeats ?? false)
         {
             let surplus = parsed.positionals[command.positionals.count]
-            throw UsageError(
-                message: "nothing is expected at \"\(surplus)\"", command: command.name)
+            throw parsed.mistake("nothing is expected at \"\(surplus)\"")
         }
         for (spec, value) in zip(command.positionals, parsed.positionals) {
             guard case .words(let words) = spec.completion, !words.contains(value) else { continue }
-            throw UsageError(
-                message: "\(spec.name) cannot be \"\(value)\"" + suggestion(for: value, in: words),
-                command: command.name)
+            throw parsed.mistake(
+                "\(spec.name) cannot be \"\(value)\"" + suggestion(for: value, in: words))
         }
     }
 }

@@ -73,21 +73,37 @@ struct Example: Hashable, Sendable {
 }
 
 /// One command of the program.
-struct CommandSpec: Hashable, Sendable {
+struct CommandSpec: Sendable {
     /// One word, or two for related commands: `status`, `profiles show`.
     let name: String
+    var run: @Sendable (Invocation) throws -> ExitCode = { _ in .success }
     let summary: String
     /// What an operator must know beyond the summary; may be empty.
     var discussion = ""
     var options: [OptionSpec] = []
     var positionals: [PositionalSpec] = []
-    /// All exit codes that the command can return.
-    var exitCodes: [ExitCode] = [.success, .failure, .usage]
+    /// Whether the command can end with exit code 1.
+    var canFail = true
+    /// The exit codes that do not follow from the options.
+    var ownExitCodes: [ExitCode] = []
     var examples: [Example] = []
     /// Whether the help hides the command, because only the program itself runs it.
     var isHidden = false
     /// Whether all arguments are passed on unchanged to another program.
     var takesAnything = false
+
+    /// All exit codes that the command can return.
+    var exitCodes: [ExitCode] {
+        ExitCode.allCases.filter { code in
+            switch code {
+            case .success, .usage: true
+            case .failure: canFail
+            case .noAgent: options.contains(.socket)
+            case .timedOut: options.contains(.waitLimit)
+            default: ownExitCodes.contains(code)
+            }
+        }
+    }
 
     /// For example `glm-agent logs [--socket PATH] [-f] SHARD`.
     var usage: String {

@@ -1,6 +1,8 @@
 // Shell completions, generated from the descriptions of the commands. At completion time, the script asks the program
 // for the names of profiles, and the running agent for groups, nodes and shards.
 
+import Base
+
 /// A shell with completion support.
 enum Shell: String, CaseIterable, Sendable {
     case bash, zsh, fish
@@ -17,16 +19,9 @@ extension ArgumentParser {
         }
     }
 
-    private var visible: [CommandSpec] { commands.filter { !$0.isHidden } }
-
     /// The first words of all commands, without duplicates, in the order of the commands.
     private var firstWords: [String] {
-        var words: [String] = []
-        for command in visible {
-            let word = String(command.name.prefix { $0 != " " })
-            if !words.contains(word) { words.append(word) }
-        }
-        return words
+        visible.map { String($0.name.prefix { $0 != " " }) }.uniqued
     }
 
     /// What may follow a command: its second words, arguments and options.

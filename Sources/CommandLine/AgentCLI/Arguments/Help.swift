@@ -3,7 +3,6 @@
 extension ArgumentParser {
     /// The output of `glm-agent help`.
     var overview: String {
-        let visible = commands.filter { !$0.isHidden }
         let width = visible.map(\.name.count).max() ?? 0
         var text = """
             glm-agent runs published GLM-5.1 deployments on a cluster of Atlas 800I A3 nodes.
@@ -23,8 +22,8 @@ extension ArgumentParser {
 
     /// The output of `glm-agent COMMAND --help`. It lists the subcommands, if there are any.
     func help(of command: CommandSpec) -> String {
-        let further = commands.filter { $0.name.hasPrefix(command.name + " ") && !$0.isHidden }
-        return command.help(subcommands: further)
+        let subcommands = visible.filter { $0.name.hasPrefix(command.name + " ") }
+        return command.help(subcommands: subcommands)
     }
 }
 

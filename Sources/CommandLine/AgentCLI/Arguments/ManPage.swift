@@ -25,9 +25,7 @@ extension ArgumentParser {
             """
         for example in Self.firstSteps { page += manual(of: example) }
         page += ".SH COMMANDS\n"
-        for command in commands where !command.isHidden {
-            page += manual(of: command)
-        }
+        for command in visible { page += manual(of: command) }
         page += ".SH CONFIGURATION\n"
         for part in ConfigurationReference.parts { page += manual(of: part) }
         page += ".SH EXIT STATUS\n"
@@ -96,14 +94,7 @@ extension String {
     /// Escapes everything that roff would read as a command or a hyphen.
     fileprivate var roffEscaped: String {
         split(separator: "\n", omittingEmptySubsequences: false).map { line in
-            let escaped = line.map { character in
-                switch character {
-                case "\\": "\\\\"
-                case "-": "\\-"
-                default: String(character)
-                }
-            }
-            .joined()
+            let escaped = String(line).replacing("\\", with: "\\\\").replacing("-", with: "\\-")
             return escaped.hasPrefix(".") || escaped.hasPrefix("'") ? "\\&" + escaped : escaped
         }
         .joined(separator: "\n")

@@ -15,17 +15,9 @@ struct BenchServing {
     let resultFile: String
 
     /// The version of SGLang on this node; nil if the engines' Python has none.
-    static func installedVersion(for profile: Profile) throws(UVError) -> String? {
-        let loop = try Loop()
-        defer { loop.close() }
-        let finder = SGLangFinder(loop, environment: environment(for: profile))
-        var answer: Result<String, SGLangFinder.Failure>?
-        finder.find(
-            python: profile.command.first ?? "python3", source: profile.source,
-            within: .seconds(30)
-        ) { answer = $0 }
-        _ = loop.run(within: .seconds(40)) { answer != nil }
-        return try? answer?.get()
+    static func installedVersion(for profile: Profile) throws -> String? {
+        let found = try findSGLang(for: profile, environment: environment(for: profile))
+        return try? found?.get()
     }
 
     /// Runs the benchmark to its end.
@@ -33,15 +25,15 @@ struct BenchServing {
     ///   standard error.
     /// - Returns: the measured values.
     /// - Throws: an error if the benchmark fails or is interrupted.
-    func run(keepsOutput: Bool) throws(BenchmarkFailure) -> BenchmarkMetrics {
+    func run(keepsOutput: Bool) throws -> BenchmarkMetrics {
         let exit: ChildExit
         do throws(UVError) {
             exit = try wait(keepsOutput: keepsOutput)
         } catch {
-            throw BenchmarkFailure("sglang.bench_serving cannot be started: \(error)")
+            throw CommandFailure("sglang.bench_serving cannot be started: \(error)")
         }
         guard exit == .exited(code: 0) else {
-            throw BenchmarkFailure(
+            throw CommandFailure(
                 "sglang.bench_serving \(exit)", whatToDo: "Its output above says why.")
         }
         let bytes = (try? Files.read(resultFile, limitBytes: 256 << 20)) ?? []

@@ -10,8 +10,7 @@ import HTTP
 struct BenchmarkOutcome: Sendable {
     /// In the order of the requests.
     var records: [RequestRecord] = []
-    /// In the order of the requests.
-    var failures: [(request: Int, reason: String)] = []
+    var failures: [String] = []
     var duration = Duration.zero
 }
 
@@ -31,17 +30,10 @@ final class BenchmarkClient {
     private var open = 0
     private var timer: LoopTimer?
     private(set) var outcome = BenchmarkOutcome()
-    private var completion: (() -> Void)?
+    private var completion: ((BenchmarkOutcome) -> Void)?
 
-    /// - Parameters:
-    ///   - loop: the loop of the client.
-    ///   - service: `http://HOST:PORT`.
-    ///   - load: the requests to send.
-    ///   - seed: the seed for the random tokens.
-    /// - Throws: an error if no descriptors are left.
-    init(
-        _ loop: Loop, service: String, load: BenchmarkLoad, seed: UInt64
-    ) throws(UVError) {
+    /// `service` is `http://HOST:PORT`. The seed determines the random tokens.
+    init(_ loop: Loop, service: String, load: BenchmarkLoad, seed: UInt64) throws(UVError) {
         self.loop = loop
         self.load = load
         self.seed = seed
@@ -56,10 +48,12 @@ final class BenchmarkClient {
     /// Runs the whole load.
     /// - Parameter completion: called once at the end. If the first request fails, it is called with that failure, as
     ///   all others would fail too.
-    func start(completion: @escaping (RequestFailure?) -> Void) {
+    func start(completion: @escaping (BenchmarkOutcome) -> Void) {
         send(load.request(0, seed: seed)) { [self] result in
-            if case .failure(let failure) = result { return completion(failure) }
-            self.completion = { completion(nil) }
+            if case .failure(let failure) = result {
+                return completion(BenchmarkOutcome(failures: ["\(failure)"]))
+            }
+            self.completion = completion
             begin = loop.now
             sendWhatIsDue()
         }
@@ -75,34 +69,32 @@ final class BenchmarkClient {
             let number = next
             next += 1
             open += 1
-            send(load.request(number, seed: seed)) { [weak self] in self?.finished(number, $0) }
+            send(load.request(number, seed: seed)) { [weak self] in self?.finished($0) }
         }
     }
 
-    private func finished(_ number: Int, _ result: Result<RequestRecord, RequestFailure>) {
+    private func finished(_ result: Result<RequestRecord, any Error>) {
         open -= 1
         switch result {
         case .success(let record): outcome.records.append(record)
-        case .failure(let failure): outcome.failures.append((number, failure.description))
+        case .failure(let failure): outcome.failures.append("\(failure)")
         }
         sendWhatIsDue()
         guard open == 0, next == load.requestCount, let completion else { return }
         self.completion = nil
         outcome.duration = loop.now - begin
         outcome.records.sort { $0.request < $1.request }
-        outcome.failures.sort { $0.request < $1.request }
-        completion()
+        completion(outcome)
     }
 
     // MARK: - One request
 
     private func send(
         _ request: BenchmarkRequest,
-        completion: @escaping (Result<RequestRecord, RequestFailure>) -> Void
+        completion: @escaping (Result<RequestRecord, any Error>) -> Void
     ) {
         let stream = StreamedRequest(request, at: loop.now)
-        let sent = HTTPClientRequest.json(
-            .post, url, request.body, timeout: Self.requestLimit)
+        let sent = HTTPClientRequest.json(.post, url, request.body, timeout: Self.requestLimit)
         stream.call = http.stream(
             sent,
             onHead: { stream.isGood = $0.status.isSuccess },
@@ -111,7 +103,7 @@ final class BenchmarkClient {
                 stream.call?.cancel()
                 completion(.failure(failure))
             },
-            completion: { completion(stream.result($0)) })
+            completion: { answer in completion(Result { try stream.record(answer.get()) }) })
     }
 }
 
@@ -144,7 +136,7 @@ private final class StreamedRequest {
     }
 
     /// - Returns: why the rest of the answer can be ignored; nil to continue.
-    func take(_ bytes: [UInt8], at now: Instant) -> RequestFailure? {
+    func take(_ bytes: [UInt8], at now: Instant) -> (any Error)? {
         guard isGood else {
             refusal += bytes.prefix(max(0, Self.refusalLimitBytes - refusal.count))
             return nil
@@ -153,25 +145,14 @@ private final class StreamedRequest {
             for data in try parser.take(bytes) { try meter.take(data, at: now) }
             return nil
         } catch {
-            return RequestFailure("\(error)")
+            return error
         }
     }
 
-    func result(
-        _ result: Result<HTTPResponse, HTTPClientError>
-    ) -> Result<RequestRecord, RequestFailure> {
-        switch result {
-        case .failure(let error): return .failure(RequestFailure("\(error)"))
-        case .success(let response) where !response.status.isSuccess:
-            let text = String(decoding: refusal, as: UTF8.self)
-            return .failure(RequestFailure("answered \(response.status): \(text.prefix(300))"))
-        case .success:
-            do throws(RequestFailure) {
-                return .success(try meter.finished())
-            } catch {
-                return .failure(error)
-            }
-        }
+    func record(_ response: HTTPResponse) throws -> RequestRecord {
+        if response.status.isSuccess { return try meter.finished() }
+        let text = String(decoding: refusal, as: UTF8.self)
+        throw CommandFailure("answered \(response.status): \(text.prefix(300))")
     }
 }
 

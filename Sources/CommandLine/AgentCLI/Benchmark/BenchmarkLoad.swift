@@ -6,12 +6,17 @@ import Glibc
 import Profiles
 
 /// The number, the size and the timing of the requests.
-struct BenchmarkLoad: Hashable, Sendable {
-    enum Dataset: Hashable, Sendable {
+struct BenchmarkLoad: Encodable, Hashable, Sendable {
+    enum Dataset: Encodable, Hashable, Sendable {
         /// Random lengths between this fraction of the full length and the full length.
         case random(rangeRatio: Double)
         /// All requests of a group begin with the same tokens.
         case sharedPrefix(groups: Int, prefixTokens: Int)
+
+        func encode(to encoder: any Encoder) throws {
+            let name = if case .random = self { "random" } else { "generated-shared-prefix" }
+            try name.encode(to: encoder)
+        }
     }
 
     var dataset: Dataset
@@ -25,34 +30,33 @@ struct BenchmarkLoad: Hashable, Sendable {
     var requestRate: Double?
 
     /// - Throws: an error if the benchmark uses another dataset or a value is not a number.
-    init(_ benchmark: BenchmarkProfile) throws(BenchmarkFailure) {
-        let arguments = BenchmarkArguments(benchmark.arguments)
-        let name = arguments.text("--dataset-name") ?? "sharegpt"
+    init(_ benchmark: BenchmarkProfile) throws {
+        let name = benchmark.text("--dataset-name") ?? "sharegpt"
         switch name {
         case "random", "random-ids":
             dataset = .random(
-                rangeRatio: min(1, max(0, try arguments.number("--random-range-ratio") ?? 0)))
-            requestCount = try arguments.count("--num-prompts") ?? 1000
-            inputTokens = try arguments.count("--random-input-len") ?? 1024
-            outputTokens = try arguments.count("--random-output-len") ?? 1024
+                rangeRatio: min(1, max(0, try benchmark.number("--random-range-ratio") ?? 0)))
+            requestCount = try benchmark.count("--num-prompts") ?? 1000
+            inputTokens = try benchmark.count("--random-input-len") ?? 1024
+            outputTokens = try benchmark.count("--random-output-len") ?? 1024
         case "generated-shared-prefix":
-            let groups = try arguments.count("--gsp-num-groups") ?? 64
-            let prefix = try arguments.count("--gsp-system-prompt-len") ?? 2048
+            let groups = try benchmark.count("--gsp-num-groups") ?? 64
+            let prefix = try benchmark.count("--gsp-system-prompt-len") ?? 2048
             dataset = .sharedPrefix(groups: groups, prefixTokens: prefix)
             let (count, overflows) = groups.multipliedReportingOverflow(
-                by: try arguments.count("--gsp-prompts-per-group") ?? 16)
-            guard !overflows else { throw BenchmarkFailure("too many prompts: --gsp-num-groups") }
+                by: try benchmark.count("--gsp-prompts-per-group") ?? 16)
+            guard !overflows else { throw CommandFailure("too many prompts: --gsp-num-groups") }
             requestCount = count
-            inputTokens = prefix + (try arguments.count("--gsp-question-len") ?? 128)
-            outputTokens = try arguments.count("--gsp-output-len") ?? 256
+            inputTokens = prefix + (try benchmark.count("--gsp-question-len") ?? 128)
+            outputTokens = try benchmark.count("--gsp-output-len") ?? 256
         default:
-            throw BenchmarkFailure(
+            throw CommandFailure(
                 "the built-in client has no dataset \"\(name)\"; it has random and "
                     + "generated-shared-prefix",
                 whatToDo: "Install sglang on this node: sglang.bench_serving has the others.")
         }
-        concurrency = try arguments.count("--max-concurrency")
-        let rate = try arguments.number("--request-rate") ?? .infinity
+        concurrency = try benchmark.count("--max-concurrency")
+        let rate = try benchmark.number("--request-rate") ?? .infinity
         requestRate = rate.isFinite && rate > 0 ? rate : nil
     }
 
@@ -77,18 +81,10 @@ struct BenchmarkLoad: Hashable, Sendable {
     /// The actual limit of simultaneous requests.
     var openLimit: Int { max(1, min(concurrency ?? requestCount, requestCount)) }
 
-    var json: JSONValue {
-        let name: JSONValue =
-            switch dataset {
-            case .random: "random"
-            case .sharedPrefix: "generated-shared-prefix"
-            }
-        return [
-            "dataset": name, "requests": JSONValue(requestCount),
-            "concurrency": JSONValue(concurrency), "input_tokens": JSONValue(inputTokens),
-            "output_tokens": JSONValue(outputTokens),
-            "request_rate": requestRate.map { .number($0) } ?? .null,
-        ]
+    enum CodingKeys: String, CodingKey {
+        case dataset
+        case requestCount = "requests"
+        case concurrency, inputTokens, outputTokens, requestRate
     }
 
     /// For example `512 requests, 128 at a time, 16384 tokens in and 1024 out`.
@@ -148,7 +144,9 @@ extension BenchmarkLoad {
 
     private static func generator(_ seed: UInt64, _ number: UInt64) -> SeededGenerator {
         var root = SeededGenerator(seed: seed)
-        return SeededGenerator(seed: root.next() ^ number).splitOnce()
+        // Generators with neighbouring seeds give shifted copies of the same sequence. Split generators do not.
+        var numbered = SeededGenerator(seed: root.next() ^ number)
+        return numbered.split()
     }
 
     private static func length(
@@ -162,52 +160,27 @@ extension BenchmarkLoad {
     }
 }
 
-extension SeededGenerator {
-    /// Generators with neighbouring seeds give shifted copies of the same sequence. Split generators do not.
-    fileprivate func splitOnce() -> SeededGenerator {
-        var copy = self
-        return copy.split()
-    }
-}
-
-/// The arguments of a benchmark, by flag.
-private struct BenchmarkArguments {
-    private let arguments: [Argument]
-
-    init(_ arguments: [Argument]) {
-        self.arguments = arguments
-    }
-
+extension BenchmarkProfile {
+    /// The last value of a repeated flag, as in argparse.
     func text(_ flag: String) -> String? {
         arguments.last { $0.flag == flag }?.values.first
     }
 
-    func number(_ flag: String) throws(BenchmarkFailure) -> Double? {
+    fileprivate func number(_ flag: String) throws -> Double? {
         guard let text = text(flag) else { return nil }
         guard let number = Double(text), !number.isNaN else {
-            throw BenchmarkFailure("\(flag) of the profile's benchmark is \"\(text)\", no number")
+            throw CommandFailure("\(flag) of the profile's benchmark is \"\(text)\", no number")
         }
         return number
     }
 
     /// A number from 1 to one billion.
-    func count(_ flag: String) throws(BenchmarkFailure) -> Int? {
+    fileprivate func count(_ flag: String) throws -> Int? {
         guard let text = text(flag) else { return nil }
         guard let number = Int(text), (1...1_000_000_000).contains(number) else {
-            throw BenchmarkFailure(
+            throw CommandFailure(
                 "\(flag) of the profile's benchmark is \"\(text)\", no number from 1 up")
         }
         return number
-    }
-}
-
-/// Why a benchmark cannot run or has no result.
-struct BenchmarkFailure: Error, Hashable, Sendable {
-    let message: String
-    let exitCode: ExitCode
-
-    init(_ reason: String, whatToDo: String? = nil, exitCode: ExitCode = .failure) {
-        message = whatToDo.map { "\(reason)\n  \($0)" } ?? reason
-        self.exitCode = exitCode
     }
 }

@@ -37,12 +37,12 @@ struct BenchmarkMetrics: Hashable, Sendable {
     /// - Parameter resultFile: the file from bench_serving's `--output-file`. Each line is a JSON object, and the last
     ///   one is the newest.
     /// - Throws: an error if it has no result.
-    init(resultFile: String) throws(BenchmarkFailure) {
+    init(resultFile: String) throws {
         guard let line = resultFile.split(separator: "\n").last,
             let json = try? JSONValue(parsing: String(line)),
             let completed = json.integer("completed"), let duration = json.number("duration")
         else {
-            throw BenchmarkFailure(
+            throw CommandFailure(
                 "sglang.bench_serving wrote no result that can be read",
                 whatToDo: "Its output above says why.")
         }
@@ -64,21 +64,22 @@ struct BenchmarkMetrics: Hashable, Sendable {
     }
 
     /// The members of the JSON report.
-    var members: [JSONValue.Member] {
-        [
-            .init("completed", JSONValue(completed)),
-            .init("duration_seconds", .number(durationSeconds)),
-            .init("input_tokens", JSONValue(inputTokens)),
-            .init("output_tokens", JSONValue(outputTokens)),
-            .init("request_throughput", .number(throughput(completed))),
-            .init("input_throughput", .number(throughput(inputTokens))),
-            .init("output_throughput", .number(throughput(outputTokens))),
-            .init("concurrency", concurrency.map { .number($0) } ?? .null),
-            .init("ttft_ms", firstToken?.json ?? .null),
-            .init("tpot_ms", perOutputToken?.json ?? .null),
-            .init("itl_ms", betweenTokens?.json ?? .null),
-            .init("e2e_latency_ms", wholeRequest?.json ?? .null),
-        ]
+    struct Document: JSONInlined {
+        let completed: Int
+        let durationSeconds: Double
+        let inputTokens, outputTokens: Int
+        let requestThroughput, inputThroughput, outputThroughput: Double
+        let concurrency: Double?
+        let ttftMs, tpotMs, itlMs, e2eLatencyMs: LatencySummary?
+    }
+
+    var document: Document {
+        Document(
+            completed: completed, durationSeconds: durationSeconds, inputTokens: inputTokens,
+            outputTokens: outputTokens, requestThroughput: throughput(completed),
+            inputThroughput: throughput(inputTokens), outputThroughput: throughput(outputTokens),
+            concurrency: concurrency, ttftMs: firstToken, tpotMs: perOutputToken,
+            itlMs: betweenTokens, e2eLatencyMs: wholeRequest)
     }
 }
 

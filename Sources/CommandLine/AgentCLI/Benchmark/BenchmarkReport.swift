@@ -4,58 +4,66 @@ import Base
 import Planning
 import Profiles
 
+/// What a benchmark sends, and with which client.
+struct BenchmarkSetup: Encodable {
+    /// For example `sglang.bench_serving 0.5.12`.
+    var client = "built-in"
+    /// nil for the built-in client.
+    var argv: [String]?
+    var deviations: [Deviation] = []
+    /// nil if only bench_serving supports the dataset.
+    var load, publishedLoad: BenchmarkLoad?
+}
+
 /// The result of `glm-agent bench`.
 struct BenchmarkReport {
-    let profile: String
-    let service: String
-    /// The engine that answers: `sglang`, `rehearsal` or `command`.
-    let engine: String
-    /// For example `sglang.bench_serving 0.5.12`, or `built-in`.
-    let client: String
-    /// nil for the built-in client.
-    let argv: [String]?
-    let deviations: [Deviation]
-    /// nil if only bench_serving supports the dataset.
-    let load: BenchmarkLoad?
-    /// The published load.
-    let publishedLoad: BenchmarkLoad?
+    let target: BenchmarkTarget
+    let setup: BenchmarkSetup
     let metrics: BenchmarkMetrics
+    /// Why the result must not be compared with the published TPOT; nil if it may.
+    let objection: String?
     /// The reasons of failed requests. Each reason appears once, with its number of requests.
     var failures: [String] = []
     /// The number of answers that differ from the known answer; nil if there is no known answer.
     var wrongAnswers: Int?
-    /// The published TPOT in milliseconds, even if the result is not compared with it.
-    let target: Double?
-    let verdict: BenchmarkVerdict
 
-    /// The number of requests without a complete answer.
-    var failedCount: Int {
-        max(0, (load?.requestCount ?? metrics.completed) - metrics.completed)
+    private var sent: Int { setup.load?.requestCount ?? metrics.completed }
+    private var failed: Int { max(0, sent - metrics.completed) }
+    var isRight: Bool { failed == 0 && metrics.completed > 0 && (wrongAnswers ?? 0) == 0 }
+
+    /// The target is not judged if requests failed, as the other requests had less competition.
+    var verdict: BenchmarkVerdict {
+        let incomplete = failed == 0 ? nil : "\(failed) of \(sent) requests failed"
+        return BenchmarkVerdict(
+            metrics.perOutputToken, of: target.profile, objection: objection ?? incomplete)
     }
 
-    var isRight: Bool { failedCount == 0 && metrics.completed > 0 && (wrongAnswers ?? 0) == 0 }
-
-    var json: JSONValue {
-        .object(
-            [
-                .init("ok", .bool(isRight)), .init("profile", .string(profile)),
-                .init("service", .string(service)), .init("engine", .string(engine)),
-                .init("client", .string(client)),
-                .init("argv", argv.map { .array($0.map { .string($0) }) } ?? .null),
-                .init("deviations", .array(deviations.map(\.json))),
-                .init("load", load?.json ?? .null),
-                .init("published_load", publishedLoad?.json ?? .null),
-                .init("failed", JSONValue(failedCount)),
-                .init("failures", .array(failures.map { .string($0) })),
-                .init("wrong_answers", JSONValue(wrongAnswers)),
-            ] + metrics.members + [
-                .init("target_tpot_ms", target.map { .number($0) } ?? .null),
-                .init("verdict", .string(verdict.word)),
-                .init("verdict_reason", .string(verdict.sentence)),
-            ])
+    private struct Head: Encodable {
+        let ok: Bool
+        let profile, service, engine: String
     }
 
-    func text(on console: Console) -> String {
+    private struct Results: Encodable {
+        let failed: Int
+        let failures: [String]
+        let wrongAnswers: Int?
+        let metrics: BenchmarkMetrics.Document
+        let targetTpotMs: Double?
+        let verdict, verdictReason: String
+    }
+
+    var document: JSONValue {
+        let head = Head(
+            ok: isRight, profile: target.profile.name, service: "http://\(target.service)",
+            engine: target.engineName)
+        let results = Results(
+            failed: failed, failures: failures, wrongAnswers: wrongAnswers,
+            metrics: metrics.document, targetTpotMs: target.profile.published?.targetMilliseconds,
+            verdict: verdict.word, verdictReason: verdict.sentence)
+        return JSONValue(merging: head, setup, results)
+    }
+
+    func text(on screen: Screen) -> String {
         var table = Table("MILLISECONDS", "MEAN#", "MEDIAN#", "P99#")
         for (name, summary) in [
             ("TTFT, to the first token", metrics.firstToken),
@@ -64,20 +72,20 @@ struct BenchmarkReport {
             ("whole request", metrics.wholeRequest),
         ] {
             let cells = [summary?.mean, summary?.median, summary?.p99].map { number in
-                Table.Cell(number.map { decimal($0, digits: 2) } ?? "")
+                number.map { decimal($0, digits: 2) } ?? ""
             }
-            table.add(Table.Cell(name), cells[0], cells[1], cells[2])
+            table.add(name, cells[0], cells[1], cells[2])
         }
-        var lines = table.lines(colour: console.hasColour, width: console.width) + [""]
+        var lines = screen.lines(table) + [""]
         lines.append("requests    \(requests)")
         lines.append("throughput  \(throughput)")
         for failure in failures.prefix(5) { lines.append("failed      \(failure)") }
-        lines.append("verdict     \(console.styled(verdict.sentence, verdict.style))")
-        return lines.map { $0 + "\n" }.joined()
+        lines.append("verdict     \(screen.styled(verdict.sentence, verdict.style))")
+        return lines.text
     }
 
     private var requests: String {
-        let whole = load.map { " of \($0.requestCount)" } ?? ""
+        let whole = setup.load.map { " of \($0.requestCount)" } ?? ""
         let seconds = decimal(metrics.durationSeconds, digits: 1)
         let answers =
             switch wrongAnswers {
@@ -93,15 +101,5 @@ struct BenchmarkReport {
         return "\(decimal(metrics.throughput(metrics.completed), digits: 2)) requests/s, "
             + "\(decimal(metrics.throughput(metrics.inputTokens), digits: 1)) tokens/s in, "
             + "\(decimal(metrics.throughput(metrics.outputTokens), digits: 1)) tokens/s out\(open)"
-    }
-}
-
-/// The deviations as comments after a command line.
-func deviationLines(_ deviations: [Deviation]) -> [String] {
-    deviations.flatMap { deviation in
-        [
-            "# \(deviation.place)", "#   published: \(deviation.published)",
-            "#   ours: \(deviation.ours)", "#   why: \(deviation.why)",
-        ]
     }
 }

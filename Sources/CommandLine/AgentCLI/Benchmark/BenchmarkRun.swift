@@ -3,7 +3,6 @@
 import Base
 import ControlAPI
 import EventLoop
-import Glibc
 import Planning
 import Profiles
 
@@ -14,21 +13,21 @@ struct BenchmarkRun {
     let options: BenchmarkOptions
 
     private var console: Console { invocation.console }
-    private var isQuiet: Bool { invocation.arguments.has(.json) }
+    private var profile: Profile { target.profile }
     /// Every run sends the same requests, as in bench_serving.
     private static let seed: UInt64 = 1
 
     /// Runs the benchmark.
     /// - Throws: why there is no result.
-    func report() throws(BenchmarkFailure) -> BenchmarkReport {
-        let profile = try target.benchmarked()
+    func report() throws -> BenchmarkReport {
+        _ = try target.benchmark()
         if profile.name != target.deployed.name {
             console.complain(
                 "\(target.deployed.name) runs; load and target are those of \(profile.name)")
         }
         switch try client() {
-        case .builtIn(let isRehearsal): return try builtIn(profile, isRehearsal: isRehearsal)
-        case .published(let version): return try published(profile, version: version)
+        case .builtIn(let isRehearsal): return try builtIn(isRehearsal: isRehearsal)
+        case .published(let version): return try published(version: version)
         }
     }
 
@@ -39,15 +38,11 @@ struct BenchmarkRun {
     }
 
     /// The client to use. If the engine is SGLang but bench_serving is not installed, the user is told.
-    private func client() throws(BenchmarkFailure) -> Client {
+    private func client() throws -> Client {
         if target.isRehearsal { return .builtIn(isRehearsal: true) }
-        let version: String?
-        do throws(UVError) {
-            version = try BenchServing.installedVersion(for: target.deployed)
-        } catch {
-            throw BenchmarkFailure("\(error)")
+        if let version = try BenchServing.installedVersion(for: target.deployed) {
+            return .published(version)
         }
-        if let version { return .published(version) }
         console.complain(
             "sglang is not installed for \(target.deployed.command.first ?? "python3") on this "
                 + "node, so the built-in client measures. It sends random tokens, of which "
@@ -55,155 +50,103 @@ struct BenchmarkRun {
         return .builtIn(isRehearsal: false)
     }
 
-    /// Shows what the built-in client would do. Returns false if bench_serving would be used.
-    func showsBuiltIn() throws(BenchmarkFailure) -> Bool {
-        let profile = try target.benchmarked()
-        guard case .builtIn(let isRehearsal) = try client() else { return false }
-        let (load, published) = try loads(of: profile, isRehearsal: isRehearsal)
-        invocation.show([
-            "profile": .string(profile.name), "client": "built-in", "argv": .null,
-            "deviations": [], "load": load.json, "published_load": published.json,
-        ]) { sentences(profile, load, published).map { $0 + "\n" }.joined() }
-        return true
+    /// Shows what the benchmark would do. Without an agent, this is always the command of bench_serving.
+    func showDryRun() throws -> ExitCode {
+        _ = try target.benchmark()
+        if target.plan != nil, case .builtIn(let isRehearsal) = try client() {
+            struct Head: Encodable { let profile: String }
+            let (_, setup, text) = try builtInLoad(isRehearsal: isRehearsal)
+            return invocation.show(JSONValue(merging: Head(profile: profile.name), setup)) { _ in
+                text
+            }
+        }
+        let repaired = RepairedBenchmark(profile, options, resultFile: nil)
+        console.warn(repaired.warnings)
+        let command = target.command(of: repaired)
+        return invocation.show(command) { _ in command.line + command.deviations.comments }
     }
 
     // MARK: - sglang.bench_serving
 
-    private func published(
-        _ profile: Profile, version: String
-    ) throws(BenchmarkFailure) -> BenchmarkReport {
-        let directory = try temporaryDirectory()
+    private func published(version: String) throws -> BenchmarkReport {
+        let directory = try makeTemporaryDirectory("glm-bench")
         defer { try? Files.removeTree(directory) }
-        let resultFile = "\(directory)/result.jsonl"
+        let file = "\(directory)/result.jsonl"
         var interpreted = profile
         // The running engines determine the Python interpreter, even if the target comes from another profile.
         interpreted.command = target.deployed.command
-        let repaired = RepairedBenchmark(interpreted, options, resultFile: resultFile)
-        let argv = target.argv(of: repaired)
-        let deviations = target.deviations(of: repaired)
-        for warning in repaired.warnings { console.complain("warning: \(warning)") }
-        if !isQuiet {
-            console.outRaw(argv.map(shellQuoted).joined(separator: " ") + "\n")
-            for line in deviationLines(deviations) { console.out(line) }
-        }
-        let serving = BenchServing(argv: argv, profile: target.deployed, resultFile: resultFile)
-        let metrics = try serving.run(keepsOutput: isQuiet)
-        let published = profile.benchmark.flatMap { try? BenchmarkLoad($0) }
-        let load = repaired.profile.benchmark.flatMap { try? BenchmarkLoad($0) }
+        let repaired = RepairedBenchmark(interpreted, options, resultFile: file)
+        console.warn(repaired.warnings)
+        let command = target.command(of: repaired)
+        invocation.prose?.outRaw(command.line)
+        invocation.prose?.show(command.deviations.comments)
+        let serving = BenchServing(argv: command.argv, profile: target.deployed, resultFile: file)
+        let metrics = try serving.run(keepsOutput: invocation.isJSON)
+        let setup = BenchmarkSetup(
+            client: "sglang.bench_serving \(version)", argv: command.argv,
+            deviations: command.deviations,
+            load: repaired.profile.benchmark.flatMap { try? BenchmarkLoad($0) },
+            publishedLoad: try? BenchmarkLoad(target.benchmark()))
         return BenchmarkReport(
-            profile: profile.name, service: "http://\(target.service)",
-            engine: target.engineName, client: "sglang.bench_serving \(version)", argv: argv,
-            deviations: deviations,
-            load: load, publishedLoad: published, metrics: metrics,
-            target: profile.published?.targetMilliseconds,
-            verdict: BenchmarkVerdict(
-                metrics.perOutputToken, of: profile,
-                objection: options.objection
-                    ?? load.flatMap { incomplete(metrics.completed, of: $0) }))
-    }
-
-    private func temporaryDirectory() throws(BenchmarkFailure) -> String {
-        let parent = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
-        var template = Array("\(parent)/glm-bench-XXXXXX".utf8CString)
-        guard let made = mkdtemp(&template) else {
-            throw BenchmarkFailure(
-                "cannot make a directory in \(parent): \(String(cString: strerror(errno)))")
-        }
-        return String(cString: made)
+            target: target, setup: setup, metrics: metrics, objection: options.objection)
     }
 
     // MARK: - The built-in client
 
-    private func builtIn(
-        _ profile: Profile, isRehearsal: Bool
-    ) throws(BenchmarkFailure) -> BenchmarkReport {
-        let (load, published) = try loads(of: profile, isRehearsal: isRehearsal)
-        if !isQuiet { for line in sentences(profile, load, published) { console.out(line) } }
+    private func builtIn(isRehearsal: Bool) throws -> BenchmarkReport {
+        let (load, setup, text) = try builtInLoad(isRehearsal: isRehearsal)
+        invocation.prose?.show(text)
         let outcome = try run(load)
-        let metrics = BenchmarkMetrics(outcome.records, duration: outcome.duration)
         return BenchmarkReport(
-            profile: profile.name, service: "http://\(target.service)",
-            engine: target.engineName, client: "built-in", argv: nil, deviations: [], load: load,
-            publishedLoad: published, metrics: metrics,
-            failures: grouped(outcome.failures.map(\.reason)),
-            wrongAnswers: isRehearsal ? try wrongAnswers(outcome.records, of: load) : nil,
-            target: profile.published?.targetMilliseconds,
-            verdict: BenchmarkVerdict(
-                metrics.perOutputToken, of: profile,
-                objection: isRehearsal
-                    ? "rehearsal: figures say nothing about NPUs"
-                    : options.objection ?? incomplete(metrics.completed, of: load)))
+            target: target, setup: setup,
+            metrics: BenchmarkMetrics(outcome.records, duration: outcome.duration),
+            objection: isRehearsal
+                ? "rehearsal: figures say nothing about NPUs" : options.objection,
+            failures: grouped(outcome.failures),
+            wrongAnswers: isRehearsal ? try wrongAnswers(outcome.records, of: load) : nil)
     }
 
-    /// The load of the built-in client, and the published load.
-    private func loads(
-        of profile: Profile, isRehearsal: Bool
-    ) throws(BenchmarkFailure) -> (ours: BenchmarkLoad, published: BenchmarkLoad) {
-        guard let benchmark = profile.benchmark else {
-            fatalError("\(profile.name) has lost its benchmark")
-        }
-        let published = try BenchmarkLoad(benchmark)
-        let ours = published.scaled(
+    /// The load of the built-in client, and its description for scripts and for people.
+    private func builtInLoad(isRehearsal: Bool) throws -> (BenchmarkLoad, BenchmarkSetup, String) {
+        let published = try BenchmarkLoad(target.benchmark())
+        let load = published.scaled(
             requests: options.requests
                 ?? (isRehearsal ? min(published.requestCount, rehearsalRequests) : nil),
             lengthsBy: options.scale ?? (isRehearsal ? rehearsalScale : 1))
-        return (ours, published)
+        var text = "\(profile.name) at http://\(target.service), by the built-in client\n"
+        text += "  \(load.sentence)\n"
+        if load != published { text += "  published: \(published.sentence)\n" }
+        return (load, BenchmarkSetup(load: load, publishedLoad: published), text)
     }
 
-    private func sentences(
-        _ profile: Profile, _ load: BenchmarkLoad, _ published: BenchmarkLoad
-    ) -> [String] {
-        [
-            "\(profile.name) at http://\(target.service), by the built-in client",
-            "  \(load.sentence)",
-        ]
-            + (load == published ? [] : ["  published: \(published.sentence)"])
-    }
-
-    /// The target must not be judged if requests failed, as the other requests had less competition.
-    private func incomplete(_ completed: Int, of load: BenchmarkLoad) -> String? {
-        completed == load.requestCount
-            ? nil : "\(load.requestCount - completed) of \(load.requestCount) requests failed"
-    }
-
-    private func run(_ load: BenchmarkLoad) throws(BenchmarkFailure) -> BenchmarkOutcome {
-        let progress = BenchmarkProgress(console, isQuiet: isQuiet, at: currentInstant())
-        defer { progress.end() }
-        do throws(UVError) {
-            let loop = try Loop()
-            defer { loop.close() }
-            let client = try BenchmarkClient(
-                loop, service: "http://\(target.service)", load: load, seed: Self.seed)
-            var failure: RequestFailure?
-            let ticker = loop.every(.milliseconds(200)) {
-                progress.tell(
-                    "\(client.finishedCount) of \(counted(load.requestCount, "request")) answered",
-                    at: loop.now)
-            }
-            client.start {
-                failure = $0
-                loop.stop()
-            }
-            withExtendedLifetime(ticker) { loop.run() }
-            guard let failure else { return client.outcome }
-            return BenchmarkOutcome(failures: [(0, failure.description)])
-        } catch {
-            throw BenchmarkFailure("\(error)")
+    /// Progress is shown after two seconds. A terminal has one line that is updated. Otherwise a line goes to standard
+    /// error every ten seconds.
+    private func run(_ load: BenchmarkLoad) throws -> BenchmarkOutcome {
+        let loop = try Loop()
+        defer { loop.close() }
+        let client = try BenchmarkClient(
+            loop, service: "http://\(target.service)", load: load, seed: Self.seed)
+        var due = loop.now + .seconds(2)
+        let ticker = loop.every(.milliseconds(200)) {
+            guard loop.now >= due else { return }
+            let text =
+                "\(client.finishedCount) of \(counted(load.requestCount, "request")) answered"
+            if invocation.isWatched { return console.redraw("  \(text)") }
+            due = loop.now + .seconds(10)
+            console.complain(text)
         }
+        defer {
+            ticker.cancel()
+            invocation.prose?.redraw("")
+        }
+        return try loop.result(of: client.start)
     }
 
     /// The number of wrong answers. An answer is correct only if every rank, size, port and address is correct.
-    private func wrongAnswers(
-        _ records: [RequestRecord], of load: BenchmarkLoad
-    ) throws(BenchmarkFailure) -> Int {
-        let worlds: PlannedWorlds
-        do throws(RehearsalFailure) {
-            worlds = try PlannedWorlds(
-                groups: target.plan?.groups ?? [], profile: target.deployed,
-                modelPath: target.modelPath)
-        } catch {
-            throw BenchmarkFailure(error.reason)
-        }
+    private func wrongAnswers(_ records: [RequestRecord], of load: BenchmarkLoad) throws -> Int {
+        let worlds = try PlannedWorlds(
+            groups: target.plan?.groups ?? [], profile: target.deployed,
+            modelPath: target.modelPath)
         return records.count { record in
             let request = load.request(record.request, seed: Self.seed)
             // The rehearsal engine treats token ids as words.

@@ -34,25 +34,17 @@ struct BenchmarkTarget {
     }
 
     /// - Throws: an error if no agent answers or no deployment serves.
-    init(asking control: ControlClient, named: Profile?) throws(BenchmarkFailure) {
-        do throws(ControlError) {
-            let deployment: Deployment = try control.get(ControlPath("/v1/deployment"))
-            plan = try control.get(ControlPath("/v1/plan"))
-            guard
-                let running = try? Profile.parse(
-                    deployment.profileYAML, file: deployment.profileName)
-            else { throw .unreadable("the deployment has no profile known here") }
-            engine = deployment.engine
-            deployed = running
-            profile = named ?? running
-            modelPath = deployment.modelPath
-        } catch {
-            throw BenchmarkFailure(error.message, exitCode: error.exitCode)
-        }
+    init(asking control: ControlClient, named: Profile?) throws {
+        let (deployment, running) = try control.deployment()
+        plan = try control.get("/v1/plan")
+        engine = deployment.engine
+        deployed = running
+        profile = named ?? running
+        modelPath = deployment.modelPath
         guard let group = plan?.servingGroup,
             let endpoint = Endpoint(url: group.url, scheme: "http")
         else {
-            throw BenchmarkFailure(
+            throw CommandFailure(
                 "nothing serves: there is no plan yet",
                 whatToDo: "`glm-agent status` shows what it waits for.", exitCode: .notReady)
         }
@@ -61,15 +53,10 @@ struct BenchmarkTarget {
 
     /// Checks whether the benchmark can run now from this node.
     /// - Throws: why not, and what to do.
-    func check(_ control: ControlClient) throws(BenchmarkFailure) {
-        let status: ClusterStatus
-        do throws(ControlError) {
-            status = try control.get(ControlPath("/v1/status"))
-        } catch {
-            throw BenchmarkFailure(error.message, exitCode: error.exitCode)
-        }
+    func check(_ control: ControlClient) throws {
+        let status = try control.status()
         guard status.ready else {
-            throw BenchmarkFailure(
+            throw CommandFailure(
                 "the deployment is not ready, so its figures would not be its own: "
                     + (status.reasons.first ?? "`glm-agent status` tells why"),
                 whatToDo: "Wait until `glm-agent status` ends with 0.", exitCode: .notReady)
@@ -78,35 +65,39 @@ struct BenchmarkTarget {
         let isElsewhere = rank?.node != status.node
         guard isElsewhere, service.host.hasPrefix("127."), rank?.address != service.host
         else { return }
-        throw BenchmarkFailure(
+        throw CommandFailure(
             "the router listens on \(service.host) of \(rank?.node ?? "its node") alone",
             whatToDo: "Run the benchmark there, or let the router listen elsewhere: "
                 + "`overrides: {router: {host: …}}`.")
     }
 
-    /// The profile, if it has a benchmark.
-    func benchmarked() throws(BenchmarkFailure) -> Profile {
-        guard profile.benchmark != nil else {
-            throw BenchmarkFailure(
+    func benchmark() throws -> BenchmarkProfile {
+        guard let benchmark = profile.benchmark else {
+            throw CommandFailure(
                 "\(profile.name) has no benchmark",
                 whatToDo: "Name a published profile with the load to be put on it: "
                     + "`glm-agent profiles` lists them.", exitCode: .usage)
         }
-        return profile
+        return benchmark
     }
 
-    func argv(of repaired: RepairedBenchmark) -> [String] {
-        repaired.profile.benchmarkArguments(modelPath: modelPath, service: service) ?? []
+    /// The command of sglang.bench_serving, and all its differences from the publication.
+    struct Command: Encodable {
+        let profile: String
+        let argv: [String]
+        let deviations: [Deviation]
+
+        var line: String { argv.map(shellQuoted).joined(separator: " ") + "\n" }
     }
 
-    func deviations(of repaired: RepairedBenchmark) -> [Deviation] {
-        var repairs = repaired.repairs
-        if let place = repairs.firstIndex(where: { $0.ours == "{model}" }) {
-            let repair = repairs[place]
-            repairs[place] = Deviation(
-                place: repair.place, published: repair.published, ours: modelPath, why: repair.why)
+    func command(of repaired: RepairedBenchmark) -> Command {
+        let repairs = repaired.repairs.map {
+            let ours = $0.ours == "{model}" ? modelPath : $0.ours
+            return Deviation(place: $0.place, published: $0.published, ours: ours, why: $0.why)
         }
-        return profile.benchmarkDeviations(modelPath: modelPath, service: service) + repairs
+        let deviations = profile.benchmarkDeviations(modelPath: modelPath, service: service)
+        let argv = repaired.profile.benchmarkArguments(modelPath: modelPath, service: service)
+        return Command(profile: profile.name, argv: argv ?? [], deviations: deviations + repairs)
     }
 
     /// Whether the built-in rehearsal engine answers, either the agent's own or one behind the operator's command.

@@ -4,17 +4,13 @@
 import Base
 
 /// Mean, median and 99th percentile in milliseconds.
-struct LatencySummary: Hashable, Sendable {
+struct LatencySummary: Codable, Hashable {
     let mean: Double
     let median: Double
     let p99: Double
+}
 
-    init(mean: Double, median: Double, p99: Double) {
-        self.mean = mean
-        self.median = median
-        self.p99 = p99
-    }
-
+extension LatencySummary {
     /// nil if there are no values.
     /// - Parameter seconds: the values, in any order.
     init?(seconds: [Double]) {
@@ -23,10 +19,6 @@ struct LatencySummary: Hashable, Sendable {
         mean = sorted.reduce(0, +) / Double(sorted.count) * 1000
         median = percentile(50, of: sorted) * 1000
         p99 = percentile(99, of: sorted) * 1000
-    }
-
-    var json: JSONValue {
-        ["mean": .number(mean), "median": .number(median), "p99": .number(p99)]
     }
 }
 

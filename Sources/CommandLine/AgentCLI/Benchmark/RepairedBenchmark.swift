@@ -60,10 +60,7 @@ struct RepairedBenchmark {
         }
     }
 
-    /// The last value of a repeated flag, as in argparse.
-    private func value(_ flag: String) -> String? {
-        profile.benchmark?.arguments.last { $0.flag == flag }?.values.first
-    }
+    private func value(_ flag: String) -> String? { profile.benchmark?.text(flag) }
 
     private mutating func repairInterpreter() {
         guard let command = profile.benchmark?.command, command.count > 2, command[1] == "-m",

@@ -21,15 +21,6 @@ struct RequestRecord: Hashable, Sendable {
     }
 }
 
-/// Why a request has no result.
-struct RequestFailure: Error, Hashable, Sendable, CustomStringConvertible {
-    let description: String
-
-    init(_ description: String) {
-        self.description = description
-    }
-}
-
 /// Measures the events of one request.
 struct RequestMeter: Sendable {
     private let request: BenchmarkRequest
@@ -51,23 +42,23 @@ struct RequestMeter: Sendable {
 
     /// Handles the data of one event.
     /// - Throws: an error if the engine reports one, or if the event has no valid tokens.
-    mutating func take(_ data: String, at now: Instant) throws(RequestFailure) {
+    mutating func take(_ data: String, at now: Instant) throws {
         lastEventAt = now
         guard data != "[DONE]" else {
             isDone = true
             return
         }
         guard let document = try? JSONValue(parsing: data) else {
-            throw RequestFailure("an event that is no JSON: \(data.prefix(200))")
+            throw CommandFailure("an event that is no JSON: \(data.prefix(200))")
         }
         if let error = document["error"], error != .null {
-            throw RequestFailure(
+            throw CommandFailure(
                 "the engine says: \(error["message"]?.stringValue ?? error.compact)")
         }
         guard let text = document["text"]?.stringValue, !text.isEmpty else { return }
         guard let count = document["meta_info"]?["completion_tokens"]?.integerValue,
             (Int64(tokens)...1_000_000_000).contains(count)
-        else { throw RequestFailure("an event without a number of tokens that makes sense") }
+        else { throw CommandFailure("an event without a number of tokens that makes sense") }
         self.text = text
         let new = Int(count) - tokens
         if firstTokenAt == nil {
@@ -76,7 +67,7 @@ struct RequestMeter: Sendable {
             guard new > 0 else { return }
             // This limits the memory, as no request may get more tokens than it asked for.
             guard gaps.count + new <= request.outputTokens else {
-                throw RequestFailure(
+                throw CommandFailure(
                     "\(count) tokens came, and \(request.outputTokens) were asked for")
             }
             let gap = (now - lastTokenAt).inSeconds / Double(new)
@@ -88,11 +79,11 @@ struct RequestMeter: Sendable {
 
     /// The result, once the stream has ended.
     /// - Throws: an error if the answer is incomplete.
-    func finished() throws(RequestFailure) -> RequestRecord {
-        guard isDone else { throw RequestFailure("the stream ended before its end was told") }
-        guard let firstTokenAt else { throw RequestFailure("no token came") }
+    func finished() throws -> RequestRecord {
+        guard isDone else { throw CommandFailure("the stream ended before its end was told") }
+        guard let firstTokenAt else { throw CommandFailure("no token came") }
         guard tokens == request.outputTokens else {
-            throw RequestFailure("\(tokens) tokens came of \(request.outputTokens)")
+            throw CommandFailure("\(tokens) tokens came of \(request.outputTokens)")
         }
         return RequestRecord(
             request: request.number, inputTokens: request.inputTokens.count, outputTokens: tokens,

@@ -11,65 +11,79 @@ import Planning
 import Profiles
 import YAML
 
-func checkConfiguration(_ invocation: Invocation) -> ExitCode {
-    let path = invocation.arguments[.config] ?? defaultConfiguration
+func checkConfiguration(_ invocation: Invocation) throws -> ExitCode {
+    let path = invocation.configurationPath
     let (configuration, findings) = AgentConfiguration.loadAndCheck(path, on: .current())
     let errors = findings.errors + findings.obstacles
     var warnings = findings.warnings
     if let configuration, errors.isEmpty {
-        warnings += missingSGLang(configuration) + busyPorts(configuration, findings)
+        warnings += try missingSGLang(configuration) + busyPorts(configuration, findings)
     }
-    let node = findings.own
-    if invocation.arguments.has(.json) {
-        let facts: JSONValue = [
-            "file": .string(path), "valid": .bool(errors.isEmpty),
-            "cluster": JSONValue(configuration?.cluster),
-            "node": JSONValue(node?.node.node.name), "address": JSONValue(node?.node.address),
-            "interface": JSONValue(node?.interface),
-            "profile": JSONValue(configuration?.profile.name),
-            "errors": .array(errors.map(json)), "warnings": .array(warnings.map(json)),
-        ]
-        invocation.console.outRaw(facts.pretty)
+    struct Facts: Encodable { let cluster, node, address, interface, profile: String? }
+    let own = findings.own
+    let facts = Facts(
+        cluster: configuration?.cluster, node: own?.node.node.name, address: own?.node.address,
+        interface: own?.interface, profile: configuration?.profile.name)
+    return try invocation.showCheck(of: path, facts, errors: errors, warnings: warnings) {
+        "\(facts.node.shown) of cluster \(facts.cluster.shown) at \(facts.address.shown) "
+            + "(\(facts.interface.shown)), \(counted(configuration?.nodes.count ?? 0, "node")), "
+            + "profile \(facts.profile.shown)"
+    }
+}
+
+extension Invocation {
+    private struct Verdict: Encodable {
+        let file: String
+        let valid: Bool
+    }
+
+    private struct Problem: Encodable {
+        let file: String
+        let line, column: Int
+        let field, message: String
+
+        init(_ found: Diagnostic) {
+            (file, line, column) = (found.location.file, found.location.line, found.location.column)
+            (field, message) = (found.field, found.message)
+        }
+    }
+
+    private struct Problems: Encodable { let errors, warnings: [Problem] }
+
+    /// Prints the result of checking a configuration or a profile. `summary` describes a file without errors.
+    func showCheck(
+        of path: String, _ facts: some Encodable, errors: [Diagnostic], warnings: [Diagnostic],
+        summary: () -> String
+    ) throws -> ExitCode {
+        if !isJSON {
+            console.warn(warnings)
+            guard errors.isEmpty else { throw ConfigurationError(errors) }
+        }
+        let problems = Problems(
+            errors: errors.map(Problem.init), warnings: warnings.map(Problem.init))
+        let report = JSONValue(merging: Verdict(file: path, valid: errors.isEmpty), facts, problems)
+        show(report) { _ in "\(path) is right: \(summary())\n" }
         return errors.isEmpty ? .success : .usage
     }
-    for warning in warnings { invocation.console.complain("warning: \(warning)") }
-    guard errors.isEmpty, let configuration, let node else {
-        invocation.console.complain(errors.map(\.description).joined(separator: "\n"))
-        return .usage
-    }
-    invocation.console.out(
-        "\(path) is right: \(node.node.node) of cluster \(configuration.cluster) at "
-            + "\(node.node.address) (\(node.interface)), \(counted(configuration.nodes.count, "node")), "
-            + "profile \(configuration.profile.name)")
-    return .success
 }
 
 /// Warns if the engines' Python has no SGLang.
-private func missingSGLang(_ configuration: AgentConfiguration) -> [Diagnostic] {
-    guard configuration.engine == .sglang, let python = configuration.profile.command.first,
-        let loop = try? Loop()
+private func missingSGLang(_ configuration: AgentConfiguration) throws -> [Diagnostic] {
+    let profile = configuration.profile
+    guard configuration.engine == .sglang, let python = profile.command.first,
+        case .failure(let failure) = try findSGLang(for: profile, environment: currentEnvironment())
     else { return [] }
-    defer { loop.close() }
-    var answer: Result<String, SGLangFinder.Failure>?
-    SGLangFinder(loop, environment: currentEnvironment()).find(
-        python: python, source: configuration.profile.source, within: .seconds(30)
-    ) { answer = $0 }
-    _ = loop.run(within: .seconds(40)) { answer != nil }
-    guard case .failure(let failure) = answer else { return [] }
-    return [
-        configuration.diagnostic(
-            "engine", "SGLang is not found by \(python) of this host: \(failure)")
-    ]
+    let message = "SGLang is not found by \(python) of this host: \(failure)"
+    return [configuration.diagnostic("engine", message)]
 }
 
 /// Warns about ports that another process uses. Skipped if the agent runs, as it and its engines then use them.
 private func busyPorts(
     _ configuration: AgentConfiguration, _ findings: ConfigurationFindings
 ) -> [Diagnostic] {
-    var agent = ControlClient(socket: configuration.controlSocket)
-    agent.timeout = .seconds(2)
+    let agent = ControlClient(socket: configuration.controlSocket, timeout: .seconds(2))
     guard let own = findings.own?.node,
-        (try? agent.get(ControlPath("/v1/members")) as JSONValue) == nil, let loop = try? Loop()
+        (try? agent.get("/v1/members") as JSONValue) == nil, let loop = try? Loop()
     else { return [] }
     defer { loop.close() }
     let check = PortCheck(loop)

@@ -1,119 +1,64 @@
 // All commands of the program, in the order of the help.
 
-/// A command and its implementation.
-struct Command {
-    let spec: CommandSpec
-    let run: (Invocation) -> ExitCode
-}
-
-/// One call of a command.
-struct Invocation {
-    let arguments: ParsedArguments
-    let console: Console
-}
-
 extension ArgumentParser {
     /// The command line of glm-agent.
     static let glmAgent = ArgumentParser(
-        commands: commandTable().map(\.spec), defaultCommand: "help")
-}
-
-func commandTable() -> [Command] {
-    [
-        Command(spec: .run, run: runAgent),
-        Command(spec: .check, run: checkConfiguration),
-        Command(spec: .status, run: showStatus),
-        Command(spec: .members, run: showMembers),
-        Command(spec: .membersAdd, run: orderMembers),
-        Command(spec: .membersRemove, run: orderMembers),
-        Command(spec: .membersPromote, run: orderMembers),
-        Command(spec: .membersDemote, run: orderMembers),
-        Command(spec: .membersLead, run: orderMembers),
-        Command(spec: .recover, run: recover),
-        Command(spec: .plan, run: showPlan),
-        Command(spec: .why, run: showWhy),
-        Command(spec: .explain, run: explain),
-        Command(spec: .profiles, run: listProfiles),
-        Command(spec: .profilesList, run: listProfiles),
-        Command(spec: .profilesShow, run: showProfile),
-        Command(spec: .profilesValidate, run: validateProfile),
-        Command(spec: .profilesImport, run: importProfile),
-        Command(spec: .render, run: renderProfile),
-        Command(spec: .rehearse, run: rehearse),
-        Command(spec: .bench, run: benchmark),
-        Command(spec: .logs, run: showLogs),
-        Command(spec: .events, run: showEvents),
-        Command(spec: .restart, run: restartGroup),
-        Command(spec: .stop, run: stopGroups),
-        Command(spec: .start, run: startGroups),
-        Command(spec: .apply, run: applyDeployment),
-        Command(spec: .wait, run: wait),
-        Command(spec: .drill, run: drill),
-        Command(spec: .drain, run: drainNode),
-        Command(spec: .cordon, run: cordonNode),
-        Command(spec: .uncordon, run: uncordonNode),
-        Command(spec: .doctor, run: examine),
-        Command(spec: .inventory, run: showInventory),
-        Command(spec: .rankTable, run: showRankTable),
-        Command(spec: .untune, run: untune),
-        Command(spec: .version, run: showVersion),
-        Command(spec: .help, run: showHelp),
-        Command(spec: .completions, run: printCompletions),
-        Command(spec: .manual, run: printManual),
-        Command(spec: .names, run: printNames),
-        Command(spec: .shim, run: runShim),
-        Command(spec: .shimStage, run: runShimStage),
-        Command(spec: .rehearsalEngine, run: runRehearsalEngine),
-    ]
+        commands: [
+            .run, .check, .status, .members, .membersAdd, .membersRemove, .membersPromote,
+            .membersDemote, .membersLead, .recover, .plan, .why, .explain, .profiles, .profilesList,
+            .profilesShow, .profilesValidate, .profilesImport, .render, .rehearse, .bench, .logs,
+            .events, .restart, .stop, .start, .apply, .wait, .drill, .drain, .cordon, .uncordon,
+            .doctor, .inventory, .rankTable, .untune, .version, .help, .completions, .manual,
+            .names, .shim, .shimStage, .rehearsalEngine,
+        ], defaultCommand: "help")
 }
 
 // MARK: - The agent and what it knows
 
 extension CommandSpec {
     static let run = CommandSpec(
-        name: "run", summary: "run the agent of this node",
+        name: "run", run: runAgent, summary: "run the agent of this node",
         discussion: """
             The configuration file may be the same on every node: each agent finds its own entry by the
             addresses of its host. The agent stays in the foreground. When it ends, systemd restarts it,
             and the engines continue to run.
             """,
-        options: [.config, .withInput],
-        exitCodes: [.success, .failure, .usage, .stateDirectory, .twin],
+        options: [.config, .withInput], ownExitCodes: [.stateDirectory, .twin],
         examples: [
             Example("glm-agent run", "use \(defaultConfiguration)"),
             Example("glm-agent run --config ./agent.yaml", "use another file"),
         ])
 
     static let check = CommandSpec(
-        name: "check", summary: "check the configuration file before the agent runs",
+        name: "check", run: checkConfiguration,
+        summary: "check the configuration file before the agent runs",
         discussion: """
             This command reads the file as `run` does. It also checks what the file names on this host: the
             addresses, the interface, the command of the engine, the secret, the weights and the ports.
             It starts and changes nothing.
             """,
-        options: [.config, .json],
-        exitCodes: [.success, .usage],
+        options: [.config, .json], canFail: false,
         examples: [
             Example("glm-agent check", "show every mistake with its line"),
             Example("glm-agent check --config ./agent.yaml --json", "the same for a script"),
         ])
 
     static let status = CommandSpec(
-        name: "status", summary: "show the state of the cluster",
+        name: "status", run: showStatus, summary: "show the state of the cluster",
         discussion: """
             Any agent can answer, even without a quorum. The line `as of` shows how old the information is.
             An agent that is cut off from the others may show old information; --confirmed prevents this.
             A terminal wraps long lines, a pipe gets them whole. Later versions may add fields to the JSON
             output, but never rename one.
             """,
-        options: [.socket, .json, .watch, .confirmed],
-        exitCodes: [.success, .failure, .usage, .notReady, .noAgent],
+        options: [.socket, .json, .watch, .confirmed], ownExitCodes: [.notReady],
         examples: [
             Example("glm-agent status", "show the groups, the router and the nodes")
         ])
 
     static let members = CommandSpec(
-        name: "members", summary: "show the nodes, their roles, and where their files differ",
+        name: "members", run: showMembers,
+        summary: "show the nodes, their roles, and where their files differ",
         discussion: """
             ROLE is one of
               leader    leads the cluster, and votes
@@ -123,11 +68,11 @@ extension CommandSpec {
               leaving   was removed, but has not left yet
             """,
         options: [.socket, .json, .confirmed],
-        exitCodes: [.success, .failure, .usage, .noAgent],
         examples: [Example("glm-agent members --json", "the same for a script")])
 
     static let plan = CommandSpec(
-        name: "plan", summary: "show where each rank runs, or what a file would change",
+        name: "plan", run: showPlan,
+        summary: "show where each rank runs, or what a file would change",
         discussion: """
             With --diff, this command changes nothing. It shows for every group whether it would continue,
             restart, start or end. For every rank, it shows which environment variables and which arguments
@@ -135,14 +80,13 @@ extension CommandSpec {
             the node that answers.
             """,
         options: [.socket, .json, .diff, .confirmed],
-        exitCodes: [.success, .failure, .usage, .noAgent],
         examples: [
             Example("glm-agent plan", "show every address and port, and why each rank runs there"),
             Example("glm-agent plan --diff new.yaml", "before glm-agent apply new.yaml"),
         ])
 
     static let why = CommandSpec(
-        name: "why", summary: "show why a group failed or waits, and what to do",
+        name: "why", run: showWhy, summary: "show why a group failed or waits, and what to do",
         discussion: """
             This command shows what the group waits for, and why its last generation ended. It names the
             rank, the node and the die that failed first, according to the logs of all ranks. It shows the
@@ -153,11 +97,10 @@ extension CommandSpec {
         positionals: [
             PositionalSpec("GROUP", completion: .group, "the group, as status names it; or router")
         ],
-        exitCodes: [.success, .failure, .usage, .noAgent],
         examples: [Example("glm-agent why prefill-0", "after prefill-0 has restarted")])
 
     static let events = CommandSpec(
-        name: "events", summary: "show what happened, oldest first",
+        name: "events", run: showEvents, summary: "show what happened, oldest first",
         discussion: """
             With --restarts, each line shows one restart: its cause, who asked for it, and how long each part
             took. The parts are: from the failure until its detection, until all ranks had ended, until the
@@ -165,35 +108,27 @@ extension CommandSpec {
             The cluster keeps the last 200 restarts.
             """,
         options: [.socket, .json, .follow, .restarts],
-        exitCodes: [.success, .failure, .usage, .noAgent],
         examples: [
             Example("glm-agent events -f", "follow elections, starts, failures and orders"),
             Example("glm-agent events --restarts", "show the cause and duration of every restart"),
         ])
 
     static let restart = CommandSpec(
-        name: "restart", summary: "restart a group on all its nodes",
+        name: "restart", run: restartGroup, summary: "restart a group on all its nodes",
         discussion: """
             This command also restarts a group that has failed too often, because it resets the restart budget
             of the group. It waits until the new generation serves. At a terminal, it asks for confirmation if
             no other group can answer requests meanwhile. It does not ask in a script, or with --yes.
             """,
-        options: [.socket, .json, .yes] + OptionSpec.waiting,
-        positionals: [PositionalSpec("GROUP", completion: .group, "the group, as status names it")],
-        exitCodes: [.success, .failure, .usage, .noAgent, .timedOut],
+        options: [.socket, .json, .yes] + OptionSpec.waiting, positionals: [.group],
         examples: [
             Example("glm-agent restart prefill-1", "restart all ranks of prefill-1")
         ])
 
     static let start = CommandSpec(
-        name: "start", summary: "start a stopped group, or the whole deployment",
+        name: "start", run: startGroups, summary: "start a stopped group, or the whole deployment",
         discussion: "This command waits until the started groups serve.",
-        options: [.socket, .json] + OptionSpec.waiting,
-        positionals: [
-            PositionalSpec(
-                "GROUP", optional: true, completion: .group, "the group; without it, all groups")
-        ],
-        exitCodes: [.success, .failure, .usage, .noAgent, .timedOut],
+        options: [.socket, .json] + OptionSpec.waiting, positionals: [.anyGroup],
         examples: [Example("glm-agent start decode-0", "start decode-0 again")])
 }
 
@@ -201,7 +136,8 @@ extension CommandSpec {
 
 extension CommandSpec {
     static let explain = CommandSpec(
-        name: "explain", summary: "explain an error code or a log, without an agent",
+        name: "explain", run: explainError,
+        summary: "explain an error code or a log, without an agent",
         discussion: """
             This command knows the errors of SGLang, PyTorch, HCCL and CANN. For a log, it names the line that
             explains the failure, and leaves out those that only follow from it. Give the logs of all ranks
@@ -212,8 +148,7 @@ extension CommandSpec {
             PositionalSpec(
                 "WHAT", repeats: true, completion: .file,
                 "an error code, a log line in quotation marks, or log files")
-        ],
-        exitCodes: [.success, .usage],
+        ], canFail: false,
         examples: [
             Example("glm-agent explain EI0006", "show what the code means, and what to do"),
             Example("glm-agent explain 507011", "explain a return code of the runtime"),
@@ -221,23 +156,24 @@ extension CommandSpec {
         ])
 
     static let profiles = CommandSpec(
-        name: "profiles", summary: "list the published profiles", options: [.json, .names],
-        exitCodes: [.success, .usage],
+        name: "profiles", run: listProfiles, summary: "list the published profiles",
+        options: [.json, .names], canFail: false,
         examples: [Example("glm-agent profiles", "show cards, nodes, mode, dataset and TPOT")]
     )
 
     static let profilesList = CommandSpec(
-        name: "profiles list", summary: "list the published profiles (same as `profiles`)",
-        options: [.json, .names],
-        exitCodes: [.success, .usage],
+        name: "profiles list", run: listProfiles,
+        summary: "list the published profiles (same as `profiles`)",
+        options: [.json, .names], canFail: false,
         examples: [Example("glm-agent profiles list --names", "print only the names, for a script")]
     )
 
     static let profilesShow = CommandSpec(
-        name: "profiles show", summary: "print a published profile as a profile file",
+        name: "profiles show", run: showProfile,
+        summary: "print a published profile as a profile file",
         options: [.json],
         positionals: [PositionalSpec("NAME", completion: .profile, "a published name")],
-        exitCodes: [.success, .usage],
+        canFail: false,
         examples: [
             Example(
                 "glm-agent profiles show glm-5.1-w4a8-1p1d-32p-in16k-out1k-50ms > mine.yaml",
@@ -245,29 +181,28 @@ extension CommandSpec {
         ])
 
     static let profilesValidate = CommandSpec(
-        name: "profiles validate", summary: "check your own profile",
+        name: "profiles validate", run: validateProfile, summary: "check your own profile",
         discussion: """
             A misspelt argument of the engine or the router is an error, because the process would end at its
             start. A misspelt environment variable, CPU governor or hardware name is a warning.
             """,
         options: [.strict, .json],
-        positionals: [PositionalSpec("FILE", completion: .file, "the profile")],
-        exitCodes: [.success, .usage],
+        positionals: [PositionalSpec("FILE", completion: .file, "the profile")], canFail: false,
         examples: [
             Example("glm-agent profiles validate mine.yaml", "show every mistake with its line"),
             Example("glm-agent profiles validate --strict mine.yaml", "a check for a script"),
         ])
 
     static let profilesImport = CommandSpec(
-        name: "profiles import", summary: "make a profile from a published shell recipe",
+        name: "profiles import", run: importProfile,
+        summary: "make a profile from a published shell recipe",
         discussion: """
             The recipe is a script or a whole page with the commands of prefill, decode or mixed engines, the
             router and the benchmark. Nothing in it is run. The profile goes to standard output. Standard error
             has the lines that were not understood, and what the profile has in addition.
             """,
         options: [.profileName],
-        positionals: [PositionalSpec("FILE", completion: .file, "the recipe")],
-        exitCodes: [.success, .usage],
+        positionals: [PositionalSpec("FILE", completion: .file, "the recipe")], canFail: false,
         examples: [
             Example(
                 "glm-agent profiles import recipe.sh --name our-model > our-model.yaml",
@@ -275,7 +210,8 @@ extension CommandSpec {
         ])
 
     static let render = CommandSpec(
-        name: "render", summary: "print the commands for each node, without an agent",
+        name: "render", run: renderProfile,
+        summary: "print the commands for each node, without an agent",
         discussion: """
             Without --json, the output is one bash script for each node, and every difference from the
             publication with its reason. The scripts need no agent. The script of the router's node also
@@ -283,10 +219,7 @@ extension CommandSpec {
             """,
         options: [
             .profileFile, .nodes, .interface, .model, .sglang, .node, .output, .json,
-        ],
-        positionals: [
-            PositionalSpec("PROFILE", optional: true, completion: .profile, "a published name")
-        ],
+        ], positionals: [.profile],
         examples: [
             Example(
                 "glm-agent render glm-5.1-w4a8-1p1d-32p-in16k-out1k-50ms "
@@ -299,7 +232,8 @@ extension CommandSpec {
         ])
 
     static let rehearse = CommandSpec(
-        name: "rehearse", summary: "run a test cluster on this machine, without NPUs",
+        name: "rehearse", run: runRehearsal,
+        summary: "run a test cluster on this machine, without NPUs",
         discussion: """
             This command starts real agents, each at its own 127.x address. They find each other, elect a
             leader, plan, and launch the built-in engine. Then the command sends a request through the router,
@@ -319,7 +253,8 @@ extension CommandSpec {
         ])
 
     static let doctor = CommandSpec(
-        name: "doctor", summary: "find what would prevent a launch, and what to do about it",
+        name: "doctor", run: examine,
+        summary: "find what would prevent a launch, and what to do about it",
         discussion: """
             The doctor makes seventeen checks on all nodes and between them. It checks who holds the dies,
             addresses, ports, the fabric, TLS switches, versions, health, the environment, the transfer store,
@@ -330,7 +265,7 @@ extension CommandSpec {
             unknown fact.
             """,
         options: [.socket, .local, .root, .model, .preflight, .stress, .strict, .json],
-        exitCodes: [.success, .failure, .usage, .notReady, .noAgent],
+        ownExitCodes: [.notReady],
         examples: [
             Example("glm-agent doctor", "check the cluster before a launch or after a failure"),
             Example("glm-agent doctor --stress", "also find a node that is slower than the others"),
@@ -341,7 +276,8 @@ extension CommandSpec {
         ])
 
     static let inventory = CommandSpec(
-        name: "inventory", summary: "show the hardware, versions and settings of a node",
+        name: "inventory", run: showInventory,
+        summary: "show the hardware, versions and settings of a node",
         discussion: """
             Without NODE, this command examines this host, and needs no agent. It calls npu-smi and hccn_tool,
             reads files, and changes nothing. If it cannot find something out, it gives the reason. As root, it
@@ -355,7 +291,6 @@ extension CommandSpec {
                 "NODE", optional: true, completion: .node,
                 "a node of the cluster (default: this host)")
         ],
-        exitCodes: [.success, .failure, .usage, .noAgent],
         examples: [
             Example("glm-agent inventory", "show the dies, versions and settings of this host"),
             Example("glm-agent inventory node-3", "show node-3, even if it is down now"),
@@ -365,19 +300,19 @@ extension CommandSpec {
         ])
 
     static let version = CommandSpec(
-        name: "version", summary: "print the version of this program", options: [.json],
-        exitCodes: [.success, .usage], examples: [Example("glm-agent version", "print one line")])
+        name: "version", run: showVersion, summary: "print the version of this program",
+        options: [.json], canFail: false, examples: [Example("glm-agent version", "print one line")]
+    )
 
     static let help = CommandSpec(
-        name: "help", summary: "list all commands, or explain one command",
+        name: "help", run: showHelp, summary: "list all commands, or explain one command",
         positionals: [
             PositionalSpec(
                 "COMMAND", optional: true, completion: .command,
                 "the command; or agent.yaml, for all settings of the configuration file"),
             PositionalSpec(
                 "WORD", optional: true, "the second word of the command, as in profiles show"),
-        ],
-        exitCodes: [.success, .usage],
+        ], canFail: false,
         examples: [
             Example("glm-agent help status", "explain the command status"),
             Example("glm-agent help agent.yaml > agent.yaml", "begin a configuration file"),
@@ -388,12 +323,12 @@ extension CommandSpec {
 
 extension CommandSpec {
     static let completions = CommandSpec(
-        name: "completions", summary: "print the completion script for a shell",
+        name: "completions", run: printCompletions,
+        summary: "print the completion script for a shell",
         positionals: [
             PositionalSpec(
                 "SHELL", completion: .words(Shell.allCases.map(\.rawValue)), "bash, zsh or fish")
-        ],
-        exitCodes: [.success, .usage],
+        ], canFail: false,
         examples: [
             Example(
                 "glm-agent completions bash > /etc/bash_completion.d/glm-agent",
@@ -401,7 +336,7 @@ extension CommandSpec {
         ])
 
     static let manual = CommandSpec(
-        name: "man", summary: "print the manual page", exitCodes: [.success, .usage],
+        name: "man", run: printManual, summary: "print the manual page", canFail: false,
         examples: [Example("glm-agent man | man -l -", "read the manual page")])
 }
 
@@ -409,23 +344,26 @@ extension CommandSpec {
 
 extension CommandSpec {
     static let names = CommandSpec(
-        name: "names", summary: "print names for the completion of arguments", options: [.socket],
+        name: "names", run: printNames, summary: "print names for the completion of arguments",
+        options: [.socket],
         positionals: [
             PositionalSpec(
                 "WHAT", completion: .words(["group", "node", "shard"]), "group, node or shard")
-        ],
-        exitCodes: [.success, .failure, .usage, .noAgent], isHidden: true)
+        ], isHidden: true)
 
     static let shim = CommandSpec(
-        name: "shim", summary: "the process between an agent and one shard", isHidden: true,
+        name: "shim", run: runShim, summary: "the process between an agent and one shard",
+        isHidden: true,
         takesAnything: true)
 
     static let shimStage = CommandSpec(
-        name: "shim-exec", summary: "the last steps before a shard's engine", isHidden: true,
+        name: "shim-exec", run: runShimStage, summary: "the last steps before a shard's engine",
+        isHidden: true,
         takesAnything: true)
 
     static let rehearsalEngine = CommandSpec(
-        name: "rehearsal-engine", summary: "the built-in engine and router", isHidden: true,
+        name: "rehearsal-engine", run: runRehearsalEngine,
+        summary: "the built-in engine and router", isHidden: true,
         takesAnything: true)
 }
 

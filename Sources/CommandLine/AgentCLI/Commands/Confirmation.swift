@@ -14,14 +14,13 @@ extension Invocation {
     ///   - warning: what will happen.
     ///   - answer: reads a line; nil if nobody can type one.
     /// - Returns: whether the answer was yes.
-    /// - Throws: ``ControlError`` if nobody can be asked.
-    func confirms(
-        _ warning: String, answer: (() -> String?)? = typedLine
-    ) throws(ControlError) -> Bool {
+    /// - Throws: ``CommandFailure`` if nobody can be asked.
+    func confirms(_ warning: String, answer: (() -> String?)? = typedLine) throws -> Bool {
         if arguments.has(.yes) { return true }
         guard let answer, isWatched else {
-            throw .refused(
-                message: "nothing was done: \(warning)", whatToDo: "To do it from a script: --yes")
+            throw CommandFailure(
+                "nothing was done: \(warning)", whatToDo: "To do it from a script: --yes",
+                request: .refused)
         }
         console.out(warning)
         console.outRaw("Type yes to do it: ")
@@ -32,30 +31,16 @@ extension Invocation {
 
     /// Asks for confirmation if no requests can be answered without this group. Scripts are not asked, as they have
     /// named the group.
-    /// - Parameters:
-    ///   - order: `restart` or `stop`.
-    ///   - group: the name of the group.
-    ///   - answer: reads a line; nil if nobody can type one.
-    /// - Returns: whether to continue.
-    /// - Throws: an error if the agent does not answer.
-    func confirmsOutage(
-        by order: String, of group: String, answer: (() -> String?)? = typedLine
-    ) throws(ControlError) -> Bool {
-        guard !arguments.has(.yes), answer != nil, isWatched else { return true }
-        let outages = try outage(of: group)
-        guard let outage = order == "stop" ? outages.stop : outages.restart else { return true }
-        let stakes = try Stakes(of: try control.get(ControlPath("/v1/status")), self)
-        return try confirms("\(outage). \(stakes.text)", answer: answer)
-    }
-
-    /// What users notice if a group is ended now.
-    func outage(of group: String) throws(ControlError) -> WhyAnswer.Outage {
-        let answer: WhyAnswer = try control.get(ControlPath("/v1/why", ["group": group]))
-        return answer.outage
+    func confirmsOutage(by order: (WhyAnswer.Outage) -> String?, of group: String) throws -> Bool {
+        guard !arguments.has(.yes), typedLine != nil, isWatched,
+            let outage = order(try control.why(group).outage)
+        else { return true }
+        let stakes = try Stakes(of: try control.status(), self)
+        return try confirms("\(outage). \(stakes.text)")
     }
 
     /// Whether a person reads the output.
-    private var isWatched: Bool { console.isTerminal && !arguments.has(.json) }
+    var isWatched: Bool { console.isTerminal && !isJSON }
 }
 
 /// Reads a line from standard input; nil if it is not a terminal.
@@ -91,11 +76,11 @@ struct Stakes: Equatable {
 
 extension Stakes {
     /// Asks the serving engines, and reads the events.
-    init(of status: ClusterStatus, _ invocation: Invocation) throws(ControlError) {
+    init(of status: ClusterStatus, _ invocation: Invocation) throws {
         for group in status.groups where group.standing.serving == true && group.role != "store" {
             requests[group.role, default: []].append(Self.requests(at: group.url))
         }
-        load = Self.lastLoad(try events(invocation))
+        load = Self.lastLoad(try invocation.control.events())
     }
 
     /// The number of requests, including waiting ones. SGLang reports it per data-parallel rank.

@@ -3,32 +3,25 @@
 import ControlAPI
 import Node
 
-func cordonNode(_ invocation: Invocation) -> ExitCode { orderNode("/v1/cordon", invocation) }
-func uncordonNode(_ invocation: Invocation) -> ExitCode { orderNode("/v1/uncordon", invocation) }
-
-private func orderNode(_ path: String, _ invocation: Invocation) -> ExitCode {
-    invocation.give(path, OrderBody(node: invocation.arguments.positional(0)))
+/// Handles `cordon` and `uncordon`.
+func orderNode(_ invocation: Invocation) throws -> ExitCode {
+    let path = "/v1/" + invocation.arguments.command.name
+    return try invocation.give(path, OrderBody(node: invocation.subject))
 }
 
-func drainNode(_ invocation: Invocation) -> ExitCode {
-    let node = invocation.arguments.positional(0) ?? ""
+func drainNode(_ invocation: Invocation) throws -> ExitCode {
+    let node = invocation.subject
     let isForced = invocation.arguments.has(.force)
-    return invocation.asking { () throws(ControlError) in
-        let before: ClusterStatus = try invocation.control.get(ControlPath("/v1/status"))
-        return try invocation.order("/v1/drain", OrderBody(node: node, force: isForced)) { _, _ in
-            DrainedGoal(node: node, isForced: isForced, before: before)
-        }
+    let before = try invocation.control.status()
+    return try invocation.order("/v1/drain", OrderBody(node: node, force: isForced)) { _, _ in
+        DrainedGoal(node: node, isForced: isForced, before: before)
     }
-}
-
-extension PositionalSpec {
-    fileprivate static let node = PositionalSpec(
-        "NODE", completion: .node, "the node, as status names it")
 }
 
 extension CommandSpec {
     static let drain = CommandSpec(
-        name: "drain", summary: "move the ranks of a node to spares, and keep it empty",
+        name: "drain", run: drainNode,
+        summary: "move the ranks of a node to spares, and keep it empty",
         discussion: """
             Each rank of the node moves to a spare in the same super pod, and its group restarts. If the group
             with the transfer store moves, the groups that use the store restart too. The router restarts if
@@ -39,23 +32,21 @@ extension CommandSpec {
             Without a spare, the command changes nothing, and gives the reason. With --force, groups without
             another place stop. They start again when there is a spare, or after `glm-agent uncordon`.
             """,
-        options: [.socket, .json, .force] + OptionSpec.waiting,
-        positionals: [.node],
-        exitCodes: [.success, .failure, .usage, .noAgent, .timedOut],
+        options: [.socket, .json, .force] + OptionSpec.waiting, positionals: [.node],
         examples: [
             Example("glm-agent drain node-2", "before work on the node"),
             Example("glm-agent drain node-2 --force", "even if its groups then stop"),
         ])
 
     static let cordon = CommandSpec(
-        name: "cordon", summary: "give a node no new ranks; it keeps those that it has",
+        name: "cordon", run: orderNode,
+        summary: "give a node no new ranks; it keeps those that it has",
         options: [.socket, .json], positionals: [.node],
-        exitCodes: [.success, .failure, .usage, .noAgent],
         examples: [Example("glm-agent cordon node-5", "do not use node-5 as a spare")])
 
     static let uncordon = CommandSpec(
-        name: "uncordon", summary: "allow a node to get ranks again, after cordon or drain",
+        name: "uncordon", run: orderNode,
+        summary: "allow a node to get ranks again, after cordon or drain",
         options: [.socket, .json], positionals: [.node],
-        exitCodes: [.success, .failure, .usage, .noAgent],
         examples: [Example("glm-agent uncordon node-2", "use node-2 as a spare again")])
 }

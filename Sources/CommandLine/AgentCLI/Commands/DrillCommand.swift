@@ -10,7 +10,8 @@ import YAML
 
 extension CommandSpec {
     static let drill = CommandSpec(
-        name: "drill", summary: "kill or freeze an engine or agent, and measure the repair",
+        name: "drill", run: runDrill,
+        summary: "kill or freeze an engine or agent, and measure the repair",
         discussion: """
             WHAT is one of
               kill-shard     SIGKILL to the main process of an engine; TARGET is GROUP/RANK
@@ -30,12 +31,11 @@ extension CommandSpec {
         options: [.socket, .json, .yes, .freezeTime, .drillLimit],
         positionals: [
             PositionalSpec(
-                "WHAT", optional: true, completion: .words(shardDrills + agentDrills),
+                "WHAT", optional: true, completion: .words(DrillKind.allCases.map(\.rawValue)),
                 "what to do (default: print this help)"),
             PositionalSpec(
                 "TARGET", optional: true, completion: .shardOrNode, "GROUP/RANK, or NODE"),
         ],
-        exitCodes: [.success, .failure, .usage, .noAgent],
         examples: [
             Example(
                 "glm-agent drill kill-shard decode-0/1", "kill one rank; its group must restart"),
@@ -44,40 +44,29 @@ extension CommandSpec {
         ])
 }
 
-private let shardDrills = ["kill-shard", "freeze-shard", "thaw-shard"]
-private let agentDrills = ["kill-agent", "freeze-agent"]
-
-func drill(_ invocation: Invocation) -> ExitCode {
-    guard let what = invocation.arguments.positional(0) else {
+func runDrill(_ invocation: Invocation) throws -> ExitCode {
+    guard let what = DrillKind(rawValue: invocation.subject) else {
         invocation.console.show(ArgumentParser.glmAgent.help(of: .drill))
         return .success
     }
     guard let target = invocation.arguments.positional(1) else {
-        let form = shardDrills.contains(what) ? "GROUP/RANK, as prefill-0/1" : "NODE"
-        return invocation.misused("\(what) needs a target: \(form)")
-    }
-    let isOfShard = shardDrills.contains(what)
-    let seconds: Int
-    let limit: Duration
-    switch (
-        invocation.number(.freezeTime, or: 10, in: 1...60),
-        invocation.waitLimit(or: isOfShard ? "1h" : "2m")
-    ) {
-    case (.success(let first), .success(let second)): (seconds, limit) = (first, second)
-    case (.failure(let misuse), _), (_, .failure(let misuse)): return misuse.exitCode
+        let form = what.isOfShard ? "GROUP/RANK, as prefill-0/1" : "NODE"
+        throw invocation.misuse("\(what.rawValue) needs a target: \(form)")
     }
     let order = DrillOrder(
-        what: what, target: target, seconds: seconds, limit: limit, isOfShard: isOfShard)
-    return run(order, invocation)
+        what: what, target: target, seconds: try invocation.number(.freezeTime, in: 1...60) ?? 10,
+        limit: try invocation.waitLimit(or: .seconds(what.isOfShard ? 3600 : 120)))
+    return try run(order, invocation)
 }
 
 /// A requested drill.
 struct DrillOrder {
-    let what: String
+    let what: DrillKind
     let target: String
     let seconds: Int
     let limit: Duration
-    let isOfShard: Bool
+
+    var isOfShard: Bool { what.isOfShard }
 
     /// The group of a shard: `decode-0` for `decode-0/1`.
     var group: String { String(target.prefix { $0 != "/" && $0 != "." }) }
@@ -95,92 +84,64 @@ struct DrillOrder {
     /// What a person should know before the drill.
     var warning: String {
         switch what {
-        case "kill-shard":
+        case .killShard:
             "\(target) will be killed: its group restarts, and the requests that it is answering fail"
-        case "freeze-shard":
+        case .freezeShard:
             "\(target) will be frozen: its group restarts when the cluster notices it, and the "
                 + "requests that it is answering fail"
-        case "thaw-shard": "\(target) will continue"
-        case "kill-agent": "the agent of \(target) will be killed; its engines should continue"
-        default:
+        case .thawShard: "\(target) will continue"
+        case .killAgent: "the agent of \(target) will be killed; its engines should continue"
+        case .freezeAgent:
             "the agent of \(target) will be frozen for \(seconds) s; its engines should continue"
         }
     }
 }
 
-private func run(_ order: DrillOrder, _ invocation: Invocation) -> ExitCode {
-    invocation.asking { () throws(ControlError) in
-        let before: ClusterStatus = try invocation.control.get(ControlPath("/v1/status"))
-        if let unknown = order.unknownTarget(in: before) { return invocation.misused(unknown) }
-        let lastEvent = try events(invocation).last?.sequence ?? 0
-        if order.what != "thaw-shard", !invocation.arguments.has(.yes) {
-            let outage =
-                order.isOfShard ? try invocation.outage(of: order.group).restart : nil
-            let warning = [order.warning, outage].compactMap { $0 }.joined(separator: ". ")
-            guard try invocation.confirms(warning) else { return .failure }
-        }
-        let struck: DrillAnswer = try invocation.control.post(
-            ControlPath("/v1/drill"),
-            DrillBody(what: order.what, target: order.target, seconds: UInt64(order.seconds)))
-        let watch = DrillWatch(
-            order: order, before: before, lastEvent: lastEvent, struck: struck)
-        guard order.what != "thaw-shard" else {
-            invocation.show(struck.json) { "\(order.target) goes on\n" }
-            return .success
-        }
-        if !invocation.arguments.has(.json) { invocation.console.show(watch.opening) }
-        let (seen, report) = try follow(watch, order, invocation)
-        invocation.show(report.json) { seen.text(of: report) }
-        return report.passed ? .success : .failure
+private func run(_ order: DrillOrder, _ invocation: Invocation) throws -> ExitCode {
+    let before = try invocation.control.status()
+    if let unknown = order.unknownTarget(in: before) { throw invocation.misuse(unknown) }
+    let lastEvent = try invocation.control.events().last?.sequence ?? 0
+    if order.what != .thawShard, !invocation.arguments.has(.yes) {
+        let outage =
+            order.isOfShard ? try invocation.control.why(order.group).outage.restart : nil
+        let warning = [order.warning, outage].compactMap { $0 }.joined(separator: ". ")
+        guard try invocation.confirms(warning) else { return .failure }
     }
+    let struck: DrillAnswer = try invocation.control.post(
+        "/v1/drill",
+        DrillBody(what: order.what, target: order.target, seconds: UInt64(order.seconds)))
+    var watch = DrillWatch(order: order, before: before, lastEvent: lastEvent, struck: struck)
+    guard order.what != .thawShard else {
+        return invocation.show(struck) { _ in "\(order.target) goes on\n" }
+    }
+    if !invocation.isJSON { invocation.console.show(watch.opening) }
+    let report = try follow(&watch, invocation)
+    invocation.show(report) { _ in watch.text(of: report) }
+    return report.passed ? .success : .failure
 }
 
 /// Polls the cluster until the drill has a result. The agent that is asked may itself be the target.
-private func follow(
-    _ watch: DrillWatch, _ order: DrillOrder, _ invocation: Invocation
-) throws(ControlError) -> (DrillWatch, DrillReport) {
-    var watch = watch
-    _ = try invocation.follow(within: order.limit) { () throws(ControlError) in
-        do throws(ControlError) {
-            let status: ClusterStatus = try invocation.control.get(ControlPath("/v1/status"))
-            let ledger: RestartsAnswer = try invocation.control.get(ControlPath("/v1/restarts"))
-            watch.sees(status, ledger.restarts, events: try events(invocation))
+private func follow(_ watch: inout DrillWatch, _ invocation: Invocation) throws -> DrillReport {
+    let order = watch.order
+    _ = try invocation.follow(within: order.limit) {
+        do {
+            let status = try invocation.control.status()
+            let ledger: RestartsAnswer = try invocation.control.get("/v1/restarts")
+            watch.sees(status, ledger.restarts, events: try invocation.control.events())
         } catch {
-            watch.misses(error.message)
+            watch.trouble = "\(error)"
         }
         return watch.look
     }
-    if let report = watch.result { return (watch, report) }
-    if order.what == "freeze-shard" {
+    if let report = watch.result { return report }
+    if order.what == .freezeShard {
         // The drill must not leave processes frozen.
-        let thaw = DrillBody(what: "thaw-shard", target: order.target)
-        let _: DrillAnswer? = try? invocation.control.post(ControlPath("/v1/drill"), thaw)
-    }
-    return (watch, watch.givenUp(after: order.limit))
-}
-
-/// All events that the cluster still has.
-func events(_ invocation: Invocation) throws(ControlError) -> [LedgerEvent] {
-    var events: [LedgerEvent] = []
-    let lines = LineCutter { line in
-        if let line = try? EventLine(json: JSONValue(parsing: line)) { events.append(line.event) }
-    }
-    try invocation.control.stream(ControlPath("/v1/events", ["after": "0", "follow": "0"])) {
-        lines.take($0)
-    }
-    lines.finish()
-    return events
-}
-
-extension DrillWatch {
-    /// The state of the drill in the form that all waiting commands use.
-    fileprivate var look: Look {
-        guard result == nil else { return Look() }
-        let parts = progress.split(separator: "\n").map {
-            $0.split(separator: " ").joined(separator: " ")
+        let thaw = DrillBody(what: .thawShard, target: order.target)
+        do {
+            let _: DrillAnswer = try invocation.control.post("/v1/drill", thaw)
+        } catch {
+            invocation.console.complain("\(order.target) may still be frozen: \(error)")
         }
-        return Look(pending: [
-            Pending(subject: order.what, state: parts.joined(separator: ", "))
-        ])
     }
+    return watch.givenUp(after: order.limit)
 }

@@ -4,57 +4,45 @@ import Base
 import Diagnosis
 import EventLoop
 
-func explain(_ invocation: Invocation) -> ExitCode {
+func explainError(_ invocation: Invocation) throws -> ExitCode {
     let words = invocation.arguments.positionals
     guard words.contains(where: Files.exists) else {
-        return explain(words.joined(separator: " "), invocation)
+        return try explain(words.joined(separator: " "), invocation)
     }
     var logs: [(name: String, text: [UInt8])] = []
     for path in words {
         do throws(UVError) {
             logs.append((path, try Files.read(path)))
         } catch {
-            invocation.console.complain("\(path) cannot be read: \(error.message)")
-            return .usage
+            throw CommandFailure("\(path) cannot be read: \(error.message)", exitCode: .usage)
         }
     }
     let explanation = LogExplanation(logs)
-    invocation.show(explanation.json) {
-        explanation.text(isOne: logs.count == 1, console: invocation.console)
+    return invocation.show(explanation.document) {
+        explanation.text(isOne: logs.count == 1, screen: $0)
     }
-    return .success
 }
 
 /// Explains an error code, the ID of a kind, or one log line.
-private func explain(_ text: String, _ invocation: Invocation) -> ExitCode {
+private func explain(_ text: String, _ invocation: Invocation) throws -> ExitCode {
     let kind =
         FailureKind.explaining(text)
         ?? FailureKind.of(line: text).map { FailureKind.named($0.id, saying: text) }
     guard let kind else {
-        invocation.console.complain(
+        throw CommandFailure(
             "\"\(text)\" is neither a file nor a known error code or log line\n"
-                + "  Give the whole log line in quotation marks, or the file with the log.")
-        return .usage
+                + "  Give the whole log line in quotation marks, or the file with the log.",
+            exitCode: .usage)
     }
-    invocation.show(kind.json) {
-        let title = invocation.console.styled(kind.title, .heading)
-        return ([title + " (\(kind.id))"] + kind.advice + ["Source: \(kind.source)."])
-            .map { $0 + "\n" }.joined()
+    return invocation.show(Explained(kind)) {
+        let title = $0.styled(kind.title, .heading)
+        return ([title + " (\(kind.id))"] + kind.advice + ["Source: \(kind.source)."]).text
     }
-    return .success
 }
 
 extension FailureKind {
     fileprivate var advice: [String] {
         [role.advice, "It usually means: \(meaning).", "What to do: \(remedy)."].compactMap { $0 }
-    }
-
-    fileprivate var json: JSONValue {
-        [
-            "kind": .string(id), "title": .string(title), "role": .string(role.rawValue),
-            "codes": .array(codes.map { .string($0) }), "meaning": .string(meaning),
-            "remedy": .string(remedy), "source": .string(source),
-        ]
     }
 }
 
@@ -73,18 +61,18 @@ extension FailureKind.Role {
 }
 
 extension LogExplanation {
-    fileprivate func text(isOne: Bool, console: Console) -> String {
+    fileprivate func text(isOne: Bool, screen: Screen) -> String {
         guard let first else {
             return "glm-agent knows no line of this log as an error.\n"
         }
         let known = FailureKind.named(first.kind, saying: first.line)
         let place = isOne ? "" : "\(first.node): "
         var lines = [
-            "What failed first: \(place)\(console.styled(known.title, .bad)) (\(known.id))"
+            "What failed first: \(place)\(screen.styled(known.title, .bad)) (\(known.id))"
         ]
         lines += ["  | \(first.line.printable)"] + known.advice
         if !others.isEmpty {
-            lines += ["", console.styled("OTHER ERRORS IN THE LOG", .heading)]
+            lines += ["", screen.styled("OTHER ERRORS IN THE LOG", .heading)]
         }
         for other in others {
             let kind = FailureKind.named(other.sighting.kind, saying: other.sighting.line)
@@ -95,24 +83,40 @@ extension LogExplanation {
             let verb = consequences == 1 ? "follows" : "follow"
             lines += ["", "\(counted(consequences, "more line")) only \(verb) from this failure."]
         }
-        return lines.map { $0 + "\n" }.joined()
+        return lines.text
     }
 
-    fileprivate var json: JSONValue {
-        [
-            "first": first.map { found($0.kind, $0.line, $0.node) } ?? .null,
-            "others": .array(
-                others.map { found($0.sighting.kind, $0.sighting.line, $0.node) }),
-            "consequences": .integer(Int64(consequences)),
-        ]
+    fileprivate struct Document: Encodable {
+        let first: Explained?
+        let others: [Explained]
+        let consequences: Int
     }
 
-    private func found(_ id: String, _ line: String, _ log: NodeID) -> JSONValue {
-        let kind = FailureKind.named(id, saying: line)
-        return [
-            "log": .string(log.name), "line": .string(line), "kind": .string(id),
-            "title": .string(kind.title), "role": .string(kind.role.rawValue),
-            "meaning": .string(kind.meaning), "remedy": .string(kind.remedy),
-        ]
+    fileprivate var document: Document {
+        func found(_ id: String, _ line: String, _ log: NodeID) -> Explained {
+            Explained(.named(id, saying: line), log: log, line: line)
+        }
+        return Document(
+            first: first.map { found($0.kind, $0.line, $0.node) },
+            others: others.map { found($0.sighting.kind, $0.sighting.line, $0.node) },
+            consequences: consequences)
+    }
+}
+
+/// A kind of failure in the JSON output. It has either the line of a log, or its codes and its source.
+private struct Explained: Encodable {
+    let log: NodeID?
+    let kind, title, role, meaning, remedy: String
+    let line, source: String?
+    let codes: [String]?
+
+    enum CodingKeys: SparseKey { case log, line, kind, title, role, codes, meaning, remedy, source }
+
+    init(_ known: FailureKind, log: NodeID? = nil, line: String? = nil) {
+        (self.log, self.line) = (log, line)
+        (kind, title, role) = (known.id, known.title, known.role.rawValue)
+        (meaning, remedy) = (known.meaning, known.remedy)
+        codes = log == nil ? known.codes : nil
+        source = log == nil ? known.source : nil
     }
 }

@@ -9,55 +9,44 @@ import YAML
 /// The version of this program.
 public let programVersion = "0.1.0"
 
-func showVersion(_ invocation: Invocation) -> ExitCode {
-    invocation.show(["program": "glm-agent", "version": .string(programVersion)]) {
+func showVersion(_ invocation: Invocation) throws -> ExitCode {
+    struct Report: Encodable { let program, version: String }
+    return invocation.show(Report(program: "glm-agent", version: programVersion)) { _ in
         "glm-agent \(programVersion)\n"
     }
-    return .success
 }
 
-func showHelp(_ invocation: Invocation) -> ExitCode {
+func showHelp(_ invocation: Invocation) throws -> ExitCode {
     let parser = ArgumentParser.glmAgent
-    let words = invocation.arguments.positionals
-    guard !words.isEmpty else {
-        invocation.console.show(parser.overview)
-        return .success
-    }
-    let name = words.joined(separator: " ")
+    switch invocation.arguments.positionals.joined(separator: " ") {
+    case "": invocation.console.show(parser.overview)
     // The file is printed unchanged, so that it can be used as a template.
-    guard name != "agent.yaml" else {
-        invocation.console.outRaw(ConfigurationReference.text)
-        return .success
+    case "agent.yaml": invocation.console.outRaw(ConfigurationReference.text)
+    case let name:
+        guard let spec = parser.command(named: name) else { throw parser.unknownCommand(name) }
+        invocation.console.show(parser.help(of: spec))
     }
-    guard let spec = parser.command(named: name) else {
-        let known = parser.commands.filter { !$0.isHidden }.map(\.name)
-        return invocation.misused(
-            "there is no command \"\(name)\"" + suggestion(for: name, in: known))
-    }
-    invocation.console.show(parser.help(of: spec))
     return .success
 }
 
-func printCompletions(_ invocation: Invocation) -> ExitCode {
-    let name = invocation.arguments.positional(0) ?? ""
+func printCompletions(_ invocation: Invocation) throws -> ExitCode {
+    let name = invocation.subject
     guard let shell = Shell(rawValue: name) else { return .usage }
     invocation.console.outRaw(ArgumentParser.glmAgent.completions(for: shell))
     return .success
 }
 
 /// Prints names for shell completions. It is fast, and prints nothing if no agent answers.
-func printNames(_ invocation: Invocation) -> ExitCode {
-    var control = invocation.control
-    control.timeout = .seconds(1)
-    control.onWaiting = nil
-    do throws(ControlError) {
-        let what = invocation.arguments.positional(0) ?? ""
+func printNames(_ invocation: Invocation) throws -> ExitCode {
+    let control = ControlClient(socket: invocation.control.socket, timeout: .seconds(1))
+    do {
+        let what = invocation.subject
         if what == "node" {
-            let answer: MembersAnswer = try control.get(ControlPath("/v1/members"))
+            let answer: MembersAnswer = try control.get("/v1/members")
             for member in answer.members { invocation.console.outRaw(member.node + "\n") }
             return .success
         }
-        let plan: PlanAnswer = try control.get(ControlPath("/v1/plan"))
+        let plan: PlanAnswer = try control.get("/v1/plan")
         for group in plan.groups {
             invocation.console.outRaw("\(group.name)\n")
             guard what == "shard", group.ranks.count > 1 else { continue }
@@ -66,12 +55,12 @@ func printNames(_ invocation: Invocation) -> ExitCode {
             }
         }
         return .success
-    } catch {
+    } catch let error as CommandFailure {
         return error.exitCode
     }
 }
 
-func printManual(_ invocation: Invocation) -> ExitCode {
+func printManual(_ invocation: Invocation) throws -> ExitCode {
     invocation.console.outRaw(ArgumentParser.glmAgent.manualPage(version: programVersion))
     return .success
 }

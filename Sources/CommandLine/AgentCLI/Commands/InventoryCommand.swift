@@ -7,65 +7,27 @@ import EventLoop
 import Host
 import Node
 
-func showInventory(_ invocation: Invocation) -> ExitCode {
-    let arguments = invocation.arguments
-    if let node = arguments.positional(0) { return showToldInventory(of: node, invocation) }
-    let root = arguments[.root] ?? "/"
-    guard Files.exists(root) else { return invocation.misused("there is no directory \(root)") }
-    for (option, path) in [("root", root), ("model", arguments[.model] ?? "/")]
-    where !path.hasPrefix("/") {
-        return invocation.misused("--\(option) takes an absolute path, not \"\(path)\"")
+func showInventory(_ invocation: Invocation) throws -> ExitCode {
+    if let node = invocation.arguments.positional(0) { return try showReported(node, invocation) }
+    let root = try invocation.hostRoot()
+    let loop = try Loop()
+    let collector = InventoryCollector(loop, root: root, environment: currentEnvironment())
+    defer { withExtendedLifetime(collector) {} }
+    let found: NodeInventory = try loop.result { finish in
+        collector.collect(InventoryRequest(weights: invocation.arguments[.model])) { finish($0) }
     }
-    do throws(UVError) {
-        let loop = try Loop()
-        let collector = InventoryCollector(
-            loop, root: HostRoot(root), environment: currentEnvironment())
-        var found: NodeInventory?
-        collector.collect(InventoryRequest(weights: arguments[.model])) {
-            found = $0
-            loop.stop()
-        }
-        loop.run()
-        guard let found else { fatalError("the loop ended before the inventory was told") }
-        let document = found.document
-        invocation.show(document) {
-            InventoryView(
-                inventory: found, document: document, colour: invocation.console.hasColour,
-                width: invocation.console.width
-            ).text
-        }
-        return .success
-    } catch {
-        invocation.console.complain(error.description)
-        return .failure
-    }
+    struct Summary: Encodable { let digest: InventoryDigest }
+    let document = JSONValue(merging: found, Summary(digest: found.digest))
+    return invocation.show(document) { InventoryView(inventory: found, screen: $0).text }
 }
 
 /// Shows the inventory that a node last sent to the leader.
-private func showToldInventory(of node: String, _ invocation: Invocation) -> ExitCode {
-    invocation.asking { () throws(ControlError) in
-        let answer: InventoryAnswer = try invocation.control.get(
-            ControlPath("/v1/inventory", ["node": node]))
-        let inventory: NodeInventory
-        do {
-            inventory = try NodeInventory(json: answer.inventory)
-        } catch {
-            throw .unreadable("the inventory of \(node) cannot be read: \(error)")
-        }
-        invocation.show(answer.json) {
-            "\(node), as it told the leader at \(answer.told):\n\n"
-                + InventoryView(
-                    inventory: inventory, document: answer.inventory,
-                    colour: invocation.console.hasColour, width: invocation.console.width
-                ).text
-        }
-        return .success
-    }
-}
-
-extension NodeInventory {
-    /// The inventory as JSON, with its digest as the last member.
-    fileprivate var document: JSONValue {
-        .object((json.objectValue ?? []) + [JSONValue.Member("digest", digest.json)])
+private func showReported(_ node: String, _ invocation: Invocation) throws -> ExitCode {
+    let control = invocation.control
+    let answer: InventoryAnswer = try control.get(controlPath("/v1/inventory", ["node": node]))
+    let inventory = try control.reading { try NodeInventory(json: answer.inventory) }
+    return invocation.show(answer) {
+        "\(node), as it told the leader at \(answer.told):\n\n"
+            + InventoryView(inventory: inventory, screen: $0).text
     }
 }

@@ -13,7 +13,7 @@ extension OptionSpec {
 
 extension CommandSpec {
     static let logs = CommandSpec(
-        name: "logs", summary: "show the logs of a rank or a group, from any node",
+        name: "logs", run: showLogs, summary: "show the logs of a rank or a group, from any node",
         discussion: """
             For a group, the lines of all ranks are sorted by the times that the engines write. Each line
             begins with its rank and node. A line without a time stays after the line before it. With --json,
@@ -26,65 +26,56 @@ extension CommandSpec {
                 "a group: decode-0; a rank: prefill-0/0; or a rank of generation 3: "
                     + "prefill-0.g3.r0")
         ],
-        exitCodes: [.success, .failure, .usage, .noAgent],
         examples: [
             Example("glm-agent logs decode-0 --since 10m", "the last ten minutes of decode-0"),
             Example("glm-agent logs decode-0/1 -f", "follow rank 1 of decode-0"),
         ])
 }
 
-func showLogs(_ invocation: Invocation) -> ExitCode {
+func showLogs(_ invocation: Invocation) throws -> ExitCode {
     let arguments = invocation.arguments
-    let since = arguments[.since].map { moment($0, before: currentWallTime()) }
-    if since == .some(nil) {
-        return invocation.misused(
-            "--since takes a duration such as 10m, or a time such as 14:30, not "
-                + "\"\(arguments[.since] ?? "")\"")
+    let since = try invocation.value(.since, "a duration such as 10m, or a time such as 14:30") {
+        moment($0, before: currentWallTime())
     }
-    let lines = arguments[.lines] ?? (since == nil ? "50" : mostLines)
-    guard Int(lines).map({ $0 >= 0 }) ?? false else {
-        return invocation.misused("--lines takes a number from 0, not \"\(lines)\"")
-    }
-    let shard = arguments.positional(0) ?? ""
+    let count = try invocation.value(.lines, "a number from 0") { UInt($0)?.description }
+    let lines = count ?? (since == nil ? "50" : mostLines)
+    let shard = invocation.subject
     let isFollowed = arguments.has(.follow)
     let console = invocation.console
     var isEmpty = lines != "0"
     var isOfGroup = false
     let cutter = LineCutter { line in
-        console.outRaw(fact(line, of: shard, isOfGroup: isOfGroup).compact + "\n")
+        console.outRaw(fact(line, of: shard, isOfGroup: isOfGroup).json.compact + "\n")
     }
     let take = { (text: String) in
         isEmpty = isEmpty && text.isEmpty
-        if arguments.has(.json) { cutter.take(text) } else { console.outRaw(text) }
+        if invocation.isJSON { cutter.take(text) } else { console.outRaw(text) }
     }
-    func path(_ lines: String) -> ControlPath {
-        var path = ControlPath(
-            "/v1/logs", ["shard": shard, "lines": lines, "follow": isFollowed ? "1" : "0"])
-        if let since = since ?? nil { path.add("since", since.description) }
-        return path
+    func path(_ lines: String) -> String {
+        let follow = isFollowed ? "1" : "0"
+        return controlPath(
+            "/v1/logs",
+            ["shard": shard, "lines": lines, "follow": follow, "since": since?.description])
     }
-    return invocation.asking { () throws(ControlError) in
-        let log = FollowedLog()
-        var isAgain = false
-        let begin = { (head: HTTPResponseHead) in
-            isOfGroup = head.headers["Ranks"].flatMap { Int($0) } ?? 1 > 1
-            isAgain = true
-            log.begin(head)
-        }
-        if isFollowed {
-            try invocation.control.follow(
-                isEndless: false, { path(isAgain ? continuedLines : lines) }, onBegin: begin,
-                onLoss: console.complain, onText: { take(log.take($0)) })
-        } else {
-            try invocation.control.stream(path(lines), onBegin: begin, onText: take)
-        }
-        cutter.finish()
-        guard isEmpty else { return .success }
-        console.complain(
-            "\(shard) has written nothing\(since == nil ? "" : " since then")\n  `glm-agent status` shows "
-                + "its state, `glm-agent events` shows what happened to it.")
-        return .failure
+    let log = FollowedLog()
+    var isAgain = false
+    let begin = { (head: HTTPResponseHead) in
+        isOfGroup = head.headers["Ranks"].flatMap { Int($0) } ?? 1 > 1
+        isAgain = true
+        log.begin(head)
     }
+    if isFollowed {
+        try invocation.control.follow(
+            isEndless: false, { path(isAgain ? continuedLines : lines) }, onBegin: begin,
+            onLoss: console.complain, onText: { take(log.take($0)) })
+    } else {
+        try invocation.control.stream(path(lines), onBegin: begin, onText: take)
+    }
+    cutter.finish()
+    guard isEmpty else { return .success }
+    throw CommandFailure(
+        "\(shard) has written nothing\(since == nil ? "" : " since then")\n  `glm-agent status` shows "
+            + "its state, `glm-agent events` shows what happened to it.")
 }
 
 /// The number of last lines to read again after a lost connection. It is enough, as an agent restarts quickly.
@@ -92,16 +83,22 @@ private let continuedLines = "1000"
 /// The largest number of lines that an agent returns.
 private let mostLines = "10000"
 
-/// A log line as JSON. Lines of a group begin with the rank and the node: `1 node-4 | text`.
-private func fact(_ line: String, of name: String, isOfGroup: Bool) -> JSONValue {
+/// A log line in the JSON output.
+private struct LogRecord: Encodable {
+    let shard: String
+    var node: String?
+    let line: String
+
+    enum CodingKeys: SparseKey { case shard, node, line }
+}
+
+/// Lines of a group begin with the rank and the node: `1 node-4 | text`.
+private func fact(_ line: String, of name: String, isOfGroup: Bool) -> LogRecord {
     let parts = line.split(separator: " ", maxSplits: 3, omittingEmptySubsequences: false)
     guard isOfGroup, parts.count == 4, Int(parts[0]) != nil, parts[2] == "|" else {
-        return ["shard": .string(name), "line": .string(line)]
+        return LogRecord(shard: name, line: line)
     }
-    return [
-        "shard": .string("\(name)/\(parts[0])"), "node": .string(String(parts[1])),
-        "line": .string(String(parts[3])),
-    ]
+    return LogRecord(shard: "\(name)/\(parts[0])", node: String(parts[1]), line: String(parts[3]))
 }
 
 /// Parses a time: a duration before now, or a local time of today or of another day.

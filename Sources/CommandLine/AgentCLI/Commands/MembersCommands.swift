@@ -6,17 +6,14 @@ extension OptionSpec {
         "super-pod", value: "ID", "the super pod of the node, if the other nodes name theirs")
     static let forcedRemoval = OptionSpec(
         "force", "remove the node even if it holds a rank of a running group; that group ends")
-    static let asOnlyVoter = OptionSpec(
-        "as-only-voter", "make this node the only voter")
+    static let asOnlyVoter = OptionSpec("as-only-voter", "make this node the only voter")
     static let acceptLoss = OptionSpec(
         "accept-loss", "do it; orders that only the lost voters have received are lost")
 }
 
 extension CommandSpec {
-    private static let exitCodesOfOrders: [ExitCode] = [.success, .failure, .usage, .noAgent]
-
     static let membersAdd = CommandSpec(
-        name: "members add", summary: "add a node to the cluster",
+        name: "members add", run: orderMembers, summary: "add a node to the cluster",
         discussion: """
             The configuration file of the new node must list this node and the present nodes, and contain
             `join: true`. When the agent of the new node runs, it receives the Raft log, and the node is a
@@ -28,51 +25,44 @@ extension CommandSpec {
             PositionalSpec("NAME", "the name of the node in its own file"),
             PositionalSpec("ADDRESS", "the address of the node in its own file"),
         ],
-        exitCodes: exitCodesOfOrders,
         examples: [Example("glm-agent members add node-5 10.0.0.5", "add node-5")])
 
     static let membersRemove = CommandSpec(
-        name: "members remove", summary: "remove a node from the cluster permanently",
+        name: "members remove", run: orderMembers,
+        summary: "remove a node from the cluster permanently",
         discussion: """
             The node loses its vote, and then stops its engines. If the node is down now, it does this when it
             comes back. The command is rejected if too few of the other voters answer. It is also rejected if
             the node holds a rank of a running group. With --force, this group ends, and restarts when another
             node can take the rank.
             """,
-        options: [.socket, .forcedRemoval, .json],
-        positionals: [PositionalSpec("NAME", completion: .node, "the node, as members names it")],
-        exitCodes: exitCodesOfOrders,
+        options: [.socket, .forcedRemoval, .json], positionals: [.member],
         examples: [
             Example("glm-agent members remove node-4", "remove node-4"),
             Example("glm-agent members remove --force node-2", "even if prefill-0 must restart"),
         ])
 
     static let membersPromote = CommandSpec(
-        name: "members promote", summary: "allow a demoted node to vote again",
-        options: [.socket, .json],
-        positionals: [PositionalSpec("NAME", completion: .node, "the node, as members names it")],
-        exitCodes: exitCodesOfOrders,
+        name: "members promote", run: orderMembers, summary: "allow a demoted node to vote again",
+        options: [.socket, .json], positionals: [.member],
         examples: [Example("glm-agent members promote node-5", "when node-5 is reliable again")])
 
     static let membersDemote = CommandSpec(
-        name: "members demote", summary: "take the vote from a node; it still receives the log",
-        options: [.socket, .json],
-        positionals: [PositionalSpec("NAME", completion: .node, "the node, as members names it")],
-        exitCodes: exitCodesOfOrders,
+        name: "members demote", run: orderMembers,
+        summary: "take the vote from a node; it still receives the log",
+        options: [.socket, .json], positionals: [.member],
         examples: [Example("glm-agent members demote node-1", "if the disk of node-1 is slow")])
 
     static let membersLead = CommandSpec(
-        name: "members lead", summary: "make a node the leader",
+        name: "members lead", run: orderMembers, summary: "make a node the leader",
         discussion: "The node must be a voter. No engine is affected.",
-        options: [.socket, .json],
-        positionals: [PositionalSpec("NAME", completion: .node, "the node, as members names it")],
-        exitCodes: exitCodesOfOrders,
+        options: [.socket, .json], positionals: [.member],
         examples: [
             Example("glm-agent members lead node-2", "before you work on node-1, the leader")
         ])
 
     static let recover = CommandSpec(
-        name: "recover", summary: "continue after most voters are lost forever",
+        name: "recover", run: recoverState, summary: "continue after most voters are lost forever",
         discussion: """
             Use this command only if most voters will never come back. If only their disks are lost, and their
             agents start again, the cluster continues by itself.
@@ -89,7 +79,6 @@ extension CommandSpec {
             engines continue.
             """,
         options: [.config, .asOnlyVoter, .acceptLoss, .json],
-        exitCodes: [.success, .failure, .usage],
         examples: [
             Example(
                 "glm-agent recover --as-only-voter", "show how complete the log of this node is"),

@@ -26,8 +26,7 @@ extension OptionSpec {
     static let diff = OptionSpec(
         "diff", value: "FILE", completion: .file,
         "show what this configuration file would change, and which groups would restart")
-    static let undo = OptionSpec(
-        "undo", "restore the deployment that ran before the last change")
+    static let undo = OptionSpec("undo", "restore the deployment that ran before the last change")
     static let atOnce = OptionSpec(
         "at-once", "restart all groups together, if old and new groups cannot work together")
     static let confirmed = OptionSpec(
@@ -89,6 +88,16 @@ extension OptionSpec {
     static let timeLimit = OptionSpec(
         "timeout", value: "DURATION",
         "the time limit for the first answer, such as 90s or 5m (default: 2m)")
+}
+
+extension PositionalSpec {
+    static let group = PositionalSpec("GROUP", completion: .group, "the group, as status names it")
+    static let anyGroup = PositionalSpec(
+        "GROUP", optional: true, completion: .group, "the group; without it, all groups")
+    static let member = PositionalSpec("NAME", completion: .node, "the node, as members names it")
+    static let profile = PositionalSpec(
+        "PROFILE", optional: true, completion: .profile, "a published name")
+    static let node = PositionalSpec("NODE", completion: .node, "the node, as status names it")
 }
 
 /// The environment variable with the path of the control socket.

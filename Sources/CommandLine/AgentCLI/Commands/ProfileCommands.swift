@@ -9,39 +9,32 @@ import YAML
 
 // MARK: - The published table
 
-func listProfiles(_ invocation: Invocation) -> ExitCode {
+func listProfiles(_ invocation: Invocation) throws -> ExitCode {
     let console = invocation.console
     if invocation.arguments.has(.names) {
         for name in ProfileCatalog.names { console.out(name) }
         return .success
     }
-    invocation.show(["profiles": .array(ProfileCatalog.published.map(row))]) {
-        var table = Table("PROFILE", "CARDS#", "NODES#", "MODE", "DATASET", "TPOT#")
-        for profile in ProfileCatalog.published {
-            table.add(
-                Table.Cell(profile.name), Table.Cell(String(profile.cards)),
-                Table.Cell(String(profile.nodesNeeded)), Table.Cell(profile.topology),
-                Table.Cell(profile.published?.dataset ?? ""),
-                Table.Cell(profile.published?.tpot ?? ""))
-        }
-        return table.lines(colour: console.hasColour, width: console.width).map { $0 + "\n" }
-            .joined()
+    struct Report: Encodable { let profiles: [ProfileRow] }
+    let rows = ProfileCatalog.published.map {
+        ProfileRow(
+            name: $0.name, model: $0.model, hardware: $0.hardware, cards: $0.cards,
+            nodes: $0.nodesNeeded, topology: $0.topology, category: $0.published?.category,
+            deployMode: $0.published?.deployMode, dataset: $0.published?.dataset,
+            tpot: $0.published?.tpot, quantization: $0.quantization, sglang: $0.sglang?.description)
     }
-    return .success
+    var table = Table("PROFILE", "CARDS#", "NODES#", "MODE", "DATASET", "TPOT#")
+    for row in rows {
+        table.add(row.name, row.cards, row.nodes, row.topology, row.dataset, row.tpot)
+    }
+    return invocation.show(Report(profiles: rows)) { $0.lines(table).text }
 }
 
-private func row(of profile: Profile) -> JSONValue {
-    [
-        "name": .string(profile.name), "model": .string(profile.model),
-        "hardware": .string(profile.hardware), "cards": .integer(Int64(profile.cards)),
-        "nodes": .integer(Int64(profile.nodesNeeded)), "topology": .string(profile.topology),
-        "category": JSONValue(profile.published?.category),
-        "deploy_mode": JSONValue(profile.published?.deployMode),
-        "dataset": JSONValue(profile.published?.dataset),
-        "tpot": JSONValue(profile.published?.tpot),
-        "quantization": JSONValue(profile.quantization),
-        "sglang": JSONValue(profile.sglang?.description),
-    ]
+private struct ProfileRow: Encodable {
+    let name, model, hardware: String
+    let cards, nodes: Int
+    let topology: String
+    let category, deployMode, dataset, tpot, quantization, sglang: String?
 }
 
 extension Profile {
@@ -49,29 +42,31 @@ extension Profile {
     var nodesNeeded: Int {
         let atMost = roles.map { $0.groups * $0.nodes }.reduce(0, +)
         return (1...atMost).first { count in
-            let candidates = (1...count).map { number in
-                Candidate(
-                    node: NodeID("\(number)"), address: "127.0.0.\(number)", isUsable: true)
-            }
-            let outcome = Planner.plan(
-                profile: self, candidates: candidates, previous: nil, epoch: Epoch.none.next)
-            return (try? outcome.get()) != nil
+            (try? plan(at: (1...count).map { "127.0.0.\($0)" })) != nil
         } ?? atMost
+    }
+
+    /// A first plan for nodes with these addresses.
+    func plan(at addresses: [String]) throws -> Plan {
+        try plan(on: addresses.map { Candidate(node: NodeID($0), address: $0, isUsable: true) })
+    }
+
+    func plan(on nodes: [Candidate]) throws -> Plan {
+        try Planner.plan(profile: self, candidates: nodes, previous: nil, epoch: Epoch.none.next)
+            .mapError { CommandFailure("\(name) cannot be placed: \($0)") }.get()
     }
 }
 
-func showProfile(_ invocation: Invocation) -> ExitCode {
-    let name = invocation.arguments.positional(0) ?? ""
-    guard let profile = invocation.publishedProfile(name) else { return .usage }
-    invocation.show(profile.json) { profile.yaml }
-    return .success
+func showProfile(_ invocation: Invocation) throws -> ExitCode {
+    let profile = try publishedProfile(invocation.subject)
+    return invocation.show(profile.json) { _ in profile.yaml }
 }
 
 // MARK: - Checking
 
-func validateProfile(_ invocation: Invocation) -> ExitCode {
-    let path = invocation.arguments.positional(0) ?? ""
-    guard let text = invocation.text(ofProfileFile: path) else { return .usage }
+func validateProfile(_ invocation: Invocation) throws -> ExitCode {
+    let path = invocation.subject
+    let text = try profileText(path)
     let log = DiagnosticLog()
     var errors: [Diagnostic] = []
     var profile: Profile?
@@ -89,65 +84,39 @@ func validateProfile(_ invocation: Invocation) -> ExitCode {
     }
     let warnings = isStrict ? [] : suspicions
     errors += isStrict ? suspicions : []
-    let isRight = errors.isEmpty
-    if invocation.arguments.has(.json) {
-        let facts = validation(path, isRight ? profile : nil, errors, warnings)
-        invocation.console.outRaw(facts.pretty)
-        return isRight ? .success : .usage
+    struct Facts: Encodable {
+        let profile, topology: String?
+        let cards, nodes: Int?
     }
-    for warning in warnings { invocation.console.complain("warning: \(warning)") }
-    if !isRight { invocation.console.complain(ConfigurationError(errors).description) }
-    if isRight, let profile {
-        invocation.console.out(
-            "\(path) is right: \(profile.name), \(profile.topology), \(profile.cards) cards, "
-                + counted(profile.nodesNeeded, "node"))
+    let valid = errors.isEmpty ? profile : nil
+    let facts = Facts(
+        profile: valid?.name, topology: valid?.topology, cards: valid?.cards,
+        nodes: valid?.nodesNeeded)
+    return try invocation.showCheck(of: path, facts, errors: errors, warnings: warnings) {
+        "\(facts.profile.shown), \(facts.topology.shown), \(facts.cards.shown) cards, "
+            + counted(facts.nodes ?? 0, "node")
     }
-    return isRight ? .success : .usage
-}
-
-private func validation(
-    _ path: String, _ profile: Profile?, _ errors: [Diagnostic], _ warnings: [Diagnostic]
-) -> JSONValue {
-    [
-        "file": .string(path), "valid": .bool(errors.isEmpty),
-        "profile": JSONValue(profile?.name), "topology": JSONValue(profile?.topology),
-        "cards": profile.map { .integer(Int64($0.cards)) } ?? .null,
-        "nodes": profile.map { .integer(Int64($0.nodesNeeded)) } ?? .null,
-        "errors": .array(errors.map(json)), "warnings": .array(warnings.map(json)),
-    ]
-}
-
-func json(of diagnostic: Diagnostic) -> JSONValue {
-    [
-        "file": .string(diagnostic.location.file),
-        "line": .integer(Int64(diagnostic.location.line)),
-        "column": .integer(Int64(diagnostic.location.column)),
-        "field": .string(diagnostic.field), "message": .string(diagnostic.message),
-    ]
 }
 
 // MARK: - Importing
 
-func importProfile(_ invocation: Invocation) -> ExitCode {
-    let path = invocation.arguments.positional(0) ?? ""
-    guard let text = invocation.text(ofFile: path, advice: "Name the file of a published recipe.")
-    else { return .usage }
+func importProfile(_ invocation: Invocation) throws -> ExitCode {
+    let path = invocation.subject
+    let text = try fileText(path, advice: "Name the file of a published recipe.")
     let console = invocation.console
-    return invocation.withConfiguration { () throws(ConfigurationError) in
-        let remarks = DiagnosticLog()
-        let name = invocation.arguments[.profileName] ?? profileName(ofFile: path)
-        let profile = try Profile.importing(text, file: path, name: name, remarks: remarks)
-        for remark in remarks.warnings { console.complain("\(remark)") }
-        for deviation in profile.deviations {
-            let change =
-                deviation.published == "absent" ? "added" : "instead of \(deviation.published)"
-            console.complain("\(deviation.place): \(deviation.ours), \(change). \(deviation.why)")
-        }
-        console.outRaw(profile.yaml)
-        // The profile is printed even with errors, so that a person can correct them.
-        _ = try Profile.parse(profile.yaml, file: "\(name).yaml", suspicions: DiagnosticLog())
-        return .success
+    let remarks = DiagnosticLog()
+    let name = invocation.arguments[.profileName] ?? profileName(ofFile: path)
+    let profile = try Profile.importing(text, file: path, name: name, remarks: remarks)
+    for remark in remarks.warnings { console.complain("\(remark)") }
+    for deviation in profile.deviations {
+        let change =
+            deviation.published == "absent" ? "added" : "instead of \(deviation.published)"
+        console.complain("\(deviation.place): \(deviation.ours), \(change). \(deviation.why)")
     }
+    console.outRaw(profile.yaml)
+    // The profile is printed even with errors, so that a person can correct them.
+    _ = try Profile.parse(profile.yaml, file: "\(name).yaml", suspicions: DiagnosticLog())
+    return .success
 }
 
 /// The name of the file without its directory and ending, in the characters that a profile name can have.
@@ -165,73 +134,47 @@ private func profileName(ofFile path: String) -> String {
 // MARK: - Finding the profile
 
 extension Invocation {
-    /// Runs `body` and prints the errors that it finds in files.
-    func withConfiguration(
-        _ body: () throws(ConfigurationError) -> ExitCode
-    ) -> ExitCode {
-        do throws(ConfigurationError) {
-            return try body()
-        } catch {
-            console.complain(error.description)
-            return .usage
+    /// The profile that the command line names, either published or in a file; nil if it names none.
+    func namedProfile() throws -> Profile? {
+        guard let path = arguments[.profileFile] else {
+            return try arguments.positional(0).map(publishedProfile)
         }
-    }
-
-    /// The profile that the command line names, either published or in a file. If it names none, the published profile
-    /// `name` is used. Returns nil after an error message.
-    func namedProfile(or name: String? = nil) throws(ConfigurationError) -> Profile? {
-        switch (arguments.positional(0), arguments[.profileFile]) {
-        case (let name?, nil): return publishedProfile(name)
-        case (nil, let file?):
-            let isName = ProfileCatalog.names.contains(file) && !Files.exists(file)
-            return isName ? publishedProfile(file) : try profile(inFile: file)
-        case (nil, nil):
-            if let name { return publishedProfile(name) }
-            _ = misused("PROFILE is missing: a published name, or --profile FILE")
-        case (_?, _?):
-            _ = misused("either PROFILE or --profile FILE, not both")
+        guard arguments.positionals.isEmpty else {
+            throw misuse("either PROFILE or --profile FILE, not both")
         }
-        return nil
-    }
-
-    /// The published profile with that name; nil after an error message.
-    func publishedProfile(_ name: String) -> Profile? {
-        do throws(UnknownProfile) {
-            return try ProfileCatalog.profile(named: name)
-        } catch {
-            console.complain("\(error)\n  `glm-agent profiles` lists them.")
-            return nil
+        if ProfileCatalog.names.contains(path), !Files.exists(path) {
+            return try publishedProfile(path)
         }
-    }
-
-    /// The profile in that file; nil after an error message. Also prints warnings about suspicious names.
-    private func profile(inFile path: String) throws(ConfigurationError) -> Profile? {
-        guard let text = text(ofProfileFile: path) else { return nil }
         let log = DiagnosticLog()
-        defer { for warning in log.warnings { console.complain("warning: \(warning)") } }
-        return try Profile.parse(text, file: path, suspicions: log)
+        defer { console.warn(log.warnings) }
+        return try Profile.parse(profileText(path), file: path, suspicions: log)
     }
+}
 
-    /// The text of that file; nil after an error message.
-    func text(ofProfileFile path: String) -> String? {
-        text(
-            ofFile: path,
-            advice: "Name the file of a profile, or begin one: "
-                + "`glm-agent profiles show NAME > \(path)`.")
+func publishedProfile(_ name: String) throws -> Profile {
+    do {
+        return try ProfileCatalog.profile(named: name)
+    } catch {
+        throw CommandFailure(
+            "\(error)", whatToDo: "`glm-agent profiles` lists them.", exitCode: .usage)
     }
+}
 
-    /// The text of a file of at most 1 MiB. Nil after an error message, which has the advice if there is no such file.
-    func text(ofFile path: String, advice: String) -> String? {
-        do throws(UVError) {
-            return String(decoding: try Files.read(path, limitBytes: 1 << 20), as: UTF8.self)
-        } catch {
-            let isMissing = error.code == -ENOENT
-            console.complain(
-                isMissing
-                    ? "there is no file \(path)\n  \(advice)"
-                    : "\(path) cannot be read: \(error.message)\n"
-                        + "  It must be a file that you may read, of at most 1 MiB.")
-            return nil
+private func profileText(_ path: String) throws -> String {
+    let begin = "`glm-agent profiles show NAME > \(path)`"
+    return try fileText(path, advice: "Name the file of a profile, or begin one: \(begin).")
+}
+
+/// The text of a file of at most 1 MiB. The error has the advice if there is no such file.
+private func fileText(_ path: String, advice: String) throws -> String {
+    do throws(UVError) {
+        return String(decoding: try Files.read(path, limitBytes: 1 << 20), as: UTF8.self)
+    } catch {
+        if error.code == -ENOENT {
+            throw CommandFailure("there is no file \(path)", whatToDo: advice, exitCode: .usage)
         }
+        throw CommandFailure(
+            "\(path) cannot be read: \(error.message)",
+            whatToDo: "It must be a file that you may read, of at most 1 MiB.", exitCode: .usage)
     }
 }

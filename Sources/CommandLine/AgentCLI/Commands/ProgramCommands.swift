@@ -18,16 +18,3 @@ func runRehearsalEngine(_ invocation: Invocation) -> ExitCode {
         RehearsalProgram.run(
             arguments: invocation.arguments.positionals, environment: currentEnvironment()))
 }
-
-/// The environment of this process.
-func currentEnvironment() -> [String: String] {
-    var variables: [String: String] = [:]
-    var entry = environ
-    while let text = entry.pointee {
-        let pair = String(cString: text).split(
-            separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-        if pair.count == 2 { variables[String(pair[0])] = String(pair[1]) }
-        entry += 1
-    }
-    return variables
-}

@@ -9,42 +9,43 @@ import Host
 import Planning
 import YAML
 
-func recover(_ invocation: Invocation) -> ExitCode {
+func recoverState(_ invocation: Invocation) throws -> ExitCode {
     guard invocation.arguments.has(.asOnlyVoter) else {
-        return invocation.misused("there is one way to recover: --as-only-voter")
+        throw invocation.misuse("there is one way to recover: --as-only-voter")
     }
-    let path = invocation.arguments[.config] ?? defaultConfiguration
-    return invocation.withConfiguration { () throws(ConfigurationError) in
-        let configuration = try AgentConfiguration.load(path)
-        do {
-            let loop = try Loop()
-            defer { loop.close() }
-            let recovery = try StateRecovery(loop, configuration, host: .current())
-            for repair in recovery.repairs { invocation.console.complain(repair) }
-            let isAccepted = invocation.arguments.has(.acceptLoss)
-            if isAccepted { try recovery.perform() }
-            report(recovery, isDone: isAccepted, invocation)
-            // Without --accept-loss, the command only shows what it would do. That is a success.
-            return .success
-        } catch {
-            invocation.console.complain("nothing was recovered: \(error)")
-            return .failure
-        }
+    let path = invocation.configurationPath
+    let configuration = try AgentConfiguration.load(path)
+    do {
+        let loop = try Loop()
+        defer { loop.close() }
+        let recovery = try StateRecovery(loop, configuration, host: .current())
+        for repair in recovery.repairs { invocation.console.complain(repair) }
+        let isAccepted = invocation.arguments.has(.acceptLoss)
+        if isAccepted { try recovery.perform() }
+        report(recovery, isDone: isAccepted, invocation)
+        // Without --accept-loss, the command only shows what it would do. That is a success.
+        return .success
+    } catch {
+        throw CommandFailure("nothing was recovered: \(error)")
     }
+}
+
+private struct RecoveryReport: Encodable {
+    let node: NodeID
+    let recovered: Bool
+    let logIndex, term: UInt64
+    let removed: [String]
 }
 
 private func report(_ recovery: StateRecovery, isDone: Bool, _ invocation: Invocation) {
     let others = recovery.others.map(\.name)
-    let document: JSONValue = [
-        "node": .string(recovery.node.name), "recovered": .bool(isDone),
-        "log_index": .integer(Int64(recovery.lastIndex.value)),
-        "term": .integer(Int64(recovery.term.value)),
-        "removed": .array(others.map { .string($0) }),
-    ]
+    let document = RecoveryReport(
+        node: recovery.node, recovered: isDone, logIndex: recovery.lastIndex.value,
+        term: recovery.term.value, removed: others)
     let names = others.isEmpty ? "no other node" : others.joined(separator: ", ")
     let file = invocation.arguments[.config].map { " --config \(shellQuoted($0))" } ?? ""
     let has = "its log ends at entry \(recovery.lastIndex) of term \(recovery.term)"
-    invocation.show(document) {
+    invocation.show(document) { _ in
         isDone
             ? """
             \(recovery.node) is the only voter now; removed: \(names). Next:

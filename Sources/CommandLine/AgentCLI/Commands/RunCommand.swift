@@ -9,25 +9,21 @@ import Glibc
 import Host
 import YAML
 
-func runAgent(_ invocation: Invocation) -> ExitCode {
-    let path = invocation.arguments[.config] ?? defaultConfiguration
-    return invocation.withConfiguration { () throws(ConfigurationError) in
-        let (read, findings) = AgentConfiguration.loadAndCheck(path, on: .current())
-        guard let configuration = read, findings.errors.isEmpty else {
-            throw ConfigurationError(findings.errors)
-        }
-        do {
-            return try run(configuration, invocation)
-        } catch {
-            invocation.console.complain("the agent does not start: \(error)")
-            return (error as? AgentError).map { ExitCode(endedBy: $0) } ?? .failure
-        }
+func runAgent(_ invocation: Invocation) throws -> ExitCode {
+    let path = invocation.configurationPath
+    let (read, findings) = AgentConfiguration.loadAndCheck(path, on: .current())
+    guard let configuration = read, findings.errors.isEmpty else {
+        throw ConfigurationError(findings.errors)
+    }
+    do {
+        return try run(configuration, invocation)
+    } catch {
+        invocation.console.complain("the agent does not start: \(error)")
+        return (error as? AgentError).map { ExitCode(endedBy: $0) } ?? .failure
     }
 }
 
-private func run(
-    _ configuration: AgentConfiguration, _ invocation: Invocation
-) throws -> ExitCode {
+private func run(_ configuration: AgentConfiguration, _ invocation: Invocation) throws -> ExitCode {
     let notifier = ServiceNotifier.takingFromEnvironment()
     while true {
         let error = try run(
@@ -100,13 +96,4 @@ extension ExitCode {
             case .beginsAnew, .other: .failure
             }
     }
-}
-
-/// The path of this program, with which shims are started.
-func ownExecutable() throws(UVError) -> String {
-    guard let path = realpath("/proc/self/exe", nil) else {
-        throw UVError(errno: errno, operation: "resolve", subject: "/proc/self/exe")
-    }
-    defer { free(path) }
-    return String(cString: path)
 }

@@ -4,50 +4,43 @@ import Base
 import ClusterState
 import ControlAPI
 
-func showEvents(_ invocation: Invocation) -> ExitCode {
-    if invocation.arguments.has(.restarts) { return showRestarts(invocation) }
+func showEvents(_ invocation: Invocation) throws -> ExitCode {
+    if invocation.arguments.has(.restarts) { return try showRestarts(invocation) }
     let isFollowed = invocation.arguments.has(.follow)
-    let isRaw = invocation.arguments.has(.json)
+    let isRaw = invocation.isJSON
     let view = EventView()
+    struct Position: Decodable { let sequence: UInt64 }
     var last: UInt64 = 0
     let lines = LineCutter { line in
         let document = (try? JSONValue(parsing: line)) ?? .null
-        last = max(last, (try? document.read("sequence")) ?? 0)
+        last = max(last, (try? Position(json: document).sequence) ?? 0)
         // A newer agent may tell of what is not known here: that line is shown as it is.
         let event = (try? EventLine(json: document))?.event
         guard let event, !isRaw else { return invocation.console.outRaw(line + "\n") }
         invocation.console.out(view.text(of: event))
     }
-    func path() -> ControlPath {
-        ControlPath("/v1/events", ["after": "\(last)", "follow": isFollowed ? "1" : "0"])
+    func path() -> String {
+        controlPath("/v1/events", ["after": "\(last)", "follow": isFollowed ? "1" : "0"])
     }
-    return invocation.asking { () throws(ControlError) in
-        guard isFollowed else {
-            try invocation.control.stream(path()) { lines.take($0) }
-            lines.finish()
-            return .success
-        }
-        // The event that was cut off is sent again.
-        try invocation.control.follow(
-            isEndless: true, path, onBegin: { _ in lines.drop() },
-            onLoss: invocation.console.complain, onText: { lines.take($0) })
+    guard isFollowed else {
+        try invocation.control.stream(path()) { lines.take($0) }
+        lines.finish()
         return .success
     }
+    // The event that was cut off is sent again.
+    try invocation.control.follow(
+        isEndless: true, path, onBegin: { _ in lines.drop() },
+        onLoss: invocation.console.complain, onText: { lines.take($0) })
+    return .success
 }
 
-private func showRestarts(_ invocation: Invocation) -> ExitCode {
+private func showRestarts(_ invocation: Invocation) throws -> ExitCode {
     guard !invocation.arguments.has(.follow) else {
-        return invocation.misused("--restarts and --follow do not go together")
+        throw invocation.misuse("--restarts and --follow do not go together")
     }
-    return invocation.asking { () throws(ControlError) in
-        let answer: RestartsAnswer = try invocation.control.get(ControlPath("/v1/restarts"))
-        invocation.show(answer.json) {
-            RestartsView(
-                answer: answer, colour: invocation.console.hasColour,
-                width: invocation.console.width
-            ).text
-        }
-        return .success
+    let answer: RestartsAnswer = try invocation.control.get("/v1/restarts")
+    return invocation.show(answer) {
+        RestartsView(answer: answer, screen: $0).text
     }
 }
 

@@ -6,7 +6,8 @@ import YAML
 
 extension CommandSpec {
     static let wait = CommandSpec(
-        name: "wait", summary: "wait until a group or all groups serve, or have stopped",
+        name: "wait", run: waitForState,
+        summary: "wait until a group or all groups serve, or have stopped",
         discussion: """
             The exit code is 0 when the state WHAT is reached, and 8 when the time limit is over. The command
             ends early with exit code 1 if the state cannot be reached without an operator. For example, the
@@ -15,33 +16,24 @@ extension CommandSpec {
         options: [.socket, .json, .waitLimit],
         positionals: [
             PositionalSpec("WHAT", completion: .words(["ready", "stopped"]), "ready or stopped"),
-            PositionalSpec(
-                "GROUP", optional: true, completion: .group, "the group; without it, all groups"),
+            .anyGroup,
         ],
-        exitCodes: [.success, .failure, .usage, .noAgent, .timedOut],
         examples: [
             Example("glm-agent wait ready --timeout 30m", "before a script sends requests"),
             Example("glm-agent wait stopped decode-0", "before work on its nodes"),
         ])
 }
 
-func wait(_ invocation: Invocation) -> ExitCode {
+func waitForState(_ invocation: Invocation) throws -> ExitCode {
     let group = invocation.arguments.positional(1)
     let isForStop = invocation.arguments.positional(0) == "stopped"
     let goal: any Goal = isForStop ? StoppedGoal(group: group) : ServingGoal(group: group)
-    let limit: Duration
-    switch invocation.waitLimit() {
-    case .success(let duration): limit = duration
-    case .failure(let misuse): return misuse.exitCode
+    let limit = try invocation.waitLimit()
+    let status = try invocation.control.status()
+    let known = status.allGroups.map(\.name)
+    if let group, !known.isEmpty, !known.contains(group) {
+        throw invocation.misuse(unknown("group", group, known: known))
     }
-    return invocation.asking { () throws(ControlError) in
-        let status: ClusterStatus = try invocation.control.get(ControlPath("/v1/status"))
-        let known = status.allGroups.map(\.name)
-        if let group, !known.isEmpty, !known.contains(group) {
-            return invocation.misused(unknown("group", group, known: known))
-        }
-        // Nodes may boot one after the other, so only the time limit ends this wait.
-        return try invocation.wait(
-            for: goal, within: limit, settling: .seconds(2), patience: limit * 2)
-    }
+    // Nodes may boot one after the other, so only the time limit ends this wait.
+    return try invocation.wait(for: goal, within: limit, settling: .seconds(2), patience: limit * 2)
 }

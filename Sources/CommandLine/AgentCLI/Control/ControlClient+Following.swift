@@ -13,18 +13,18 @@ extension ControlClient {
     ///   - onBegin: called each time the agent has accepted the request.
     ///   - onLoss: called with a message for people when the agent is gone.
     ///   - onText: called with the received text.
-    /// - Throws: ``ControlError`` if the first request fails, or if a retry cannot help.
+    /// - Throws: ``CommandFailure`` if the first request fails, or if a retry cannot help.
     func follow(
-        isEndless: Bool, _ path: () -> ControlPath,
+        isEndless: Bool, _ path: () -> String,
         onBegin: @escaping (HTTPResponseHead) -> Void, onLoss: (String) -> Void,
         onText: @escaping (String) -> Void
-    ) throws(ControlError) {
+    ) throws {
         var hasBegun = false
         var isLost = false
         // An agent that has just started may not have the replicated state yet.
         var refusals = 0
         while true {
-            do throws(ControlError) {
+            do {
                 try stream(
                     path(),
                     onBegin: {
@@ -34,15 +34,15 @@ extension ControlClient {
                         onBegin($0)
                     }, onText: onText)
                 guard isEndless else { return }
-            } catch {
-                if case .refused = error { refusals += 1 }
+            } catch let error as CommandFailure {
+                if error.request == .refused { refusals += 1 }
                 guard hasBegun, error.mayPass, refusals < Self.refusalLimit else { throw error }
             }
             if !isLost {
                 onLoss("the agent at \(socket) does not answer any more; waiting for it")
                 isLost = true
             }
-            usleep(UInt32(clamping: followPause.nanoseconds / 1000))
+            sleep(1)
         }
     }
 

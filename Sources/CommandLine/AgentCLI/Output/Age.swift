@@ -14,11 +14,6 @@ func shortDuration(_ duration: Duration) -> String {
     }
 }
 
-/// How long ago a time was; empty where there is none.
-func ageText(of time: WallTime?, now: WallTime) -> String {
-    time.map { shortDuration(now - $0) } ?? ""
-}
-
 extension Optional where Wrapped: CustomStringConvertible {
     /// The text of the value; empty where there is none.
     var shown: String { map(\.description) ?? "" }
@@ -44,4 +39,14 @@ func decimal(_ number: Double, digits: Int) -> String {
     let whole = "\(sign)\(abs(scaled) / Int64(scale))"
     guard digits > 0 else { return whole }
     return whole + "." + String(repeating: "0", count: digits - fraction.count) + fraction
+}
+
+extension [String] {
+    /// The lines, each with a newline.
+    var text: String { map { $0 + "\n" }.joined() }
+}
+
+/// The paragraphs that have lines, with empty lines between them.
+func paragraphs(_ parts: [String]...) -> String {
+    parts.filter { !$0.isEmpty }.map(\.text).joined(separator: "\n")
 }

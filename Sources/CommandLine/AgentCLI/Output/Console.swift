@@ -9,24 +9,11 @@ struct TerminalSize: Hashable, Sendable {
 }
 
 /// The output of a command. On a terminal, text for people is wrapped. A pipe or a file gets the full lines.
-final class Console {
+struct Console {
     let hasColour: Bool
-    private let size: (_ descriptor: Int32) -> TerminalSize?
-    private let write: (_ text: String, _ descriptor: Int32) -> Void
-
-    /// - Parameters:
-    ///   - hasColour: whether text may be coloured.
-    ///   - size: returns the size of the terminal behind a descriptor, or nil if there is none. It is called for each
-    ///     text.
-    ///   - write: writes to a descriptor.
-    init(
-        hasColour: Bool, size: @escaping (_ descriptor: Int32) -> TerminalSize?,
-        write: @escaping (_ text: String, _ descriptor: Int32) -> Void
-    ) {
-        self.hasColour = hasColour
-        self.size = size
-        self.write = write
-    }
+    /// The size of the terminal behind a descriptor, or nil if there is none. It is read for each text.
+    let size: (_ descriptor: Int32) -> TerminalSize?
+    let write: (_ text: String, _ descriptor: Int32) -> Void
 
     /// The console of this process.
     static func standard() -> Console {
@@ -39,8 +26,7 @@ final class Console {
     /// The terminal of standard output; nil if there is none.
     var terminal: TerminalSize? { size(STDOUT_FILENO) }
 
-    /// The width for text; nil if lines must not be wrapped.
-    var width: Int? { terminal?.columns }
+    var screen: Screen { Screen(colour: hasColour, width: terminal?.columns) }
 
     /// Whether standard output is a terminal.
     var isTerminal: Bool { terminal != nil }
@@ -72,17 +58,14 @@ final class Console {
         write(wrapped("glm-agent: \(message)\n", for: STDERR_FILENO), STDERR_FILENO)
     }
 
+    func warn(_ warnings: [some CustomStringConvertible]) {
+        for warning in warnings { complain("warning: \(warning)") }
+    }
+
     private func wrapped(_ text: String, for descriptor: Int32) -> String {
         size(descriptor).map { text.fitted(to: $0.columns).joined(separator: "\n") } ?? text
     }
-
-    /// The text in that style, if colour is allowed.
-    func styled(_ text: String, _ style: Style) -> String {
-        hasColour ? style.applied(to: text) : text
-    }
 }
-
-@available(*, unavailable) extension Console: Sendable {}
 
 /// The size of the terminal behind a descriptor; nil if there is none. If the size is unknown, it is 80 by 24.
 private func terminalSize(_ descriptor: Int32) -> TerminalSize? {

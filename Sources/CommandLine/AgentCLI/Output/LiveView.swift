@@ -1,6 +1,8 @@
 // A text that is redrawn in place. The output above it stays, and so does the last text when the program ends. Each
 // redraw is one write, so the screen does not flicker.
 
+import Node
+
 /// A part of the terminal that is updated. Without a terminal, the texts are printed one after the other.
 final class LiveView {
     private let console: Console
@@ -34,9 +36,16 @@ final class LiveView {
             default: "\u{1B}[H"
             }
         // Turn off the terminal's own wrapping (DECAWM), as it may count the width of a character differently.
-        let body = lines.map { $0 + "\n" }.joined()
+        let body = lines.text
         console.outRaw("\(back)\u{1B}[J\u{1B}[?7l\(body)\u{1B}[?7h")
         drawn = (lines.count, terminal.columns)
+    }
+
+    /// Draws the most complete form of a status that fits.
+    func draw(_ status: ClusterStatus, below head: String = "") {
+        let whole = StatusView(status: status, screen: console.screen)
+        let brief = StatusView(status: status, screen: console.screen, isBrief: true)
+        draw(head + whole.text, brief: head + brief.text, sorted: head + brief.sortedText)
     }
 
     private func lines(of text: String, _ terminal: TerminalSize) -> [String] {

@@ -1,6 +1,8 @@
 // Colours only repeat what the words say. They are used only on a terminal, and not if NO_COLOR is set
 // (https://no-color.org).
 
+import Base
+
 /// The meaning of a piece of text.
 enum Style: Sendable {
     case plain, good, attention, bad, heading
@@ -27,4 +29,21 @@ enum Style: Sendable {
         default: self = .plain
         }
     }
+}
+
+/// Where and when a view is shown.
+struct Screen {
+    var colour = false
+    /// The width of the terminal. Nil if the output is not a terminal.
+    var width: Int?
+    var now = currentWallTime()
+
+    func styled(_ text: String, _ style: Style) -> String {
+        colour ? style.applied(to: text) : text
+    }
+
+    func lines(_ table: Table) -> [String] { table.lines(colour: colour, width: width) }
+
+    /// How long ago a time was; empty if there is none.
+    func age(of time: WallTime?) -> String { time.map { shortDuration(now - $0) } ?? "" }
 }

@@ -6,7 +6,7 @@ import Base
 /// A table for people.
 struct Table {
     /// One cell.
-    struct Cell: ExpressibleByStringLiteral {
+    struct Cell: CustomStringConvertible {
         let text: String
         let style: Style
 
@@ -15,9 +15,7 @@ struct Table {
             self.style = style
         }
 
-        init(stringLiteral value: String) {
-            self.init(value)
-        }
+        var description: String { text }
 
         /// A cell that shows a state in its colour.
         static func state(_ state: String) -> Cell { Cell(state, Style(state: state)) }
@@ -40,10 +38,10 @@ struct Table {
         numeric = Set(titles.indices.filter { titles[$0].hasSuffix("#") })
     }
 
-    /// Adds a row. Missing cells are empty.
-    mutating func add(_ cells: Cell...) {
+    /// Adds a row. A value is plain text unless it is a `Cell`. Nil and missing cells are empty.
+    mutating func add(_ cells: (any CustomStringConvertible)?...) {
         invariant(cells.count <= titles.count, "a row of \(cells.count) cells is too wide")
-        rows.append(.cells(cells))
+        rows.append(.cells(cells.map { $0 as? Cell ?? Cell($0?.description ?? "") }))
     }
 
     /// Adds a line about the row above.
@@ -110,7 +108,7 @@ struct Table {
         var line = ""
         var (place, end) = (part.indentation, 0)
         for column in part.columns {
-            let cell = column < cells.count ? cells[column] : ""
+            let cell = column < cells.count ? cells[column] : Cell("")
             let size = cell.text.columns
             let begin = place + (numeric.contains(column) ? widths[column] - size : 0)
             place += column == part.columns.last ? 0 : widths[column] + 2

@@ -19,14 +19,15 @@ struct PlannedWorlds {
     ///   - profile: the deployed profile.
     ///   - modelPath: the directory of the weights.
     /// - Throws: an error if these do not match.
-    init(groups: [PlanAnswer.Group], profile: Profile, modelPath: String) throws(RehearsalFailure) {
+    init(groups: [PlanAnswer.Group], profile: Profile, modelPath: String) throws {
         let engines = groups.filter(\.role.isEngine)
-        let plan = try Self.plan(profile, over: engines)
+        // This need not be the committed plan, as the sizes do not depend on which node has which rank.
+        let plan = try profile.plan(at: engines.flatMap(\.ranks).map(\.address).uniqued)
         var shapes: [WorldShape] = []
         for group in engines {
             let name = group.name
             guard plan.group(name) != nil else {
-                throw RehearsalFailure("\(profile.name) has no group \(name)")
+                throw CommandFailure("\(profile.name) has no group \(name)")
             }
             let spec = LaunchSpec.make(
                 profile: profile, modelPath: modelPath, plan: plan, group: name, rank: .master,
@@ -36,11 +37,11 @@ struct PlannedWorlds {
                 let words = Array(spec.argv.dropFirst(profile.command.count))
                 shapes.append(try WorldShape(EngineArguments(parsing: words), nodes: addresses))
             } catch {
-                throw RehearsalFailure("\(name): \(error)")
+                throw CommandFailure("\(name): \(error)")
             }
         }
         guard let last = shapes.first(where: { $0.role != .prefill }) else {
-            throw RehearsalFailure("the plan has no engine that generates answers")
+            throw CommandFailure("the plan has no engine that generates answers")
         }
         self.last = last
         prefills = shapes.filter { $0.role == .prefill }
@@ -52,25 +53,6 @@ struct PlannedWorlds {
         return first.map { prefill in
             KnownAnswer.expected(
                 prompt: prompt, maxTokens: tokens, prefill: prefill, decodeOrMixed: last)
-        }
-    }
-
-    /// A plan for the same nodes. It need not be the committed one, as the sizes do not depend on which node has which
-    /// rank.
-    private static func plan(
-        _ profile: Profile, over groups: [PlanAnswer.Group]
-    ) throws(RehearsalFailure) -> Plan {
-        var candidates: [Candidate] = []
-        for address in groups.flatMap(\.ranks).map(\.address).uniqued {
-            candidates.append(
-                Candidate(node: NodeID(address), address: address, isUsable: true))
-        }
-        do throws(PlanFailure) {
-            return try Planner.plan(
-                profile: profile, candidates: candidates, previous: nil, epoch: Epoch.none.next
-            ).get()
-        } catch {
-            throw RehearsalFailure("\(profile.name) cannot be placed: \(error)")
         }
     }
 }

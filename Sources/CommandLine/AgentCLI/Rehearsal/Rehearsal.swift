@@ -10,18 +10,14 @@ import Profiles
 final class Rehearsal {
     let cluster: RehearsalCluster
     private(set) var report: RehearsalReport
-    private let console: Console
-    /// Whether text may be printed on standard output. With --json it is reserved for the report.
-    private let isTold: Bool
+    /// Nil if standard output is reserved for the report.
+    private let console: Console?
     private let limit: Duration
     private let started = currentInstant()
 
-    init(
-        cluster: RehearsalCluster, console: Console, isTold: Bool, limit: Duration
-    ) {
+    init(cluster: RehearsalCluster, console: Console?, limit: Duration) {
         self.cluster = cluster
         self.console = console
-        self.isTold = isTold
         self.limit = limit
         report = RehearsalReport(profile: cluster.site.profile.name, site: cluster.site)
     }
@@ -29,104 +25,81 @@ final class Rehearsal {
     /// Starts the cluster and checks its answer.
     /// - Returns: whether the answer was correct.
     func run() -> Bool {
-        do throws(RehearsalFailure) {
+        var step = "started"
+        do {
             try cluster.start()
-        } catch {
-            return fail("started", error.reason)
-        }
-        for phase in RehearsalPhase.allCases {
-            guard reach(phase) else { return false }
-            if phase == .elected {
-                do throws(RehearsalFailure) {
-                    for line in try cluster.startWhatIsStopped() { tell("  \(line)") }
-                } catch {
-                    return fail(phase.rawValue, error.reason)
-                }
+            for phase in RehearsalPhase.allCases {
+                step = phase.rawValue
+                try reach(phase)
+                note(step)
+                guard phase == .elected else { continue }
+                for line in try cluster.startWhatIsStopped() { console?.out("  \(line)") }
             }
+            step = "first answer"
+            try checkAnswers(step)
+            report.status = cluster.status()
+        } catch {
+            fail(step, "\(error)")
         }
-        return answer()
+        return report.ok
     }
 
-    private func reach(_ phase: RehearsalPhase) -> Bool {
-        let names = cluster.site.nodes.map(\.name)
+    private func reach(_ phase: RehearsalPhase) throws {
         while true {
             let statuses = cluster.statuses()
-            if phase.isReached(statuses) {
-                note(phase.rawValue)
-                return true
-            }
-            let missing = phase.whatIsMissing(statuses, names: names)
+            if phase.isReached(statuses) { return }
+            let missing = phase.whatIsMissing(statuses, names: cluster.site.nodes.map(\.name))
             if let failed = cluster.failedAgent {
-                return fail(phase.rawValue, "the agent of \(failed.node.name) \(failed.exit)")
+                throw CommandFailure("the agent of \(failed.node.name) \(failed.exit)")
             }
-            if let what = RehearsalPhase.whatIsGivenUp(statuses) {
-                return fail(phase.rawValue, what)
-            }
-            if cluster.isInterrupted { return fail(phase.rawValue, "interrupted") }
+            if let what = RehearsalPhase.whatIsGivenUp(statuses) { throw CommandFailure(what) }
+            if cluster.isInterrupted { throw CommandFailure("interrupted") }
             if elapsed > limit {
-                return fail(
-                    phase.rawValue,
-                    "not within \(counted(limit.components.seconds, "second")): \(missing)\n"
-                        + "  Read the logs above; --timeout DURATION gives it longer, and another "
-                        + "--dir begins anew.")
+                throw CommandFailure(
+                    "not within \(counted(limit.components.seconds, "second")): \(missing)",
+                    whatToDo: "Read the logs above; --timeout DURATION gives it longer, and "
+                        + "another --dir begins anew.")
             }
-            progress("\(phase.rawValue) … \(missing)")
-            _ = cluster.wait(.milliseconds(100))
+            let seconds = decimal(elapsed.inSeconds, digits: 1)
+            console?.redraw("  \(phase.rawValue) … \(missing) (\(seconds) s)")
+            cluster.wait(.milliseconds(100))
         }
     }
 
-    private func answer() -> Bool {
-        let phase = "first answer"
-        do throws(RehearsalFailure) {
-            guard let plan: PlanAnswer = cluster.firstAnswer(ControlPath("/v1/plan")) else {
-                throw RehearsalFailure("no node knows the plan")
-            }
-            let answer = try RehearsalAnswer(site: cluster.site, plan: plan)
-            // One request for each prefill group, as the router uses them in turn.
-            for _ in answer.expected {
-                let text = try answer.ask()
-                report.answer = text
-                guard answer.expected.contains(text) else {
-                    throw RehearsalFailure(
-                        "\(answer.url) said \"\(text)\", and the known answer is "
-                            + answer.expected.map { "\"\($0)\"" }.joined(separator: " or "))
-                }
-                if report.phases.last?.name != phase { note(phase) }
-            }
-            tell("  the answer is the known one: \"\(report.answer ?? "")\"")
-        } catch {
-            return fail(phase, error.reason)
+    private func checkAnswers(_ phase: String) throws {
+        guard let plan: PlanAnswer = cluster.firstAnswer("/v1/plan") else {
+            throw CommandFailure("no node knows the plan")
         }
-        report.status = cluster.firstAnswer(ControlPath("/v1/status"))
-        return true
+        let answer = try RehearsalAnswer(site: cluster.site, plan: plan)
+        // One request for each prefill group, as the router uses them in turn.
+        for index in answer.expected.indices {
+            let text = try answer.ask()
+            report.answer = text
+            guard answer.expected.contains(text) else {
+                throw CommandFailure(
+                    "\(answer.url) said \"\(text)\", and the known answer is "
+                        + answer.expected.map { "\"\($0)\"" }.joined(separator: " or "))
+            }
+            if index == 0 { note(phase) }
+        }
+        console?.out("  the answer is the known one: \"\(report.answer ?? "")\"")
     }
 
-    // MARK: - Telling
+    // MARK: - The report
 
     private var elapsed: Duration { currentInstant() - started }
 
     private func note(_ phase: String) {
         let seconds = elapsed.inSeconds
-        report.reached(phase, after: seconds)
-        progress(nil)
-        tell(RehearsalReport.line(phase, seconds))
+        report.phases.append(.init(name: phase, seconds: seconds))
+        console?.redraw("")
+        console?.out(RehearsalReport.line(phase, seconds))
     }
 
-    private func tell(_ line: String) {
-        if isTold { console.out(line) }
-    }
-
-    /// Updates the progress line. Only a terminal shows it.
-    private func progress(_ text: String?) {
-        guard isTold else { return }
-        let line = text.map { "  \($0) (\(decimal(elapsed.inSeconds, digits: 1)) s)" } ?? ""
-        console.redraw(line)
-    }
-
-    private func fail(_ phase: String, _ reason: String) -> Bool {
-        progress(nil)
+    private func fail(_ phase: String, _ reason: String) {
+        console?.redraw("")
         report.failure = RehearsalReport.Failure(phase: phase, reason: reason)
-        report.status = cluster.firstAnswer(ControlPath("/v1/status"))
+        report.status = cluster.status()
         if let failed = cluster.failedAgent?.node {
             report.logs = [(failed.log, cluster.logTail(of: failed))]
         } else {
@@ -135,7 +108,6 @@ final class Rehearsal {
         if report.logs.isEmpty {
             report.logs = cluster.site.nodes.map { ($0.log, cluster.logTail(of: $0, lines: 5)) }
         }
-        return false
     }
 
     /// At most two shards that do not serve. Their logs explain most.
@@ -149,9 +121,8 @@ final class Rehearsal {
     private func log(of shard: String) -> (source: String, lines: [String])? {
         guard let node = cluster.site.nodes.first else { return nil }
         var text = ""
-        var client = ControlClient(socket: node.socket)
-        client.timeout = .seconds(2)
-        try? client.stream(ControlPath("/v1/logs", ["shard": shard, "lines": "10"])) { text += $0 }
+        let client = cluster.client(of: node)
+        try? client.stream(controlPath("/v1/logs", ["shard": shard, "lines": "10"])) { text += $0 }
         let lines = text.split(separator: "\n").map(String.init)
         return lines.isEmpty ? nil : ("log of \(shard)", lines)
     }

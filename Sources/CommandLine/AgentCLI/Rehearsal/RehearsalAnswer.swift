@@ -18,13 +18,10 @@ struct RehearsalAnswer {
     /// The name of the served model.
     let model: String
 
-    /// - Parameters:
-    ///   - site: the nodes and the profile of the rehearsal.
-    ///   - plan: the answer to `GET /v1/plan`.
     /// - Throws: an error if the plan does not match the profile.
-    init(site: RehearsalSite, plan: PlanAnswer) throws(RehearsalFailure) {
+    init(site: RehearsalSite, plan: PlanAnswer) throws {
         guard let service = plan.servingGroup else {
-            throw RehearsalFailure("the plan has nothing that serves: \(plan.json.compact)")
+            throw CommandFailure("the plan has nothing that serves: \(plan.json.compact)")
         }
         url = service.url + "/v1/completions"
         let worlds = try PlannedWorlds(
@@ -39,27 +36,20 @@ struct RehearsalAnswer {
     /// Requests the completion.
     /// - Returns: the generated text.
     /// - Throws: why there is none.
-    func ask() throws(RehearsalFailure) -> String {
+    func ask() throws -> String {
         let request = HTTPClientRequest.json(
             .post, url,
             [
                 "model": .string(model), "prompt": .string(Self.prompt),
                 "max_tokens": .integer(Int64(Self.tokenCount)), "temperature": 0,
             ])
-        do {
-            let response = try HTTPClient.sendAndWait(request)
-            let document = try JSONValue(parsing: response.body)
-            guard response.status.isSuccess,
-                let text = document["choices"]?[0]?["text"]?.stringValue
-            else {
-                throw RehearsalFailure(
-                    "\(url) answered \(response.status): \(response.bodyText.prefix(300))")
-            }
-            return text
-        } catch let error as RehearsalFailure {
-            throw error
-        } catch {
-            throw RehearsalFailure("\(error)")
+        let response = try HTTPClient.sendAndWait(request)
+        let document = try JSONValue(parsing: response.body)
+        guard response.status.isSuccess, let text = document["choices"]?[0]?["text"]?.stringValue
+        else {
+            throw CommandFailure(
+                "\(url) answered \(response.status): \(response.bodyText.prefix(300))")
         }
+        return text
     }
 }

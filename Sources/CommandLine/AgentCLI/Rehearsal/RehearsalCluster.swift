@@ -36,20 +36,15 @@ final class RehearsalCluster {
         var restart: LoopTimer?
     }
 
-    /// - Throws: the error of the system.
-    init(site: RehearsalSite) throws(RehearsalFailure) {
+    init(site: RehearsalSite) throws {
         self.site = site
-        do throws(UVError) {
-            loop = try Loop()
-            input = try PipeEnds()
-            for signal in [SIGINT, SIGTERM, SIGHUP] {
-                signals.append(
-                    try SignalWatcher(loop, signal: signal) { [unowned self] in
-                        isInterrupted = true
-                    })
-            }
-        } catch {
-            throw RehearsalFailure("\(error)")
+        loop = try Loop()
+        input = try PipeEnds()
+        for signal in [SIGINT, SIGTERM, SIGHUP] {
+            signals.append(
+                try SignalWatcher(loop, signal: signal) { [unowned self] in
+                    isInterrupted = true
+                })
         }
     }
 
@@ -63,18 +58,13 @@ final class RehearsalCluster {
     // MARK: - Life
 
     /// Starts all agents.
-    /// - Throws: the error of the system.
-    func start() throws(RehearsalFailure) {
+    func start() throws {
         for node in site.nodes {
-            do throws(UVError) {
-                agents.append(Agent(node: node, process: try startAgent(of: node)))
-            } catch {
-                throw RehearsalFailure("\(error)")
-            }
+            agents.append(Agent(node: node, process: try startAgent(of: node)))
         }
     }
 
-    private func startAgent(of node: RehearsalSite.Node) throws(UVError) -> ChildProcess {
+    private func startAgent(of node: RehearsalSite.Node) throws -> ChildProcess {
         // Somebody may have removed the directory.
         try site.prepare(node)
         // The full path makes `ps` show which program runs.
@@ -112,11 +102,9 @@ final class RehearsalCluster {
         agents[index].restart = nil
     }
 
-    /// Waits until the condition holds, an agent ends, the time is over, or the user interrupts.
-    /// - Returns: whether the condition holds.
-    func wait(_ limit: Duration, until condition: () -> Bool = { false }) -> Bool {
-        _ = loop.run(within: limit) { condition() || isInterrupted || failedAgent != nil }
-        return condition()
+    /// Waits until an agent ends, the time is over, or the user interrupts.
+    func wait(_ limit: Duration) {
+        _ = loop.run(within: limit) { isInterrupted || failedAgent != nil }
     }
 
     /// The first agent that has ended by itself; nil if all run or will be restarted.
@@ -129,11 +117,13 @@ final class RehearsalCluster {
 
     /// The status from each node; nil for a node that does not answer.
     func statuses() -> [ClusterStatus?] {
-        site.nodes.map { try? client(of: $0).get(ControlPath("/v1/status")) }
+        site.nodes.map { try? client(of: $0).status() }
     }
 
+    func status() -> ClusterStatus? { firstAnswer("/v1/status") }
+
     /// The first answer that any node gives.
-    func firstAnswer<Answer: Decodable>(_ path: ControlPath) -> Answer? {
+    func firstAnswer<Answer: Decodable>(_ path: String) -> Answer? {
         for node in site.nodes {
             if let answer: Answer = try? client(of: node).get(path) { return answer }
         }
@@ -143,8 +133,8 @@ final class RehearsalCluster {
     /// Starts what an operator has stopped in an earlier rehearsal in this directory.
     /// - Returns: messages for people about that; empty if nothing was stopped.
     /// - Throws: why the start failed.
-    func startWhatIsStopped() throws(RehearsalFailure) -> [String] {
-        guard let status: ClusterStatus = firstAnswer(ControlPath("/v1/status")) else { return [] }
+    func startWhatIsStopped() throws -> [String] {
+        guard let status = status() else { return [] }
         let names = status.groups.filter { $0.state == "stopped" }.map(\.name)
         let found: String
         if status.wanted == "stopped" {
@@ -157,25 +147,18 @@ final class RehearsalCluster {
         guard !order("/v1/start") else {
             return ["found \(found) by an earlier run in \(site.directory); started it again"]
         }
-        throw RehearsalFailure(
+        throw CommandFailure(
             "found \(found) by an earlier run in \(site.directory), and no node takes the order to "
                 + "start it; name another --dir, or remove that one")
     }
 
-    /// Orders it of the whole deployment, and tells whether a node takes the order.
+    /// Gives an order for the whole deployment. Returns whether a node accepts it.
     private func order(_ path: String) -> Bool {
-        site.nodes.contains { node in
-            var client = client(of: node)
-            client.orderTimeout = .seconds(5)
-            let answer: OrderAnswer? = try? client.post(ControlPath(path), OrderBody())
-            return answer != nil
-        }
+        site.nodes.contains { (try? client(of: $0).post(path, OrderBody()) as OrderAnswer) != nil }
     }
 
-    private func client(of node: RehearsalSite.Node) -> ControlClient {
-        var client = ControlClient(socket: node.socket)
-        client.timeout = .seconds(2)
-        return client
+    func client(of node: RehearsalSite.Node) -> ControlClient {
+        ControlClient(socket: node.socket, timeout: .seconds(2), orderTimeout: .seconds(5))
     }
 
     // MARK: - End
@@ -257,17 +240,8 @@ struct AgentKills {
 extension ProcessEntry {
     /// Whether the process runs the same program file as this process.
     fileprivate var isThisProgram: Bool {
-        let own = executable(ofLink: "/proc/self/exe")
-        return own != nil && executable(ofLink: "/proc/\(processID)/exe") == own
-    }
-}
-
-/// The target of a link in /proc; nil if it cannot be read.
-private func executable(ofLink path: String) -> String? {
-    withUnsafeTemporaryAllocation(of: CChar.self, capacity: Int(PATH_MAX)) { buffer in
-        guard let base = buffer.baseAddress else { return nil }
-        let count = readlink(path, base, buffer.count)
-        guard count > 0 else { return nil }
-        return String(decoding: buffer[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        var (own, other) = (stat(), stat())
+        return stat("/proc/self/exe", &own) == 0 && stat("/proc/\(processID)/exe", &other) == 0
+            && (own.st_dev, own.st_ino) == (other.st_dev, other.st_ino)
     }
 }

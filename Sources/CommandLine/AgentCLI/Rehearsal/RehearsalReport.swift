@@ -9,7 +9,7 @@ struct RehearsalReport: Encodable {
     let nodes: [String]
     private(set) var ok = true
     /// The reached phases in order, in seconds from the start.
-    private(set) var phases: [Phase] = []
+    var phases: [Phase] = []
     var answer: String?
     /// The phase that was not reached, and why; nil if all were.
     var failure: Failure? {
@@ -37,10 +37,6 @@ struct RehearsalReport: Encodable {
         self.profile = profile
         directory = site.directory
         nodes = site.nodes.map(\.name)
-    }
-
-    mutating func reached(_ phase: String, after seconds: Double) {
-        phases.append(Phase(name: phase, seconds: seconds))
     }
 
     /// For example `  ready         4.31 s`.

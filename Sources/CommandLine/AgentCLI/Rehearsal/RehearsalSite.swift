@@ -3,7 +3,6 @@
 
 import Base
 import EventLoop
-import Glibc
 import Profiles
 
 /// The directory and the nodes of a rehearsal.
@@ -31,18 +30,18 @@ struct RehearsalSite {
 
     /// Chooses the addresses of the nodes. Writes nothing.
     /// - Throws: an error if no addresses are free or the path is too long.
-    init(directory: String, profile: Profile, nodeCount: Int) throws(RehearsalFailure) {
+    init(directory: String, profile: Profile, nodeCount: Int) throws {
         let network = try Self.freeNetwork(for: profile, nodeCount: nodeCount)
         self.directory = directory
         self.profile = profile
         nodes = (1...nodeCount).map { number in
             Node(
                 name: "node-\(number)", address: "127.0.\(network).\(number)",
-                directory: "\(directory)/node-\(number)")
+                directory: "\(directory)/node-\(number)", loop)
         }
         let longest = nodes.map(\.socket.utf8.count).max() ?? 0
         guard longest <= Self.socketPathLimit else {
-            throw RehearsalFailure(
+            throw CommandFailure(
                 "\(directory) is too long: a socket's path has at most \(Self.socketPathLimit) "
                     + "bytes; name a shorter one with --dir")
         }
@@ -50,19 +49,12 @@ struct RehearsalSite {
 
     /// Writes the files with which the nodes start.
     /// - Throws: the error of the system.
-    func prepare() throws(RehearsalFailure) {
-        do throws(UVError) {
-            try Files.makeDirectories(directory, permissions: 0o700)
-            var generator = SystemRandomNumberGenerator()
-            let secret = (0..<64).map { _ in
-                UInt8(ascii: "a") + UInt8.random(in: 0..<26, using: &generator)
-            }
-            try Files.replace(secretFile, with: secret, permissions: 0o600)
-            try Files.replace(profileFile, with: Array(profile.yaml.utf8))
-            for node in nodes { try prepare(node) }
-        } catch {
-            throw RehearsalFailure("\(error)")
-        }
+    func prepare() throws {
+        try Files.makeDirectories(directory, permissions: 0o700)
+        let secret = (0..<64).map { _ in UInt8.random(in: UInt8(ascii: "a")...UInt8(ascii: "z")) }
+        try Files.replace(secretFile, with: secret, permissions: 0o600)
+        try Files.replace(profileFile, with: Array(profile.yaml.utf8))
+        for node in nodes { try prepare(node) }
     }
 
     func prepare(_ node: Node) throws(UVError) {
@@ -107,46 +99,29 @@ struct RehearsalSite {
     // MARK: - Addresses
 
     /// The third byte of a network 127.0.x.y in which all needed ports are free.
-    private static func freeNetwork(
-        for profile: Profile, nodeCount: Int
-    ) throws(RehearsalFailure) -> Int {
-        guard (1...250).contains(nodeCount) else {
-            throw RehearsalFailure("a rehearsal has 1 to 250 nodes, not \(nodeCount)")
-        }
+    private static func freeNetwork(for profile: Profile, nodeCount: Int) throws -> Int {
+        let loop = try Loop()
+        defer { loop.close() }
         let ports = profile.portsOfInterest + [7600, 7601]
         for network in 0...254 {
             let isFree = (1...nodeCount).allSatisfy { number in
-                ports.allSatisfy { isPortFree($0, at: "127.0.\(network).\(number)") }
+                ports.allSatisfy { isPortFree($0, at: "127.0.\(network).\(number)", loop) }
             }
             if isFree { return network }
         }
-        throw RehearsalFailure(
+        throw CommandFailure(
             "no network 127.0.x has the ports \(ports.map(String.init).joined(separator: ", ")) free"
         )
     }
 
     /// Whether a server could bind that port now.
-    private static func isPortFree(_ port: Int, at address: String) -> Bool {
-        let descriptor = socket(AF_INET, streamSocket, 0)
-        guard descriptor >= 0 else { return false }
-        defer { close(descriptor) }
-        var reuse: Int32 = 1
-        setsockopt(
-            descriptor, SOL_SOCKET, SO_REUSEADDR, &reuse, socklen_t(MemoryLayout<Int32>.size))
-        var name = sockaddr_in()
-        name.sin_family = sa_family_t(AF_INET)
-        name.sin_port = in_port_t(UInt16(port)).bigEndian
-        inet_pton(AF_INET, address, &name.sin_addr)
-        return withUnsafePointer(to: &name) { pointer in
-            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                bind(descriptor, $0, socklen_t(MemoryLayout<sockaddr_in>.size)) == 0
-            }
-        }
+    private static func isPortFree(_ port: Int, at address: String, _ loop: Loop) -> Bool {
+        let endpoint = Endpoint(host: address, port: UInt16(port))
+        let listener = try? StreamListener(loop, on: endpoint) { $0.close() }
+        listener?.close()
+        return listener != nil
     }
 }
-
-/// Glibc has the socket types as an enumeration, but `socket` takes a number.
-private let streamSocket = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
 
 extension Profile {
     /// The fixed ports of the deployment. If another program uses one, the rehearsal cannot run.
@@ -157,14 +132,5 @@ extension Profile {
         }
         ports += [store?.port, router?.port].compactMap { $0 }
         return Array(Set(ports)).sorted()
-    }
-}
-
-/// Why a rehearsal cannot continue.
-struct RehearsalFailure: Error, Hashable, Sendable {
-    let reason: String
-
-    init(_ reason: String) {
-        self.reason = reason
     }
 }

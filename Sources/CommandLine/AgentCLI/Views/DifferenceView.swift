@@ -8,12 +8,12 @@ import Planning
 
 struct DifferenceView {
     let answer: DeploymentDifference
-    let colour: Bool
+    var screen = Screen()
 
     var text: String {
         var lines = ["from \(answer.from ?? "nothing") to \(answer.profile)", ""] + summary
         for group in answer.groups { lines += [""] + describe(group) }
-        return lines.map { $0 + "\n" }.joined()
+        return lines.text
     }
 
     private func describe(_ group: DeploymentDifference.Group) -> [String] {
@@ -43,8 +43,8 @@ struct DifferenceView {
             + changes.flatMap { change -> [String] in
                 // A changed value is hard to understand without the option before it.
                 let after = title == "command" ? change.after.map { ["        \($0)"] } : nil
-                return (after ?? []) + change.old.map { styled("      - \($0)", .bad) }
-                    + change.new.map { styled("      + \($0)", .good) }
+                return (after ?? []) + change.old.map { screen.styled("      - \($0)", .bad) }
+                    + change.new.map { screen.styled("      + \($0)", .good) }
             }
     }
 
@@ -79,9 +79,5 @@ struct DifferenceView {
         let staying = answer.groups.filter { $0.change != .ends }.map(\.group)
         let outage = staying.outage(restarting: restarting + with)
         return lines + (outage.map { [$0] } ?? [])
-    }
-
-    private func styled(_ text: String, _ style: Style) -> String {
-        colour ? style.applied(to: text) : text
     }
 }

@@ -9,17 +9,12 @@ import Doctor
 /// A diagnosis as lines of text.
 struct DoctorView {
     let diagnosis: Diagnosis
-    let colour: Bool
-    /// The width of the terminal. Nil if the output is not a terminal.
-    var width: Int? = nil
+    var screen = Screen()
 
     var text: String {
         let findings = Found.merged(diagnosis.findings.map(Found.init))
         let bad = findings.filter { $0.severity > .ok }
-        let parts = [details(bad), failedGroups, [summary(findings)], checks(findings)]
-        return parts.filter { !$0.isEmpty }
-            .map { $0.map { $0 + "\n" }.joined() }
-            .joined(separator: "\n")
+        return paragraphs(details(bad), failedGroups, [summary(findings)], checks(findings))
     }
 
     private func checks(_ findings: [Found]) -> [String] {
@@ -30,10 +25,10 @@ struct DoctorView {
             let bad = own.filter { $0.severity > .info }.count
             let note = bad > 1 ? "\(bad) findings" : own.first { $0.severity == .ok }?.evidence
             table.add(
-                Table.Cell("\(check.number)"), Table.Cell(check.name),
-                Table.Cell(state.rawValue, Style(severity: state)), Table.Cell(note ?? ""))
+                check.number, check.name, Table.Cell(state.rawValue, Style(severity: state)),
+                note ?? "")
         }
-        return table.lines(colour: colour, width: width)
+        return screen.lines(table)
     }
 
     /// The checks examine nodes. Only the logs explain why a group has failed, so these lines refer to `glm-agent why`.
@@ -44,17 +39,12 @@ struct DoctorView {
     }
 
     private func summary(_ findings: [Found]) -> String {
-        let counts = [Severity.error, .warning, .unknown].map { severity in
-            (severity, findings.filter { $0.severity == severity }.count)
+        let words = [Severity.error, .warning, .unknown].compactMap { severity -> String? in
+            let count = findings.count { $0.severity == severity }
+            guard count > 0 else { return nil }
+            return severity == .unknown ? "\(count) not known" : counted(count, severity.rawValue)
         }
-        let words = counts.filter { $0.1 > 0 }.map { severity, count in
-            switch severity {
-            case .error: count == 1 ? "1 error" : "\(count) errors"
-            case .warning: count == 1 ? "1 warning" : "\(count) warnings"
-            default: "\(count) not known"
-            }
-        }
-        return words.isEmpty ? "nothing found" : words.joined(separator: ", ")
+        return words.joined(separator: ", ").or("nothing found")
     }
 
     /// If several checks have the same finding, such as a missing tool, it is shown once.
@@ -73,7 +63,7 @@ struct DoctorView {
     private func lines(_ found: Found, _ checks: [Check]) -> [String] {
         let numbers = checks.map { "\($0.number)" }.joined(separator: ", ")
         let word = found.severity.rawValue
-        let shown = colour ? Style(severity: found.severity).applied(to: word) : word
+        let shown = screen.styled(word, Style(severity: found.severity))
         let place = found.nodes + (found.dies.isEmpty ? [] : [found.dies.shown])
         let whose = place.isEmpty ? "" : place.joined(separator: ", ") + ": "
         let first = "\(shown) [\(numbers)] \(whose)\(found.evidence)"

@@ -8,7 +8,7 @@ import Supervision
 
 /// The result of a drill.
 struct DrillReport: Codable {
-    let drill: String
+    let drill: DrillKind
     let target: String
     let node: String
     let passed: Bool
@@ -52,8 +52,8 @@ struct DrillWatch {
     private var record: RestartRecord?
     private var lostAt: WallTime?
     private var backAt: WallTime?
-    private var isUnseen = false
-    private var trouble = ""
+    /// Why the last poll has failed. Nil if the agent answered.
+    var trouble: String?
     /// Whether the status has shown a problem of the target rank.
     private var wasStopped = false
     /// Since when the status shows no problem of that rank any more.
@@ -73,7 +73,7 @@ struct DrillWatch {
         generations = before.generations
     }
 
-    private var group: String { String(order.target.prefix { $0 != "/" }) }
+    private var group: String { order.group }
     private var rank: Int { Int(order.target.drop { $0 != "/" }.dropFirst()) ?? 0 }
 
     var opening: String {
@@ -81,7 +81,7 @@ struct DrillWatch {
             struck.processes.count > 3
             ? "\(struck.processes.count) processes"
             : "process \(struck.processes.map(String.init).joined(separator: ", "))"
-        return "\(order.what) \(order.target) on \(struck.node): \(told) struck at "
+        return "\(order.what.rawValue) \(order.target) on \(struck.node): \(told) struck at "
             + "\(struck.struckAt)\n"
     }
 
@@ -92,7 +92,7 @@ struct DrillWatch {
         at now: Instant = currentInstant()
     ) {
         self.status = status
-        isUnseen = false
+        trouble = nil
         let before = generations[group] ?? 0
         record = restarts.last { $0.group.name == group && $0.ended.value >= before }
         guard !order.isOfShard else { return lookForThaw(at: now) }
@@ -115,11 +115,6 @@ struct DrillWatch {
         isThawedUnnoticed = goesOnSince.map { now - $0 >= Self.thawedFor } ?? false
     }
 
-    mutating func misses(_ why: String) {
-        isUnseen = true
-        trouble = why
-    }
-
     /// All groups with a new generation, including the target of the drill.
     private var restarted: [String] {
         let now = status.generations
@@ -132,21 +127,24 @@ struct DrillWatch {
 
     // MARK: - Results
 
-    /// The text that is shown while the drill continues.
-    var progress: String {
-        if isUnseen { return "  the agent asked does not answer\n" }
-        guard order.isOfShard else {
-            return
-                "  lost: \(lostAt == nil ? "not noticed yet" : "noticed"); back: \(isBack ? "yes" : "no")\n"
-        }
-        guard record != nil else { return "  not noticed yet\n" }
-        return parts(or: "…").map { $0 + "\n" }.joined()
+    /// The state of the drill in the form that all waiting commands use.
+    var look: Look {
+        Look(pending: result == nil ? [Pending(subject: order.what.rawValue, state: progress)] : [])
     }
 
-    private func parts(or missing: String) -> [String] {
-        RestartRecord.Part.allCases.map { part in
-            let seconds = record?.duration(of: part)?.inSeconds
-            return "  \(part.rawValue.padded(to: 8)) \(seconds.map(Self.text) ?? missing)"
+    private var progress: String {
+        if trouble != nil { return "the agent asked does not answer" }
+        guard order.isOfShard else {
+            return
+                "lost: \(lostAt == nil ? "not noticed yet" : "noticed"); back: \(isBack ? "yes" : "no")"
+        }
+        guard record != nil else { return "not noticed yet" }
+        return parts.map { "\($0.name) \($0.time ?? "…")" }.joined(separator: ", ")
+    }
+
+    private var parts: [(name: String, time: String?)] {
+        RestartRecord.Part.allCases.map {
+            ($0.rawValue, (record?.duration(of: $0)?.inSeconds).map(Self.text))
         }
     }
 
@@ -154,7 +152,7 @@ struct DrillWatch {
 
     /// The result. Nil while the drill continues.
     var result: DrillReport? {
-        guard !isUnseen else { return nil }
+        guard trouble == nil else { return nil }
         if order.isOfShard {
             guard let record else {
                 return isThawedUnnoticed
@@ -165,7 +163,7 @@ struct DrillWatch {
             return report(passed: !isFailed)
         }
         let isOver = lostAt != nil || elapsed > Self.unnoticed
-        guard order.what == "freeze-agent" ? isThawed : isOver else { return nil }
+        guard order.what == .freezeAgent ? isThawed : isOver else { return nil }
         guard isBack, status.ready, lostAt == nil || backAt != nil else { return nil }
         return report(passed: restarted.isEmpty)
     }
@@ -177,9 +175,8 @@ struct DrillWatch {
 
     func givenUp(after limit: Duration) -> DrillReport {
         let why =
-            isUnseen
-            ? trouble
-            : "not whole again after \(limit.nanoseconds / 1_000_000_000) s; `glm-agent status` tells why"
+            trouble
+            ?? "not whole again after \(limit.nanoseconds / 1_000_000_000) s; `glm-agent status` tells why"
         return report(passed: false, why: why)
     }
 
@@ -208,7 +205,7 @@ struct DrillWatch {
         var lines: [String] = []
         if let shard = report.shard {
             let total = record?.total?.inSeconds
-            lines = parts(or: "not known")
+            lines = parts.map { "  \($0.name.padded(to: 8)) \($0.time ?? "not known")" }
             lines += [
                 "  total    \(total.map(Self.text) ?? "not known")",
                 "from the blow to its detection: "
@@ -228,6 +225,6 @@ struct DrillWatch {
             "restarted: \(report.restarted.joined(separator: ", ").or("nothing"))",
             report.passed ? "passed" : "not passed\(report.why.map { ": \($0)" } ?? "")",
         ]
-        return lines.map { $0 + "\n" }.joined()
+        return lines.text
     }
 }

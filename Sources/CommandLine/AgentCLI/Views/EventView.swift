@@ -6,9 +6,6 @@ import ClusterState
 
 /// Formats events one by one. The columns can only become wider, because earlier lines are already printed.
 final class EventView {
-    /// In the text of an event, this comes before the last lines of a log.
-    private static let tailMark = "; its log ends: "
-    private static let tailSeparator = " | "
     private static let tailWidth = 160
     private var placeWidth = 12
 
@@ -18,19 +15,12 @@ final class EventView {
         let place = [event.group.shown + generation, event.node.shown]
             .filter { !$0.isEmpty }.joined(separator: " ")
         placeWidth = max(placeWidth, place.count)
-        let (what, tail) = Self.parts(of: event.text)
         let columns = [
             "\(event.time)", event.kind.rawValue.padded(to: 9), place.padded(to: placeWidth),
-            what.printable,
+            event.text.printable,
         ]
-        let lines = tail.map { "      | " + $0.printable.shortened(to: Self.tailWidth) }
+        let lines = event.logTail.map { "      | " + $0.printable.shortened(to: Self.tailWidth) }
         return ([columns.joined(separator: "  ")] + lines).joined(separator: "\n")
-    }
-
-    private static func parts(of text: String) -> (what: String, tail: [String]) {
-        guard let mark = text.firstRange(of: tailMark) else { return (text, []) }
-        let tail = text[mark.upperBound...].split(separator: tailSeparator).map(String.init)
-        return (String(text[..<mark.lowerBound]), tail)
     }
 }
 

@@ -7,21 +7,12 @@ import Base
 /// An inventory as lines of text.
 struct InventoryView {
     let inventory: NodeInventory
-    /// The same inventory as JSON, in which missing values are easy to find.
-    let document: JSONValue
-    let colour: Bool
-    /// The width of the terminal. Nil if the output is not a terminal.
-    var width: Int? = nil
+    var screen = Screen()
 
     var text: String {
-        let gaps = Self.gaps(in: document)
-        let parts = [
-            [heading], dies, holders, software, host, weights,
-            gaps.isEmpty ? [] : ["NOT KNOWN"] + gaps.map { "  " + $0 },
-        ]
-        return parts.filter { !$0.isEmpty }
-            .map { $0.map { $0 + "\n" }.joined() }
-            .joined(separator: "\n")
+        let gaps = Self.gaps(in: inventory.json).uniqued.map { "  " + $0 }
+        let unknown = gaps.isEmpty ? [] : ["NOT KNOWN"] + gaps
+        return paragraphs([heading], dies, holders, software, host, weights, unknown)
     }
 
     private var heading: String {
@@ -42,19 +33,16 @@ struct InventoryView {
         for die in dies {
             let vnic = die.fabric.vnic.value
             table.add(
-                Table.Cell("\(die.id)"), Table.Cell("\(die.address.card)"),
-                Table.Cell("\(die.address.chip)"), health(of: die),
+                die.id, die.address.card, die.address.chip, health(of: die),
                 Table.Cell(
                     die.memory.map { "\($0.usedMegabytes)" } ?? "?",
                     die.isAtBaseline == false ? .attention : .plain),
-                Table.Cell(die.temperatureCelsius.map(String.init) ?? "?"),
-                Table.Cell(
-                    vnic?.link.description ?? "?", vnic?.link == .up ? .plain : .attention),
-                Table.Cell(vnic?.address ?? ""),
-                Table.Cell(die.fabric.isTLSEnabled.value.map { $0 ? "on" : "off" } ?? "?"),
-                Table.Cell(die.processes.map { "\($0.processID)" }.joined(separator: " ")))
+                die.temperatureCelsius.map(String.init) ?? "?",
+                Table.Cell(vnic?.link.description ?? "?", vnic?.link == .up ? .plain : .attention),
+                vnic?.address ?? "", die.fabric.isTLSEnabled.value.map { $0 ? "on" : "off" } ?? "?",
+                die.processes.map { "\($0.processID)" }.joined(separator: " "))
         }
-        return table.lines(colour: colour, width: width)
+        return screen.lines(table)
     }
 
     private func health(of die: Die) -> Table.Cell {
@@ -67,10 +55,10 @@ struct InventoryView {
         var table = Table("HOLDER#", "NAME", "DEVICE FILES", "COMMAND")
         for holder in holders {
             table.add(
-                Table.Cell("\(holder.processID)"), Table.Cell(holder.name),
-                Table.Cell(holder.devices.joined(separator: " ")), Table.Cell(holder.commandLine))
+                holder.processID, holder.name, holder.devices.joined(separator: " "),
+                holder.commandLine)
         }
-        return table.lines(colour: colour, width: width)
+        return screen.lines(table)
     }
 
     // MARK: - Software and host
@@ -83,26 +71,23 @@ struct InventoryView {
             ("npu-smi", inventory.toolVersion), ("HCCL", software.hccl), ("NNAL", software.nnal),
         ]
         for (name, version) in facts {
-            table.add(Table.Cell(name), Table.Cell(version.value ?? "?"))
+            table.add(name, version.value ?? "?")
         }
         if software.cann.isEmpty { table.add("CANN", "none found") }
         for installation in software.cann {
-            table.add(
-                "CANN", Table.Cell(installation.version.value ?? "?"),
-                Table.Cell(installation.home))
+            table.add("CANN", installation.version.value ?? "?", installation.home)
         }
         for package in software.python.value ?? [] {
-            table.add(Table.Cell(package.name), Table.Cell(package.version ?? "not installed"))
+            table.add(package.name, package.version ?? "not installed")
         }
-        return table.lines(colour: colour, width: width)
+        return screen.lines(table)
     }
 
     private var host: [String] {
         var table = Table("HOST", "")
         for link in inventory.interfaces {
             let state = link.isUp ? "" : " (down)"
-            table.add(
-                Table.Cell(link.name + state), Table.Cell(link.addresses.joined(separator: " ")))
+            table.add(link.name + state, link.addresses.joined(separator: " "))
         }
         let kernel = inventory.kernel
         let firewall = inventory.firewall
@@ -118,12 +103,12 @@ struct InventoryView {
             ("ephemeral ports", kernel.ephemeralPorts.value?.description ?? "?"),
         ]
         for (name, value) in settings where !value.isEmpty {
-            table.add(Table.Cell(name), Table.Cell(value))
+            table.add(name, value)
         }
         for parameter in kernel.parameters {
-            table.add(Table.Cell(parameter.name), Table.Cell(parameter.value ?? "-"))
+            table.add(parameter.name, parameter.value ?? "-")
         }
-        return table.lines(colour: colour, width: width)
+        return screen.lines(table)
     }
 
     private var weights: [String] {
@@ -149,22 +134,11 @@ struct InventoryView {
 
     // MARK: - Missing values
 
-    /// Every missing value with its reason, without duplicates and without values that were not requested.
+    /// Every missing value with its reason, except values that were not requested.
     private static func gaps(in json: JSONValue) -> [String] {
-        var found: [String] = []
-        collectGaps(in: json, into: &found)
-        return found.uniqued
-    }
-
-    private static func collectGaps(in json: JSONValue, into found: inout [String]) {
-        if json["unknown"] != nil, let gap = try? Gap(json: json) {
-            if gap.kind != .notAsked {
-                let remedy = gap.complaint.map { "; \($0.remedy)" } ?? ""
-                found.append(gap.description + remedy)
-            }
-            return
-        }
-        for member in json.objectValue ?? [] { collectGaps(in: member.value, into: &found) }
-        for element in json.arrayValue ?? [] { collectGaps(in: element, into: &found) }
+        guard let members = json.objectValue else { return (json.arrayValue ?? []).flatMap(gaps) }
+        guard let gap = try? Gap(json: json) else { return members.flatMap { gaps(in: $0.value) } }
+        let remedy = gap.complaint.map { "; \($0.remedy)" } ?? ""
+        return gap.kind == .notAsked ? [] : [gap.description + remedy]
     }
 }

@@ -9,9 +9,7 @@ import Supervision
 /// The recorded restarts as lines of text.
 struct RestartsView {
     let answer: RestartsAnswer
-    let colour: Bool
-    /// The width of the terminal. Nil if the output is not a terminal.
-    var width: Int? = nil
+    var screen = Screen()
 
     var text: String {
         guard !answer.restarts.isEmpty else {
@@ -23,11 +21,10 @@ struct RestartsView {
         for restart in answer.restarts {
             let parts = RestartRecord.Part.allCases.map { seconds(restart.duration(of: $0)) }
             table.add(
-                Table.Cell("\(restart.detectedAt)"), Table.Cell(restart.group.name),
-                Table.Cell("\(restart.ended)" + (restart.launched.map { ">\($0)" } ?? "")),
-                Table.Cell(restart.kind.rawValue), Table.Cell(place(of: restart)),
-                Table.Cell(restart.asker), parts[0], parts[1], parts[2], parts[3],
-                seconds(restart.total))
+                restart.detectedAt, restart.group.name,
+                "\(restart.ended)" + (restart.launched.map { ">\($0)" } ?? ""),
+                restart.kind.rawValue, place(of: restart), restart.asker, parts[0], parts[1],
+                parts[2], parts[3], seconds(restart.total))
             table.addNote(restart.why)
         }
         var means = Table("GROUP", "REPAIRS#", "MEAN TIME TO REPAIR#", "ENDED BY")
@@ -35,14 +32,14 @@ struct RestartsView {
             let ends = group.repairs.ends.elements.filter { $0.value > 0 }
                 .map { "\($0.name) \($0.value)" }
             means.add(
-                Table.Cell(group.group.name), Table.Cell("\(group.repairs.count)"),
+                group.group.name, group.repairs.count,
                 seconds(group.repairs.mttrSeconds.map { .seconds($0) }),
-                Table.Cell(ends.joined(separator: ", ")))
+                ends.joined(separator: ", "))
         }
         let lines =
-            table.lines(colour: colour, width: width) + [""]
-            + means.lines(colour: colour, width: width)
-        return lines.map { $0 + "\n" }.joined()
+            screen.lines(table) + [""]
+            + screen.lines(means)
+        return lines.text
     }
 
     /// The place of the first failure, such as `node-2/1 die 3`. Empty if it is unknown.
@@ -51,8 +48,8 @@ struct RestartsView {
             + (restart.die.map { " die \($0)" } ?? "")
     }
 
-    private func seconds(_ duration: Duration?) -> Table.Cell {
-        Table.Cell(duration.map { "\(decimal($0.inSeconds, digits: 1)) s" } ?? "")
+    private func seconds(_ duration: Duration?) -> String {
+        duration.map { "\(decimal($0.inSeconds, digits: 1)) s" } ?? ""
     }
 }
 

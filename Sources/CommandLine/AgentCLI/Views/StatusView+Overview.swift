@@ -8,11 +8,9 @@ extension StatusView {
         let groups = Self.sorted(status.allGroups)
         var table = Table("GROUP", "STATE", "DETAIL")
         for group in groups {
-            table.add(
-                Table.Cell(group.name), .state(of: group),
-                Table.Cell(detail(of: group, or: "")))
+            table.add(group.name, Table.Cell.state(of: group), detail(of: group, or: ""))
         }
-        return groups.isEmpty ? [] : table.lines(colour: colour)
+        return groups.isEmpty ? [] : table.lines(colour: screen.colour)
     }
 
     /// The engine groups, those with the most serious problems first.
@@ -20,8 +18,7 @@ extension StatusView {
 
     /// Groups with equally serious problems keep the order of the plan.
     private static func sorted(_ groups: [ClusterStatus.Group]) -> [ClusterStatus.Group] {
-        let levels = Set(groups.map(level)).sorted()
-        return levels.flatMap { level in groups.filter { self.level($0) == level } }
+        groups.sorted { level($0) < level($1) }
     }
 
     /// The urgency of a group's state. 0 is the most urgent.
@@ -39,7 +36,7 @@ extension StatusView {
 
     /// Cuts a line to the width of the terminal.
     func cut(_ line: String) -> String {
-        guard let width, line.columns > width else { return line }
+        guard let width = screen.width, line.columns > width else { return line }
         return (line.wrapped(to: width - 2).first ?? "") + " …"
     }
 }

@@ -10,9 +10,9 @@ extension StatusView {
     /// Whether the cluster answers requests, even if it has other problems.
     var serving: String {
         switch status.serving {
-        case true?: styled("yes", .good)
-        case false?: "\(styled("no", .bad)) (\(silent(where: false)))"
-        case nil: "\(styled("unknown", .attention)) (\(silent(where: nil)))"
+        case true?: screen.styled("yes", .good)
+        case false?: "\(screen.styled("no", .bad)) (\(silent(where: false)))"
+        case nil: "\(screen.styled("unknown", .attention)) (\(silent(where: nil)))"
         }
     }
 
@@ -39,27 +39,27 @@ extension StatusView {
     /// The time of the next launch, if there is one, and the current problem or the address of the group.
     func detail(of group: ClusterStatus.Group, or place: String) -> String {
         let why = group.why.or(place)
-        guard let next = Self.text(ofLaunch: group.standing.nextLaunch, now: now) else {
+        guard let next = screen.text(ofLaunch: group.standing.nextLaunch) else {
             return why
         }
         return "next launch \(next): \(why)"
     }
+}
 
+extension Screen {
     /// For example `in 4 s`. Nil if no launch is scheduled.
-    static func text(ofLaunch time: WallTime?, now: WallTime) -> String? {
+    func text(ofLaunch time: WallTime?) -> String? {
         time.map { $0 > now ? "in \(shortDuration($0 - now))" : "now" }
     }
 
     /// The last end of a group, if it came after the last failure and had another reason: a restart of the transfer
     /// store, a changed plan, or an operator's order.
-    static func text(
-        of restart: RestartRecord?, after failure: ClusterStatus.Failure?, now: WallTime
-    ) -> String? {
-        guard let restart, [.dependency, .planChanged].contains(restart.kind),
+    func text(of restart: RestartRecord?, after failure: ClusterStatus.Failure?) -> String? {
+        guard let restart, [.dependency, .planChanged, .byOperator].contains(restart.kind),
             failure.map({ restart.ended.value > $0.generation }) ?? true
         else { return nil }
         return "last restart: generation \(restart.ended), \(restart.why), "
-            + "\(ageText(of: restart.detectedAt, now: now)) ago; no failure of its own"
+            + "\(age(of: restart.detectedAt)) ago; no failure of its own"
     }
 }
 

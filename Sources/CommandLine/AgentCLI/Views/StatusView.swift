@@ -10,17 +10,13 @@ import Node
 /// A status as lines of text.
 struct StatusView {
     let status: ClusterStatus
-    /// The current time, from which ages are calculated.
-    let now: WallTime
-    let colour: Bool
-    /// The width of the terminal. Nil if the output is not a terminal.
-    var width: Int? = nil
+    var screen = Screen()
     /// Whether to leave out past failures of groups that serve again.
     var isBrief = false
 
     /// The most important part comes first, because a live view cuts the text at the height of the terminal.
     var text: String {
-        joined([summary, reasons, table(of: status.groups), router, members, notes])
+        paragraphs(summary, reasons, table(of: status.groups), router, members, notes)
     }
 
     /// The text for small terminals: one line per group, those with the most serious problems first, and then the
@@ -28,16 +24,8 @@ struct StatusView {
     var sortedText: String {
         // Lines that are cut here appear in full below.
         let reasons = status.reasons.isEmpty ? [] : reasonList
-        return joined(
-            [
-                (summary + overview).map(cut), reasons, table(of: sortedGroups), router, members,
-                notes,
-            ])
-    }
-
-    private func joined(_ parts: [[String]]) -> String {
-        parts.filter { !$0.isEmpty }
-            .map { $0.map { $0 + "\n" }.joined() }.joined(separator: "\n")
+        let head = (summary + overview).map(cut)
+        return paragraphs(head, reasons, table(of: sortedGroups), router, members, notes)
     }
 
     // MARK: - Parts
@@ -48,7 +36,7 @@ struct StatusView {
                 "cluster",
                 "\(status.cluster) (asked \(status.node), version \(status.version))"
             ),
-            ("leader", (status.leader ?? styled("none", .bad)) + ", term \(status.term)"),
+            ("leader", (status.leader ?? screen.styled("none", .bad)) + ", term \(status.term)"),
             ("quorum", quorum),
             ("profile", profile),
             ("as of", age),
@@ -60,15 +48,15 @@ struct StatusView {
 
     /// Whether the cluster is ready. If not, the most important reason follows. The complete list of reasons is below.
     private var ready: String {
-        if status.ready { return styled("yes", .good) }
-        return styled("no", .bad) + (status.reasons.first.map { " (\($0.printable))" } ?? "")
+        if status.ready { return screen.styled("yes", .good) }
+        return screen.styled("no", .bad) + (status.reasons.first.map { " (\($0.printable))" } ?? "")
     }
 
     private var quorum: String {
         let quorum = status.quorum
-        if let why = quorum.why { return "\(styled("no", .bad)) (\(why.printable))" }
+        if let why = quorum.why { return "\(screen.styled("no", .bad)) (\(why.printable))" }
         let missing = quorum.missing.joined(separator: ", ")
-        return (quorum.ok ? "yes" : styled("no", .bad))
+        return (quorum.ok ? "yes" : screen.styled("no", .bad))
             + " (\(quorum.have) of \(quorum.voters) voters here, \(quorum.need) needed"
             + (missing.isEmpty ? "" : "; missing: \(missing)") + ")"
     }
@@ -80,41 +68,43 @@ struct StatusView {
 
     private var age: String {
         guard let seconds = status.ageSeconds else {
-            return styled("never: the leader has not been heard yet", .attention)
+            return screen.styled("never: the leader has not been heard yet", .attention)
         }
-        let text = seconds < 10 ? "\(decimal(seconds, digits: 1)) s ago" : "\(ago(seconds)) ago"
-        return seconds < 10 ? text : styled(text, .attention)
+        let text =
+            seconds < 10
+            ? "\(decimal(seconds, digits: 1)) s ago" : "\(shortDuration(.seconds(seconds))) ago"
+        return seconds < 10 ? text : screen.styled(text, .attention)
     }
 
     private var members: [String] {
         var table = Table("NODE", "ADDRESS", "STATE", "SINCE")
         for member in status.members {
             table.add(
-                Table.Cell(member.node), Table.Cell(member.address), .member(member),
-                Table.Cell(ageText(of: member.since, now: now)))
+                member.node, member.address, Table.Cell.member(member), screen.age(of: member.since)
+            )
         }
-        return [styled("MEMBERS", .heading)] + table.lines(colour: colour, width: width)
+        return [screen.styled("MEMBERS", .heading)] + screen.lines(table)
     }
 
     private func table(of groups: [ClusterStatus.Group]) -> [String] {
-        guard !groups.isEmpty else { return [styled("GROUPS", .heading), "  none planned yet"] }
+        guard !groups.isEmpty else {
+            return [screen.styled("GROUPS", .heading), "  none planned yet"]
+        }
         var table = Table(
             "GROUP", "RANK#", "NODE", "STATE", "GEN#", "PID#", "RESTARTS#", "SINCE", "DETAIL")
         for group in groups {
             table.add(
-                Table.Cell(group.name), "", "", .state(of: group),
-                Table.Cell("\(group.generation)"), "", Table.Cell("\(group.restarts)"),
-                "", Table.Cell(detail(of: group, or: place(of: group))))
+                group.name, "", "", Table.Cell.state(of: group), group.generation, "",
+                group.restarts, "", detail(of: group, or: place(of: group)))
             for note in obstacles(of: group) + past(of: group) { table.addNote(note) }
             for rank in group.ranks {
                 table.add(
-                    "", Table.Cell("\(rank.rank)"), Table.Cell(rank.node), .state(rank.state), "",
-                    Table.Cell(rank.pid.shown), Table.Cell("\(rank.restarts)"),
-                    Table.Cell(ageText(of: rank.since, now: now)),
-                    Table.Cell(rank.progress.map { "loads: \($0.text)" } ?? rank.why))
+                    "", rank.rank, rank.node, Table.Cell.state(rank.state), "", rank.pid,
+                    rank.restarts, screen.age(of: rank.since),
+                    rank.progress.map { "loads: \($0.text)" } ?? rank.why)
             }
         }
-        return [styled("GROUPS", .heading)] + table.lines(colour: colour, width: width)
+        return [screen.styled("GROUPS", .heading)] + screen.lines(table)
     }
 
     /// The address of a group or router that serves. Others have no address here, so that nobody tries to use it.
@@ -142,7 +132,9 @@ struct StatusView {
 
     private func past(of group: ClusterStatus.Group) -> [String] {
         if isBrief, group.state == "ready" { return [] }
-        let restart = Self.text(of: group.lastRestart, after: group.lastFailure, now: now)
+        // An operator knows of an own order, so only `why` shows it.
+        let unordered = group.lastRestart?.kind == .byOperator ? nil : group.lastRestart
+        let restart = screen.text(of: unordered, after: group.lastFailure)
         return lastFailure(of: group) + [restart, repairText(of: group)].compactMap { $0 }
     }
 
@@ -152,7 +144,7 @@ struct StatusView {
         guard let failure = group.lastFailure else { return [] }
         let head =
             "last failure: generation \(failure.generation), \(failure.why), "
-            + "\(ageText(of: failure.time, now: now)) ago"
+            + "\(screen.age(of: failure.time)) ago"
         guard let told = failure.diagnosis, told.kind != FailureKind.ended.id else {
             let last = failure.logTail.last
             return [head] + (last.map { ["its log ends: \($0.shortened(to: 160))"] } ?? [])
@@ -164,32 +156,22 @@ struct StatusView {
         guard let router = status.router, let group = status.allGroups.last else { return [] }
         var table = Table("NODE", "STATE", "GEN#", "PID#", "RESTARTS#", "SINCE", "DETAIL")
         table.add(
-            Table.Cell(router.node), .state(of: group), Table.Cell("\(router.generation)"),
-            Table.Cell(router.pid.shown), Table.Cell("\(router.restarts)"),
-            Table.Cell(ageText(of: router.since, now: now)),
-            Table.Cell(detail(of: group, or: place(of: group))))
+            router.node, Table.Cell.state(of: group), router.generation, router.pid,
+            router.restarts, screen.age(of: router.since), detail(of: group, or: place(of: group)))
         for note in past(of: group) { table.addNote(note) }
-        return [styled("ROUTER", .heading)] + table.lines(colour: colour, width: width)
+        return [screen.styled("ROUTER", .heading)] + screen.lines(table)
     }
 
     private var reasons: [String] { status.reasons.count > 1 ? reasonList : [] }
 
     private var reasonList: [String] {
-        [styled("NOT READY BECAUSE", .heading)]
+        [screen.styled("NOT READY BECAUSE", .heading)]
             + status.reasons.map { "  \($0.printable)" }
     }
 
     private var notes: [String] {
         guard !status.notes.isEmpty else { return [] }
-        return [styled("NOTES", .heading)] + status.notes.map { "  \($0.printable)" }
-    }
-
-    func styled(_ text: String, _ style: Style) -> String {
-        colour ? style.applied(to: text) : text
-    }
-
-    private func ago(_ seconds: Double) -> String {
-        shortDuration(.milliseconds(Int64(seconds * 1000)))
+        return [screen.styled("NOTES", .heading)] + status.notes.map { "  \($0.printable)" }
     }
 }
 

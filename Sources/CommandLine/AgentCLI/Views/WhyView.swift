@@ -10,21 +10,17 @@ import Node
 /// The answer as lines of text.
 struct WhyView {
     let answer: WhyAnswer
-    /// The current time, from which ages are calculated.
-    let now: WallTime
-    let colour: Bool
-    /// The width of the terminal. Nil if the output is not a terminal.
-    var width: Int? = nil
+    var screen = Screen()
 
     var text: String {
-        (state + ranks + restart + failure + others).map { $0 + "\n" }.joined()
+        (state + ranks + restart + failure + others).text
     }
 
     private var state: [String] {
         let why = answer.why.printable
         let head = "\(answer.group) is \(answer.state) (generation \(answer.generation))"
         guard let waits = answer.waitsFor else { return [head + (why.isEmpty ? "" : ": \(why)")] }
-        let next = StatusView.text(ofLaunch: answer.nextLaunch, now: now)
+        let next = screen.text(ofLaunch: answer.nextLaunch)
         return [
             head,
             "\(answer.state == "backoff" ? "It pauses after" : "It waits:") \(waits.printable)",
@@ -38,7 +34,8 @@ struct WhyView {
 
     /// The last restart, unless a failure of the group caused it. Failures are shown below.
     private var restart: [String] {
-        StatusView.text(of: answer.lastRestart, after: answer.lastFailure, now: now)
+        guard answer.state != "stopped" else { return [] }
+        return screen.text(of: answer.lastRestart, after: answer.lastFailure)
             .map { ["", $0] } ?? []
     }
 
@@ -47,7 +44,7 @@ struct WhyView {
             return ["", "No generation of it has failed, as far as is remembered."]
         }
         let head =
-            "Generation \(failure.generation) ended \(ageText(of: failure.time, now: now)) ago: "
+            "Generation \(failure.generation) ended \(screen.age(of: failure.time)) ago: "
             + failure.why.printable
         guard isPresent else {
             return ["", "Its last failure is over, and not the reason. \(head)"]
@@ -61,7 +58,7 @@ struct WhyView {
         let line = told.line == failure.why ? [] : [quoted(told.line)]
         return [
             "", head,
-            "What failed first: \(place(told)): \(styled(told.title, .bad)) (\(told.kind))",
+            "What failed first: \(place(told)): \(screen.styled(told.title, .bad)) (\(told.kind))",
         ]
             + line + doubts(told) + (isUnexplained ? lastLines(of: failure) : [])
             + ["It usually means: \(told.meaning).", "What to do: \(told.remedy)."]
@@ -70,12 +67,14 @@ struct WhyView {
     /// Whether the last failure explains the current state of the group, or its last restart if it serves. A failure is
     /// outdated if the group has served since or has ended for another reason.
     private var isPresent: Bool {
+        guard let failed = answer.lastFailure?.generation else { return false }
+        let hasEndedSince =
+            answer.generation > failed + 1 || answer.lastRestart?.ended.value ?? 0 > failed
         switch answer.state {
-        case "ready", "backoff", "failed": return true
+        case "backoff", "failed": return true
         case "degraded", "stopped": return false
-        default:
-            guard let restart = answer.lastRestart else { return true }
-            return restart.readyAt == nil && restart.ended.value == answer.lastFailure?.generation
+        case "ready": return !hasEndedSince
+        default: return !hasEndedSince && answer.lastRestart?.readyAt == nil
         }
     }
 
@@ -110,27 +109,19 @@ struct WhyView {
         var table = Table("RANK#", "NODE", "AFTER#", "WHAT")
         for other in others {
             table.add(
-                Table.Cell("\(other.rank)"), Table.Cell(other.node.name),
-                Table.Cell(offset(other.afterMs)),
-                Table.Cell((other.role == .consequence ? "consequence: " : "") + other.title))
+                other.rank, other.node.name, offset(other.afterMs),
+                (other.role == .consequence ? "consequence: " : "") + other.title)
             // The line is not shortened, because the important part is often at its end.
             if !other.line.isEmpty { table.addNote("| \(other.line)") }
         }
-        return ["", styled("WHAT THE OTHER RANKS SAID", .heading)]
-            + table.lines(colour: colour, width: width)
+        return ["", screen.styled("WHAT THE OTHER RANKS SAID", .heading)]
+            + screen.lines(table)
     }
 
     /// The time after the first failure, such as `+0.250 s`.
     private func offset(_ milliseconds: Int64) -> String {
-        let size = milliseconds.magnitude
-        let digits = String(size % 1000)
-        let padding = String(repeating: "0", count: 3 - digits.count)
-        return "\(milliseconds < 0 ? "-" : "+")\(size / 1000).\(padding)\(digits) s"
+        "\(milliseconds < 0 ? "" : "+")\(decimal(Double(milliseconds) / 1000, digits: 3)) s"
     }
 
     private func quoted(_ line: String) -> String { "  | \(line.printable)" }
-
-    private func styled(_ text: String, _ style: Style) -> String {
-        colour ? style.applied(to: text) : text
-    }
 }

@@ -7,19 +7,8 @@ import Node
 struct DrainedGoal: Goal {
     let node: String
     let isForced: Bool
-    /// The groups that had a rank on the node.
-    private let affected: [String]
-    /// The generation of every group before the drain. If it has increased, the drain has restarted that group too.
-    private let generations: [String: UInt64]
-    private let wasServing: Bool
-
-    init(node: String, isForced: Bool, before: ClusterStatus) {
-        self.node = node
-        self.isForced = isForced
-        wasServing = before.serving ?? false
-        affected = before.allGroups.filter { $0.holdsRank(on: node) }.map(\.name)
-        generations = before.generations
-    }
+    /// The status before the drain.
+    let before: ClusterStatus
 
     func look(at status: ClusterStatus) -> Look {
         let cordon = status.members.first { $0.node == node }?.cordon
@@ -27,12 +16,9 @@ struct DrainedGoal: Goal {
             done: "done: \(node) is empty; to use it again: "
                 + "glm-agent uncordon \(node)")
         if cordon == nil || cordon == "cordoned" {
+            let why = "somebody has ended the drain of \(node): `glm-agent events` shows when"
             look.pending = [
-                Pending(
-                    subject: node, state: "is no longer drained",
-                    obstacle: .lasting(
-                        "somebody has ended the drain of \(node): `glm-agent events` shows when"
-                    ))
+                Pending(subject: node, state: "is no longer drained", obstacle: .lasting(why))
             ]
             return look
         }
@@ -43,7 +29,7 @@ struct DrainedGoal: Goal {
         }
         look.pending += groups(of: status).filter { !isSettled($0) }
             .flatMap { ServingGoal(group: $0.name).look(at: status).pending }
-        let serves = isForced || !wasServing || status.serving == true
+        let serves = isForced || before.serving != true || status.serving == true
         if look.pending.isEmpty, !serves {
             look.pending = [Pending(subject: "the router", state: "does not serve yet")]
         }
@@ -60,9 +46,11 @@ struct DrainedGoal: Goal {
         }
     }
 
-    /// The groups that the drain affects.
+    /// The groups that had a rank on the node, and those that have restarted since.
     private func groups(of status: ClusterStatus) -> [ClusterStatus.Group] {
-        status.allGroups.filter {
+        let affected = before.allGroups.filter { $0.holdsRank(on: node) }.map(\.name)
+        let generations = before.generations
+        return status.allGroups.filter {
             affected.contains($0.name) || $0.generation != generations[$0.name]
         }
     }
@@ -73,6 +61,12 @@ struct DrainedGoal: Goal {
             || (isForced && group.state == "waiting" && group.holdsRank(on: node))
     }
 
+    private struct Report: Encodable {
+        let node: String
+        let drained: Bool
+        let groups: [GroupReport]
+    }
+
     private struct GroupReport: Codable {
         let group: String
         let state: String
@@ -80,15 +74,12 @@ struct DrainedGoal: Goal {
         let restart: RestartRecord?
     }
 
-    func report(of status: ClusterStatus) -> [JSONValue.Member] {
+    func report(of status: ClusterStatus) -> (any Encodable)? {
         let groups = groups(of: status).map {
             GroupReport(
                 group: $0.name, state: $0.state, generation: $0.generation, restart: $0.lastRestart)
         }
-        return [
-            .init("node", node.json), .init("drained", look(at: status).pending.isEmpty.json),
-            .init("groups", groups.json),
-        ]
+        return Report(node: node, drained: look(at: status).pending.isEmpty, groups: groups)
     }
 }
 

@@ -96,6 +96,11 @@ struct Follower {
 
     // MARK: - Telling
 
+    /// A pending item for output without a terminal. The line is not updated, so it has a time and not an age.
+    func logLine(of pending: Pending) -> String {
+        "  \(pending.subject): \(pending.state), since \(firstSeen[pending.withoutNumbers].shown)"
+    }
+
     /// All pending items with their ages, for a terminal.
     func lines(at wall: WallTime) -> [String] {
         look.pending.map { pending in

@@ -9,11 +9,11 @@ protocol Goal {
     /// Returns what is pending according to this status.
     func look(at status: ClusterStatus) -> Look
     /// Additional members for the JSON output.
-    func report(of status: ClusterStatus) -> [JSONValue.Member]
+    func report(of status: ClusterStatus) -> (any Encodable)?
 }
 
 extension Goal {
-    func report(of status: ClusterStatus) -> [JSONValue.Member] { [] }
+    func report(of status: ClusterStatus) -> (any Encodable)? { nil }
 }
 
 /// The state of a goal according to one status.

@@ -29,7 +29,8 @@ struct RolloutGoal: Goal {
         return look
     }
 
-    func report(of status: ClusterStatus) -> [JSONValue.Member] {
-        [.init("rollout", status.rollout.json)]
+    func report(of status: ClusterStatus) -> (any Encodable)? {
+        struct Report: Encodable { let rollout: ClusterStatus.Rollout? }
+        return Report(rollout: status.rollout)
     }
 }

@@ -2,7 +2,6 @@
 
 import Base
 import Node
-import Supervision
 
 struct ServingGoal: Goal {
     /// The group; nil for all groups of the profile.
@@ -59,7 +58,7 @@ struct ServingGoal: Goal {
                 rank.progress.map { "\(rank.node): \($0.text)" }
             }.joined(separator: ", "),
             since: ranks.compactMap(\.since).max(),
-            obstacle: why.contains(GroupDecision.needsSomebody)
+            obstacle: group.standing.needsOperator
                 ? .lasting("\(name) waits \(why)\n  `glm-agent doctor` shows what to do.")
                 : missingNode(of: group, status))
     }
