@@ -39,15 +39,15 @@ import Testing
     @Test(arguments: visible.map(\.name))
     func `every example can be parsed`(name: String) throws {
         let spec = try #require(ArgumentParser.glmAgent.command(named: name))
-        for example in spec.examples {
-            let words = example.line.split(separator: " ").map(String.init)
-            let start = try #require(words.firstIndex(of: "glm-agent"), "\(example.line)")
+        for (line, _) in spec.examples {
+            let words = line.split(separator: " ").map(String.init)
+            let start = try #require(words.firstIndex(of: "glm-agent"), "\(line)")
             let end = words[start...].firstIndex { $0.hasSuffix(";") || ["|", ">"].contains($0) }
             let arguments = words[(start + 1)...].prefix(upTo: end.map { $0 + 1 } ?? words.count)
                 .filter { !["|", ">"].contains($0) }
                 .map { $0.hasSuffix(";") ? String($0.dropLast()) : $0 }
             let parsed = try ArgumentParser.glmAgent.parse(Array(arguments))
-            #expect(parsed.command.name == name, "\(example.line)")
+            #expect(parsed.command.name == name, "\(line)")
         }
     }
 

@@ -153,6 +153,27 @@ struct ControlClientTests {
         #expect(path == "/v1/logs?shard=a-0%2F1%20%26%C3%A9&lines=")
     }
 
+    @Test func `apply refuses a misspelt engine argument before it asks the agent`() throws {
+        let directory = try TemporaryDirectory()
+        let file = try directory.write(
+            "agent.yaml",
+            """
+            cluster: glm
+            nodes: [10.0.0.1, 10.0.0.2, 10.0.0.3, 10.0.0.4]
+            secret_file: secret
+            engine: rehearsal
+            profile: \(rehearsedByDefault)
+            model_path: /data/glm
+            overrides:
+              roles: {decode: {arguments: {--mem-fraction-statik: 0.8}}}
+
+            """)
+        let (code, printed) = runLine("apply \(file) --yes --socket /nonexistent/agent.sock")
+        #expect(
+            code == .usage && printed.complaints.contains("--mem-fraction-static"),
+            "\(printed.complaints)")
+    }
+
     // MARK: - Logs
 
     @Test func `after a lost connection a log continues with the lines not shown yet`() {

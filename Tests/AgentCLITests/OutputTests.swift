@@ -140,6 +140,6 @@ import Testing
 
     @Test func `special characters in the query of an API path are escaped`() {
         let path = controlPath("/v1/logs", ["shard": "prefill-0/1 & more", "lines": "5"])
-        #expect(path.text == "/v1/logs?shard=prefill-0%2F1%20%26%20more&lines=5")
+        #expect(path == "/v1/logs?shard=prefill-0%2F1%20%26%20more&lines=5")
     }
 }

@@ -6,7 +6,7 @@ import Consensus
 import ControlAPI
 import EventLoop
 import HTTP
-import Node
+@testable import Node
 import Planning
 import Supervision
 import Testing

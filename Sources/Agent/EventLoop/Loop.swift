@@ -72,10 +72,12 @@ public final class Loop {
     /// The current time of the monotonic clock.
     public var now: Instant { Self.now }
 
-    static var now: Instant { Instant(nanoseconds: Int64(uv_hrtime())) }
+    public static var now: Instant { Instant(nanoseconds: Int64(uv_hrtime())) }
 
     /// The wall clock. Use it only in output for people and in ledgers.
-    public var wallTime: WallTime {
+    public var wallTime: WallTime { Self.wallTime }
+
+    public static var wallTime: WallTime {
         var time = uv_timeval64_t()
         uv_gettimeofday(&time)
         return WallTime(

@@ -61,17 +61,6 @@ struct PositionalSpec: Hashable, Sendable {
     }
 }
 
-/// An example command line with its purpose.
-struct Example: Hashable, Sendable {
-    let line: String
-    let purpose: String
-
-    init(_ line: String, _ purpose: String) {
-        self.line = line
-        self.purpose = purpose
-    }
-}
-
 /// One command of the program.
 struct CommandSpec: Sendable {
     /// One word, or two for related commands: `status`, `profiles show`.
@@ -86,7 +75,8 @@ struct CommandSpec: Sendable {
     var canFail = true
     /// The exit codes that do not follow from the options.
     var ownExitCodes: [ExitCode] = []
-    var examples: [Example] = []
+    /// Command lines, each with its purpose.
+    var examples: KeyValuePairs<String, String> = [:]
     /// Whether the help hides the command, because only the program itself runs it.
     var isHidden = false
     /// Whether all arguments are passed on unchanged to another program.

@@ -38,9 +38,7 @@ extension CommandSpec {
         text += section("Exit codes", exitCodes.map { (String($0.rawValue), $0.meaning) })
         if !examples.isEmpty {
             text += "\nExamples:\n"
-            for example in examples {
-                text += "  \(example.line)\n      \(example.purpose)\n"
-            }
+            for (line, purpose) in examples { text += "  \(line)\n      \(purpose)\n" }
         }
         return text
     }

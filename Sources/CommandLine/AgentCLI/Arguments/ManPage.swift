@@ -56,16 +56,16 @@ extension ArgumentParser {
     }
 
     /// The steps from a new node to the diagnosis of a failed group.
-    private static let firstSteps = [
-        Example("glm-agent help agent.yaml > \(defaultConfiguration)", "Begin a configuration"),
-        Example("glm-agent check", "Check this file"),
-        Example("systemctl enable --now glm-agent", "Start the agent, on every node"),
-        Example("glm-agent status --watch", "See whether everything serves"),
-        Example("glm-agent why decode-0", "See why a group has failed, and what to do"),
+    private static let firstSteps: KeyValuePairs = [
+        "glm-agent help agent.yaml > \(defaultConfiguration)": "Begin a configuration",
+        "glm-agent check": "Check this file",
+        "systemctl enable --now glm-agent": "Start the agent, on every node",
+        "glm-agent status --watch": "See whether everything serves",
+        "glm-agent why decode-0": "See why a group has failed, and what to do",
     ]
 
-    private func manual(of example: Example) -> String {
-        ".PP\n\(example.purpose.roffEscaped):\n.nf\n\(example.line.roffEscaped)\n.fi\n"
+    private func manual(of example: (key: String, value: String)) -> String {
+        ".PP\n\(example.value.roffEscaped):\n.nf\n\(example.key.roffEscaped)\n.fi\n"
     }
 
     private func manual(of part: ConfigurationReference.Part) -> String {

@@ -61,10 +61,7 @@ struct BenchmarkLoad: Encodable, Hashable, Sendable {
     }
 
     /// A smaller load of the same form.
-    /// - Parameters:
-    ///   - requests: the number of requests; nil keeps it.
-    ///   - divisor: divides all lengths. The shortest length is one token.
-    /// - Returns: the load to send.
+    /// Nil keeps the number of requests. The shortest length is one token.
     func scaled(requests: Int?, lengthsBy divisor: Int) -> BenchmarkLoad {
         var load = self
         load.requestCount = requests ?? requestCount

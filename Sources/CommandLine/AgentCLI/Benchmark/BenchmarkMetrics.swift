@@ -18,9 +18,7 @@ struct BenchmarkMetrics: Hashable, Sendable {
     let betweenTokens: LatencySummary?
     let wholeRequest: LatencySummary?
 
-    /// - Parameters:
-    ///   - records: the completely answered requests.
-    ///   - duration: from the start of the first request to the end of the last.
+    /// `duration` lasts from the start of the first request to the end of the last.
     init(_ records: [RequestRecord], duration: Duration) {
         completed = records.count
         durationSeconds = duration.inSeconds

@@ -11,10 +11,7 @@ enum BenchmarkVerdict: Hashable, Sendable {
     case missed(measured: Double, target: Double)
     case notJudged(String)
 
-    /// - Parameters:
-    ///   - measured: the time per output token.
-    ///   - profile: the profile with the target.
-    ///   - objection: why the result must not be compared with the target; nil if it may.
+    /// `objection` says why the measured TPOT must not be compared with the target; nil if it may.
     init(_ measured: LatencySummary?, of profile: Profile, objection: String?) {
         guard let target = profile.published?.targetMilliseconds else {
             self = .notJudged(objection ?? "the profile has no published target")

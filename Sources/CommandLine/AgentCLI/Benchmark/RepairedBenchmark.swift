@@ -32,10 +32,7 @@ struct RepairedBenchmark {
     /// Problems that may still prevent the run.
     private(set) var warnings: [String] = []
 
-    /// - Parameters:
-    ///   - profile: a profile with a benchmark.
-    ///   - options: the changes from the command line.
-    ///   - resultFile: the file for bench_serving's result; nil for none.
+    /// The profile must have a benchmark. bench_serving writes its result to `resultFile`, if one is given.
     init(_ profile: Profile, _ options: BenchmarkOptions, resultFile: String?) {
         self.profile = profile
         repairInterpreter()

@@ -27,11 +27,10 @@ extension CommandSpec {
             .socket, .profileFile, .requests, .scale, .dataset, .model, .dryRun, .json,
         ], positionals: [.profile], ownExitCodes: [.notReady, .targetMissed],
         examples: [
-            Example("glm-agent bench", "run the benchmark of the running profile"),
-            Example("glm-agent bench --requests 8 --json", "a short benchmark for a script"),
-            Example(
-                "glm-agent bench \(rehearsedByDefault) --dry-run --model /data/glm-5.1",
-                "print the command, without an agent"),
+            "glm-agent bench": "run the benchmark of the running profile",
+            "glm-agent bench --requests 8 --json": "a short benchmark for a script",
+            "glm-agent bench \(rehearsedByDefault) --dry-run --model /data/glm-5.1":
+                "print the command, without an agent",
         ])
 }
 

@@ -25,8 +25,8 @@ extension CommandSpec {
             """,
         options: [.config, .withInput], ownExitCodes: [.stateDirectory, .twin],
         examples: [
-            Example("glm-agent run", "use \(defaultConfiguration)"),
-            Example("glm-agent run --config ./agent.yaml", "use another file"),
+            "glm-agent run": "use \(defaultConfiguration)",
+            "glm-agent run --config ./agent.yaml": "use another file",
         ])
 
     static let check = CommandSpec(
@@ -39,8 +39,8 @@ extension CommandSpec {
             """,
         options: [.config, .json], canFail: false,
         examples: [
-            Example("glm-agent check", "show every mistake with its line"),
-            Example("glm-agent check --config ./agent.yaml --json", "the same for a script"),
+            "glm-agent check": "show every mistake with its line",
+            "glm-agent check --config ./agent.yaml --json": "the same for a script",
         ])
 
     static let status = CommandSpec(
@@ -52,9 +52,7 @@ extension CommandSpec {
             output, but never rename one.
             """,
         options: [.socket, .json, .watch, .confirmed], ownExitCodes: [.notReady],
-        examples: [
-            Example("glm-agent status", "show the groups, the router and the nodes")
-        ])
+        examples: ["glm-agent status": "show the groups, the router and the nodes"])
 
     static let members = CommandSpec(
         name: "members", run: showMembers,
@@ -68,7 +66,7 @@ extension CommandSpec {
               leaving   was removed, but has not left yet
             """,
         options: [.socket, .json, .confirmed],
-        examples: [Example("glm-agent members --json", "the same for a script")])
+        examples: ["glm-agent members --json": "the same for a script"])
 
     static let plan = CommandSpec(
         name: "plan", run: showPlan,
@@ -81,8 +79,8 @@ extension CommandSpec {
             """,
         options: [.socket, .json, .diff, .confirmed],
         examples: [
-            Example("glm-agent plan", "show every address and port, and why each rank runs there"),
-            Example("glm-agent plan --diff new.yaml", "before glm-agent apply new.yaml"),
+            "glm-agent plan": "show every address and port, and why each rank runs there",
+            "glm-agent plan --diff new.yaml": "before glm-agent apply new.yaml",
         ])
 
     static let why = CommandSpec(
@@ -97,7 +95,7 @@ extension CommandSpec {
         positionals: [
             PositionalSpec("GROUP", completion: .group, "the group, as status names it; or router")
         ],
-        examples: [Example("glm-agent why prefill-0", "after prefill-0 has restarted")])
+        examples: ["glm-agent why prefill-0": "after prefill-0 has restarted"])
 
     static let events = CommandSpec(
         name: "events", run: showEvents, summary: "show what happened, oldest first",
@@ -109,8 +107,8 @@ extension CommandSpec {
             """,
         options: [.socket, .json, .follow, .restarts],
         examples: [
-            Example("glm-agent events -f", "follow elections, starts, failures and orders"),
-            Example("glm-agent events --restarts", "show the cause and duration of every restart"),
+            "glm-agent events -f": "follow elections, starts, failures and orders",
+            "glm-agent events --restarts": "show the cause and duration of every restart",
         ])
 
     static let restart = CommandSpec(
@@ -121,15 +119,13 @@ extension CommandSpec {
             no other group can answer requests meanwhile. It does not ask in a script, or with --yes.
             """,
         options: [.socket, .json, .yes] + OptionSpec.waiting, positionals: [.group],
-        examples: [
-            Example("glm-agent restart prefill-1", "restart all ranks of prefill-1")
-        ])
+        examples: ["glm-agent restart prefill-1": "restart all ranks of prefill-1"])
 
     static let start = CommandSpec(
         name: "start", run: startGroups, summary: "start a stopped group, or the whole deployment",
         discussion: "This command waits until the started groups serve.",
         options: [.socket, .json] + OptionSpec.waiting, positionals: [.anyGroup],
-        examples: [Example("glm-agent start decode-0", "start decode-0 again")])
+        examples: ["glm-agent start decode-0": "start decode-0 again"])
 }
 
 // MARK: - Without an agent
@@ -150,22 +146,22 @@ extension CommandSpec {
                 "an error code, a log line in quotation marks, or log files")
         ], canFail: false,
         examples: [
-            Example("glm-agent explain EI0006", "show what the code means, and what to do"),
-            Example("glm-agent explain 507011", "explain a return code of the runtime"),
-            Example("glm-agent explain node-1.log node-2.log", "name the cause in these logs"),
+            "glm-agent explain EI0006": "show what the code means, and what to do",
+            "glm-agent explain 507011": "explain a return code of the runtime",
+            "glm-agent explain node-1.log node-2.log": "name the cause in these logs",
         ])
 
     static let profiles = CommandSpec(
         name: "profiles", run: listProfiles, summary: "list the published profiles",
         options: [.json, .names], canFail: false,
-        examples: [Example("glm-agent profiles", "show cards, nodes, mode, dataset and TPOT")]
+        examples: ["glm-agent profiles": "show cards, nodes, mode, dataset and TPOT"]
     )
 
     static let profilesList = CommandSpec(
         name: "profiles list", run: listProfiles,
         summary: "list the published profiles (same as `profiles`)",
         options: [.json, .names], canFail: false,
-        examples: [Example("glm-agent profiles list --names", "print only the names, for a script")]
+        examples: ["glm-agent profiles list --names": "print only the names, for a script"]
     )
 
     static let profilesShow = CommandSpec(
@@ -175,9 +171,8 @@ extension CommandSpec {
         positionals: [PositionalSpec("NAME", completion: .profile, "a published name")],
         canFail: false,
         examples: [
-            Example(
-                "glm-agent profiles show glm-5.1-w4a8-1p1d-32p-in16k-out1k-50ms > mine.yaml",
-                "begin your own profile with a copy of a published one")
+            "glm-agent profiles show glm-5.1-w4a8-1p1d-32p-in16k-out1k-50ms > mine.yaml":
+                "begin your own profile with a copy of a published one"
         ])
 
     static let profilesValidate = CommandSpec(
@@ -189,8 +184,8 @@ extension CommandSpec {
         options: [.strict, .json],
         positionals: [PositionalSpec("FILE", completion: .file, "the profile")], canFail: false,
         examples: [
-            Example("glm-agent profiles validate mine.yaml", "show every mistake with its line"),
-            Example("glm-agent profiles validate --strict mine.yaml", "a check for a script"),
+            "glm-agent profiles validate mine.yaml": "show every mistake with its line",
+            "glm-agent profiles validate --strict mine.yaml": "a check for a script",
         ])
 
     static let profilesImport = CommandSpec(
@@ -204,9 +199,8 @@ extension CommandSpec {
         options: [.profileName],
         positionals: [PositionalSpec("FILE", completion: .file, "the recipe")], canFail: false,
         examples: [
-            Example(
-                "glm-agent profiles import recipe.sh --name our-model > our-model.yaml",
-                "begin a profile for another model")
+            "glm-agent profiles import recipe.sh --name our-model > our-model.yaml":
+                "begin a profile for another model"
         ])
 
     static let render = CommandSpec(
@@ -221,14 +215,12 @@ extension CommandSpec {
             .profileFile, .nodes, .interface, .model, .sglang, .node, .output, .json,
         ], positionals: [.profile],
         examples: [
-            Example(
-                "glm-agent render glm-5.1-w4a8-1p1d-32p-in16k-out1k-50ms "
-                    + "--nodes 10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4 --interface eth0 --model /data/glm-5.1",
-                "print the four scripts of a 1P1D deployment"),
-            Example(
-                "glm-agent render --profile mine.yaml --nodes a=10.0.0.1,b=10.0.0.2 "
-                    + "--interface eth0 --model /data/glm-5.1 --output scripts",
-                "write scripts/a.sh and scripts/b.sh, to copy to the nodes"),
+            "glm-agent render glm-5.1-w4a8-1p1d-32p-in16k-out1k-50ms "
+                + "--nodes 10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4 --interface eth0 --model /data/glm-5.1":
+                "print the four scripts of a 1P1D deployment",
+            "glm-agent render --profile mine.yaml --nodes a=10.0.0.1,b=10.0.0.2 "
+                + "--interface eth0 --model /data/glm-5.1 --output scripts":
+                "write scripts/a.sh and scripts/b.sh, to copy to the nodes",
         ])
 
     static let rehearse = CommandSpec(
@@ -248,8 +240,8 @@ extension CommandSpec {
                 "a published name (default: \(rehearsedByDefault))")
         ],
         examples: [
-            Example("glm-agent rehearse", "show the status of the cluster until Ctrl-C"),
-            Example("glm-agent rehearse \(rehearsedByDefault) --once", "a check for a script"),
+            "glm-agent rehearse": "show the status of the cluster until Ctrl-C",
+            "glm-agent rehearse \(rehearsedByDefault) --once": "a check for a script",
         ])
 
     static let doctor = CommandSpec(
@@ -267,12 +259,10 @@ extension CommandSpec {
         options: [.socket, .local, .root, .model, .preflight, .stress, .strict, .json],
         ownExitCodes: [.notReady],
         examples: [
-            Example("glm-agent doctor", "check the cluster before a launch or after a failure"),
-            Example("glm-agent doctor --stress", "also find a node that is slower than the others"),
-            Example(
-                "glm-agent doctor --preflight", "also check whether SGLang accepts its commands"),
-            Example(
-                "glm-agent doctor --local --model /data/glm-5.1", "check a host without an agent"),
+            "glm-agent doctor": "check the cluster before a launch or after a failure",
+            "glm-agent doctor --stress": "also find a node that is slower than the others",
+            "glm-agent doctor --preflight": "also check whether SGLang accepts its commands",
+            "glm-agent doctor --local --model /data/glm-5.1": "check a host without an agent",
         ])
 
     static let inventory = CommandSpec(
@@ -292,16 +282,15 @@ extension CommandSpec {
                 "a node of the cluster (default: this host)")
         ],
         examples: [
-            Example("glm-agent inventory", "show the dies, versions and settings of this host"),
-            Example("glm-agent inventory node-3", "show node-3, even if it is down now"),
-            Example(
-                "glm-agent inventory --model /data/glm-5.1 --json",
-                "print everything, with the weights, to compare nodes"),
+            "glm-agent inventory": "show the dies, versions and settings of this host",
+            "glm-agent inventory node-3": "show node-3, even if it is down now",
+            "glm-agent inventory --model /data/glm-5.1 --json":
+                "print everything, with the weights, to compare nodes",
         ])
 
     static let version = CommandSpec(
         name: "version", run: showVersion, summary: "print the version of this program",
-        options: [.json], canFail: false, examples: [Example("glm-agent version", "print one line")]
+        options: [.json], canFail: false, examples: ["glm-agent version": "print one line"]
     )
 
     static let help = CommandSpec(
@@ -314,8 +303,8 @@ extension CommandSpec {
                 "WORD", optional: true, "the second word of the command, as in profiles show"),
         ], canFail: false,
         examples: [
-            Example("glm-agent help status", "explain the command status"),
-            Example("glm-agent help agent.yaml > agent.yaml", "begin a configuration file"),
+            "glm-agent help status": "explain the command status",
+            "glm-agent help agent.yaml > agent.yaml": "begin a configuration file",
         ])
 }
 
@@ -330,14 +319,13 @@ extension CommandSpec {
                 "SHELL", completion: .words(Shell.allCases.map(\.rawValue)), "bash, zsh or fish")
         ], canFail: false,
         examples: [
-            Example(
-                "glm-agent completions bash > /etc/bash_completion.d/glm-agent",
-                "install it for every user")
+            "glm-agent completions bash > /etc/bash_completion.d/glm-agent":
+                "install it for every user"
         ])
 
     static let manual = CommandSpec(
         name: "man", run: printManual, summary: "print the manual page", canFail: false,
-        examples: [Example("glm-agent man | man -l -", "read the manual page")])
+        examples: ["glm-agent man | man -l -": "read the manual page"])
 }
 
 // MARK: - Hidden

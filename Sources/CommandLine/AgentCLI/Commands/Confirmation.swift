@@ -10,11 +10,7 @@ import Node
 extension Invocation {
     /// Asks the person at the terminal for confirmation. --yes skips the question. Without a terminal, the command
     /// fails unless --yes is given.
-    /// - Parameters:
-    ///   - warning: what will happen.
-    ///   - answer: reads a line; nil if nobody can type one.
-    /// - Returns: whether the answer was yes.
-    /// - Throws: ``CommandFailure`` if nobody can be asked.
+    /// `answer` reads a line. It is nil if nobody can type one.
     func confirms(_ warning: String, answer: (() -> String?)? = typedLine) throws -> Bool {
         if arguments.has(.yes) { return true }
         guard let answer, isWatched else {

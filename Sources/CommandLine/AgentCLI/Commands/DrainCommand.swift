@@ -34,19 +34,19 @@ extension CommandSpec {
             """,
         options: [.socket, .json, .force] + OptionSpec.waiting, positionals: [.node],
         examples: [
-            Example("glm-agent drain node-2", "before work on the node"),
-            Example("glm-agent drain node-2 --force", "even if its groups then stop"),
+            "glm-agent drain node-2": "before work on the node",
+            "glm-agent drain node-2 --force": "even if its groups then stop",
         ])
 
     static let cordon = CommandSpec(
         name: "cordon", run: orderNode,
         summary: "give a node no new ranks; it keeps those that it has",
         options: [.socket, .json], positionals: [.node],
-        examples: [Example("glm-agent cordon node-5", "do not use node-5 as a spare")])
+        examples: ["glm-agent cordon node-5": "do not use node-5 as a spare"])
 
     static let uncordon = CommandSpec(
         name: "uncordon", run: orderNode,
         summary: "allow a node to get ranks again, after cordon or drain",
         options: [.socket, .json], positionals: [.node],
-        examples: [Example("glm-agent uncordon node-2", "use node-2 as a spare again")])
+        examples: ["glm-agent uncordon node-2": "use node-2 as a spare again"])
 }

@@ -37,10 +37,9 @@ extension CommandSpec {
                 "TARGET", optional: true, completion: .shardOrNode, "GROUP/RANK, or NODE"),
         ],
         examples: [
-            Example(
-                "glm-agent drill kill-shard decode-0/1", "kill one rank; its group must restart"),
-            Example("glm-agent drill freeze-shard prefill-0/0 --yes --json", "for a script"),
-            Example("glm-agent drill kill-agent node-2", "kill an agent; no engine may restart"),
+            "glm-agent drill kill-shard decode-0/1": "kill one rank; its group must restart",
+            "glm-agent drill freeze-shard prefill-0/0 --yes --json": "for a script",
+            "glm-agent drill kill-agent node-2": "kill an agent; no engine may restart",
         ])
 }
 

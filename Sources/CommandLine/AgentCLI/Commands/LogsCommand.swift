@@ -27,8 +27,8 @@ extension CommandSpec {
                     + "prefill-0.g3.r0")
         ],
         examples: [
-            Example("glm-agent logs decode-0 --since 10m", "the last ten minutes of decode-0"),
-            Example("glm-agent logs decode-0/1 -f", "follow rank 1 of decode-0"),
+            "glm-agent logs decode-0 --since 10m": "the last ten minutes of decode-0",
+            "glm-agent logs decode-0/1 -f": "follow rank 1 of decode-0",
         ])
 }
 
@@ -57,7 +57,7 @@ func showLogs(_ invocation: Invocation) throws -> ExitCode {
             "/v1/logs",
             ["shard": shard, "lines": lines, "follow": follow, "since": since?.description])
     }
-    let log = FollowedLog()
+    var log = FollowedLog()
     var isAgain = false
     let begin = { (head: HTTPResponseHead) in
         isOfGroup = head.headers["Ranks"].flatMap { Int($0) } ?? 1 > 1

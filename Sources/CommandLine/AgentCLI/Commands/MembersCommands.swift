@@ -25,7 +25,7 @@ extension CommandSpec {
             PositionalSpec("NAME", "the name of the node in its own file"),
             PositionalSpec("ADDRESS", "the address of the node in its own file"),
         ],
-        examples: [Example("glm-agent members add node-5 10.0.0.5", "add node-5")])
+        examples: ["glm-agent members add node-5 10.0.0.5": "add node-5"])
 
     static let membersRemove = CommandSpec(
         name: "members remove", run: orderMembers,
@@ -38,28 +38,26 @@ extension CommandSpec {
             """,
         options: [.socket, .forcedRemoval, .json], positionals: [.member],
         examples: [
-            Example("glm-agent members remove node-4", "remove node-4"),
-            Example("glm-agent members remove --force node-2", "even if prefill-0 must restart"),
+            "glm-agent members remove node-4": "remove node-4",
+            "glm-agent members remove --force node-2": "even if prefill-0 must restart",
         ])
 
     static let membersPromote = CommandSpec(
         name: "members promote", run: orderMembers, summary: "allow a demoted node to vote again",
         options: [.socket, .json], positionals: [.member],
-        examples: [Example("glm-agent members promote node-5", "when node-5 is reliable again")])
+        examples: ["glm-agent members promote node-5": "when node-5 is reliable again"])
 
     static let membersDemote = CommandSpec(
         name: "members demote", run: orderMembers,
         summary: "take the vote from a node; it still receives the log",
         options: [.socket, .json], positionals: [.member],
-        examples: [Example("glm-agent members demote node-1", "if the disk of node-1 is slow")])
+        examples: ["glm-agent members demote node-1": "if the disk of node-1 is slow"])
 
     static let membersLead = CommandSpec(
         name: "members lead", run: orderMembers, summary: "make a node the leader",
         discussion: "The node must be a voter. No engine is affected.",
         options: [.socket, .json], positionals: [.member],
-        examples: [
-            Example("glm-agent members lead node-2", "before you work on node-1, the leader")
-        ])
+        examples: ["glm-agent members lead node-2": "before you work on node-1, the leader"])
 
     static let recover = CommandSpec(
         name: "recover", run: recoverState, summary: "continue after most voters are lost forever",
@@ -80,8 +78,7 @@ extension CommandSpec {
             """,
         options: [.config, .asOnlyVoter, .acceptLoss, .json],
         examples: [
-            Example(
-                "glm-agent recover --as-only-voter", "show how complete the log of this node is"),
-            Example("glm-agent recover --as-only-voter --accept-loss", "do it"),
+            "glm-agent recover --as-only-voter": "show how complete the log of this node is",
+            "glm-agent recover --as-only-voter --accept-loss": "do it",
         ])
 }

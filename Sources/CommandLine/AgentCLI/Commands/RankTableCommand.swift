@@ -20,8 +20,8 @@ extension CommandSpec {
             """,
         options: [.socket, .tableVersion, .tableFile], positionals: [.group],
         examples: [
-            Example("glm-agent ranktable prefill-0 --output /data/hccl.json", "for a super pod"),
-            Example("glm-agent ranktable mixed-0 --version 1.0", "for servers without a super pod"),
+            "glm-agent ranktable prefill-0 --output /data/hccl.json": "for a super pod",
+            "glm-agent ranktable mixed-0 --version 1.0": "for servers without a super pod",
         ])
 }
 

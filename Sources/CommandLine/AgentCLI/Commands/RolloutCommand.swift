@@ -93,8 +93,8 @@ extension CommandSpec {
             PositionalSpec("FILE", optional: true, completion: .file, "a configuration file")
         ],
         examples: [
-            Example("glm-agent apply", "use the file of this node, while another node is down"),
-            Example("glm-agent apply new.yaml", "change to the deployment in new.yaml"),
-            Example("glm-agent apply --undo", "undo the last change"),
+            "glm-agent apply": "use the file of this node, while another node is down",
+            "glm-agent apply new.yaml": "change to the deployment in new.yaml",
+            "glm-agent apply --undo": "undo the last change",
         ])
 }

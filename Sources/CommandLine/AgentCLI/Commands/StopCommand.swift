@@ -15,8 +15,8 @@ extension CommandSpec {
             """,
         options: [.socket, .json, .yes] + OptionSpec.waiting, positionals: [.anyGroup],
         examples: [
-            Example("glm-agent stop decode-0", "stop one group"),
-            Example("glm-agent stop --yes", "stop every engine and the router, from a script"),
+            "glm-agent stop decode-0": "stop one group",
+            "glm-agent stop --yes": "stop every engine and the router, from a script",
         ])
 }
 

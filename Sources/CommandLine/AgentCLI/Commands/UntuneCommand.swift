@@ -18,9 +18,7 @@ extension CommandSpec {
             values again at its next launch.
             """,
         options: [.config, .json],
-        examples: [
-            Example("glm-agent untune", "after the agent was stopped, for example to uninstall it")
-        ])
+        examples: ["glm-agent untune": "after the agent was stopped, for example to uninstall it"])
 }
 
 func restoreHost(_ invocation: Invocation) throws -> ExitCode {

@@ -19,8 +19,8 @@ extension CommandSpec {
             .anyGroup,
         ],
         examples: [
-            Example("glm-agent wait ready --timeout 30m", "before a script sends requests"),
-            Example("glm-agent wait stopped decode-0", "before work on its nodes"),
+            "glm-agent wait ready --timeout 30m": "before a script sends requests",
+            "glm-agent wait stopped decode-0": "before work on its nodes",
         ])
 }
 

@@ -80,20 +80,20 @@ struct ShownLog {
 }
 
 /// A followed log. Each stream begins with the last lines of the log, some of which may have been shown.
-final class FollowedLog {
+struct FollowedLog {
     private var shown = ShownLog()
     /// The received part of the last lines with which the stream begins.
     private var tail = ""
     private var tailBytes = 0
 
     /// A new stream begins.
-    func begin(_ head: HTTPResponseHead) {
+    mutating func begin(_ head: HTTPResponseHead) {
         tail = ""
         tailBytes = head.headers["Tail-Bytes"].flatMap { Int($0) } ?? 0
     }
 
     /// - Returns: the new part of the text.
-    func take(_ text: String) -> String {
+    mutating func take(_ text: String) -> String {
         guard tail.utf8.count < tailBytes else { return note(text) }
         tail += text
         guard tail.utf8.count >= tailBytes else { return "" }
@@ -101,10 +101,8 @@ final class FollowedLog {
         return note(shown.rest(of: String(tail[..<end])) + tail[end...])
     }
 
-    private func note(_ new: String) -> String {
+    private mutating func note(_ new: String) -> String {
         shown.show(new)
         return new
     }
 }
-
-@available(*, unavailable) extension FollowedLog: Sendable {}

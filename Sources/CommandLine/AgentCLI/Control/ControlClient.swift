@@ -164,10 +164,7 @@ struct ControlClient {
 
     private func failure(_ error: HTTPClientError, within limit: Duration) -> CommandFailure {
         if access(socket, R_OK | W_OK) != 0, errno == EACCES {
-            let member = permittedGroup.map { ", or as a member of the group \($0)" } ?? ""
-            return CommandFailure(
-                "permission denied at \(socket): this user may not ask the agent",
-                whatToDo: "Do it as root\(member).", request: .unusable)
+            return .forbidden(socket: socket, group: permittedGroup)
         }
         let reason: String
         switch error.cause {
@@ -191,6 +188,15 @@ struct ControlClient {
             status.st_mode & 0o070 != 0
         else { return nil }
         return getgrgid(status.st_gid).map { String(cString: $0.pointee.gr_name) }
+    }
+}
+
+extension CommandFailure {
+    static func forbidden(socket: String, group: String?) -> CommandFailure {
+        let member = group.map { ", or as a member of the group \($0)" } ?? ""
+        return CommandFailure(
+            "permission denied at \(socket): this user may not ask the agent",
+            whatToDo: "Do it as root\(member).", request: .unusable)
     }
 }
 

@@ -14,10 +14,6 @@ struct PlannedWorlds {
     let last: WorldShape
 
     /// Sizes come from the launch arguments of each group, and addresses from the committed plan.
-    /// - Parameters:
-    ///   - groups: the groups from `GET /v1/plan`.
-    ///   - profile: the deployed profile.
-    ///   - modelPath: the directory of the weights.
     /// - Throws: an error if these do not match.
     init(groups: [PlanAnswer.Group], profile: Profile, modelPath: String) throws {
         let engines = groups.filter(\.role.isEngine)

@@ -37,7 +37,7 @@ struct RehearsalSite {
         nodes = (1...nodeCount).map { number in
             Node(
                 name: "node-\(number)", address: "127.0.\(network).\(number)",
-                directory: "\(directory)/node-\(number)", loop)
+                directory: "\(directory)/node-\(number)")
         }
         let longest = nodes.map(\.socket.utf8.count).max() ?? 0
         guard longest <= Self.socketPathLimit else {

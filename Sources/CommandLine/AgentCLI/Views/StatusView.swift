@@ -1,6 +1,8 @@
 // The text output of `glm-agent status`. It uses only the published status, so a script can read everything that a
 // person sees.
 
+import Supervision
+import ClusterState
 import Ascend
 import Base
 import Diagnosis

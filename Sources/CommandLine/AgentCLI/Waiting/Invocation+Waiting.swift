@@ -43,15 +43,8 @@ extension Invocation {
         }
     }
 
-    /// Waits for a goal.
-    /// - Parameters:
-    ///   - goal: the goal.
-    ///   - limit: the time limit.
-    ///   - settling: how long the goal must stay reached.
-    ///   - patience: how long a temporary obstacle may last.
-    ///   - answer: the answer to the order. With --json it is printed with the result.
-    /// - Returns: the exit code of the command.
-    /// - Throws: an error if the agent does not answer for a while.
+    /// Waits for a goal; `Follower` explains the durations. With --json, the answer to the order is printed with the
+    /// result. This throws if the agent does not answer for a while.
     func wait(
         for goal: any Goal, within limit: Duration, settling: Duration = .zero,
         patience: Duration = Follower.patience, answer: OrderAnswer? = nil
