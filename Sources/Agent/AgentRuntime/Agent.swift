@@ -146,9 +146,6 @@ public final class Agent: ControlSource {
                 interface: interface, nodes: configuration.nodes,
                 deployment: configuration.deployment)
             node.supervision = configuration.supervision
-            // Longer than the default, so that an idle leader wakes up less often. Four heartbeats still fit into the
-            // shortest election timeout.
-            node.consensus.heartbeatInterval = .milliseconds(250)
             node.planGrace = configuration.planGrace
             node.joins = configuration.joins
             node.isolation = configuration.isolation

@@ -74,7 +74,8 @@ public struct ReplicatedState: Hashable, Sendable {
 
     /// The record of a group; an empty one if the group was never launched.
     public func record(of group: GroupName) -> GroupRecord {
-        groups.first { $0.name == group } ?? GroupRecord(name: group)
+        // A search by index copies only the record that it finds.
+        groups.indices.first { groups[$0].name == group }.map { groups[$0] } ?? GroupRecord(name: group)
     }
 
     /// The groups that use the transfer store of this group, in the plan's order; empty if the group does not own the
@@ -135,7 +136,7 @@ public struct GroupFailure: Hashable, Sendable {
 }
 
 /// The replicated phase of a group.
-public enum GroupPhase: Hashable, Sendable {
+public indirect enum GroupPhase: Hashable, Sendable {
     /// The group was never launched.
     case idle
     /// The newest generation should run.
@@ -177,10 +178,12 @@ public struct LedgerEvent: JSONInlined, Hashable, Sendable {
     public let group: GroupName?
     public let generation: Generation?
     public let text: String
+    /// The last lines in the log of the rank that failed. Empty for other events.
+    public let logTail: [String]
 
     public init(
         sequence: UInt64, time: WallTime, kind: Kind, node: NodeID?, group: GroupName?,
-        generation: Generation?, text: String
+        generation: Generation?, text: String, logTail: [String] = []
     ) {
         self.sequence = sequence
         self.time = time
@@ -189,5 +192,6 @@ public struct LedgerEvent: JSONInlined, Hashable, Sendable {
         self.group = group
         self.generation = generation
         self.text = text
+        self.logTail = logTail
     }
 }

@@ -81,13 +81,13 @@ extension LedgerEvent.Kind: CBORWrapper {}
 
 extension LedgerEvent: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(sequence, time, kind, node, group, generation, text)
+        output.record(sequence, time, kind, node, group, generation, text, logTail)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             sequence: fields.next(), time: fields.next(), kind: fields.next(), node: fields.next(),
-            group: fields.next(), generation: fields.next(), text: fields.next())
+            group: fields.next(), generation: fields.next(), text: fields.next(), logTail: fields.next())
     }
 }
 

@@ -107,13 +107,14 @@ extension FileSetting: CBORRecord {
 
 extension GroupSummary: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(group, condition, why, gate, serves, launchAt)
+        output.record(group, condition, why, gate, serves, launchAt, needsOperator)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             group: fields.next(), condition: fields.next(), why: fields.next(), gate: fields.next(),
             serves: fields.next(), launchAt: fields.next())
+        needsOperator = try fields.next()
     }
 }
 

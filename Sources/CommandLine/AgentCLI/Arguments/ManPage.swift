@@ -25,9 +25,7 @@ extension ArgumentParser {
             """
         for example in Self.firstSteps { page += manual(of: example) }
         page += ".SH COMMANDS\n"
-        for command in commands where !command.isHidden {
-            page += manual(of: command)
-        }
+        for command in visible { page += manual(of: command) }
         page += ".SH CONFIGURATION\n"
         for part in ConfigurationReference.parts { page += manual(of: part) }
         page += ".SH EXIT STATUS\n"
@@ -58,16 +56,16 @@ extension ArgumentParser {
     }
 
     /// The steps from a new node to the diagnosis of a failed group.
-    private static let firstSteps = [
-        Example("glm-agent help agent.yaml > \(defaultConfiguration)", "Begin a configuration"),
-        Example("glm-agent check", "Check this file"),
-        Example("systemctl enable --now glm-agent", "Start the agent, on every node"),
-        Example("glm-agent status --watch", "See whether everything serves"),
-        Example("glm-agent why decode-0", "See why a group has failed, and what to do"),
+    private static let firstSteps: KeyValuePairs = [
+        "glm-agent help agent.yaml > \(defaultConfiguration)": "Begin a configuration",
+        "glm-agent check": "Check this file",
+        "systemctl enable --now glm-agent": "Start the agent, on every node",
+        "glm-agent status --watch": "See whether everything serves",
+        "glm-agent why decode-0": "See why a group has failed, and what to do",
     ]
 
-    private func manual(of example: Example) -> String {
-        ".PP\n\(example.purpose.roffEscaped):\n.nf\n\(example.line.roffEscaped)\n.fi\n"
+    private func manual(of example: (key: String, value: String)) -> String {
+        ".PP\n\(example.value.roffEscaped):\n.nf\n\(example.key.roffEscaped)\n.fi\n"
     }
 
     private func manual(of part: ConfigurationReference.Part) -> String {
@@ -96,14 +94,7 @@ extension String {
     /// Escapes everything that roff would read as a command or a hyphen.
     fileprivate var roffEscaped: String {
         split(separator: "\n", omittingEmptySubsequences: false).map { line in
-            let escaped = line.map { character in
-                switch character {
-                case "\\": "\\\\"
-                case "-": "\\-"
-                default: String(character)
-                }
-            }
-            .joined()
+            let escaped = String(line).replacing("\\", with: "\\\\").replacing("-", with: "\\-")
             return escaped.hasPrefix(".") || escaped.hasPrefix("'") ? "\\&" + escaped : escaped
         }
         .joined(separator: "\n")

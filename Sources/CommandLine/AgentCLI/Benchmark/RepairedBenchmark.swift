@@ -32,10 +32,7 @@ struct RepairedBenchmark {
     /// Problems that may still prevent the run.
     private(set) var warnings: [String] = []
 
-    /// - Parameters:
-    ///   - profile: a profile with a benchmark.
-    ///   - options: the changes from the command line.
-    ///   - resultFile: the file for bench_serving's result; nil for none.
+    /// The profile must have a benchmark. bench_serving writes its result to `resultFile`, if one is given.
     init(_ profile: Profile, _ options: BenchmarkOptions, resultFile: String?) {
         self.profile = profile
         repairInterpreter()
@@ -60,10 +57,7 @@ struct RepairedBenchmark {
         }
     }
 
-    /// The last value of a repeated flag, as in argparse.
-    private func value(_ flag: String) -> String? {
-        profile.benchmark?.arguments.last { $0.flag == flag }?.values.first
-    }
+    private func value(_ flag: String) -> String? { profile.benchmark?.text(flag) }
 
     private mutating func repairInterpreter() {
         guard let command = profile.benchmark?.command, command.count > 2, command[1] == "-m",
