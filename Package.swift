@@ -24,6 +24,9 @@ let whole =
         "-wmo", "-disable-batch-mode", "-num-threads", "2", "-no-emit-module-separately-wmo",
     ])
 
+/// Tests compile in one batch for the same reason.
+let oneBatch = strict + inDebugBuilds(["-driver-batch-count", "1", "-no-emit-module-separately"])
+
 /// The pure cores are optimized in debug builds too, because the tests simulate hundreds of clusters.
 let optimized = whole + inDebugBuilds(["-O"])
 
@@ -44,7 +47,7 @@ func module(
             resources: resources, swiftSettings: settings),
         .testTarget(
             name: "\(name)Tests", dependencies: [.target(name: name)] + dependencies + tests,
-            exclude: testExclude, swiftSettings: strict),
+            exclude: testExclude, swiftSettings: oneBatch),
     ]
 }
 
@@ -180,7 +183,7 @@ let tests: [Target] = [
         name: "EndToEndTests",
         dependencies: [
             "Base", "EventLoop", "HTTP", "Host", "RehearsalEngine", "PretendNode", "glm-agent",
-        ], swiftSettings: strict),
+        ], swiftSettings: oneBatch),
     .testTarget(name: "TidyTests", dependencies: ["Base"], swiftSettings: strict),
     // The simulator, which no node needs.
     .executableTarget(

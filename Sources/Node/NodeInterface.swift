@@ -26,7 +26,7 @@ public enum NodeInput: Sendable {
     case persisted(PersistToken)
     case shard(ShardID, ShardInput)
     /// All problems found in the log of a shard so far.
-    case sighted(ShardID, [Sighting])
+    case logFound(ShardID, [LogFinding])
     /// The leader probed the engine of a group on another node. This is the result.
     case masterProbed(GroupName, ProbeResult)
     /// The answer of this node's router process to `callRouter`.

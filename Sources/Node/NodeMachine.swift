@@ -162,7 +162,9 @@ public struct NodeMachine: Sendable {
         case routine
         case other(forDirectory: Directory.Input?)
 
-        static func membership(_ input: SwimInput) -> Routed { .other(forDirectory: .membership(input)) }
+        static func membership(_ input: SwimInput) -> Routed {
+            .other(forDirectory: .membership(input))
+        }
     }
 
     /// Handles input for Raft, for the leader or for an operator. The worker and the controller select their own input.
@@ -187,7 +189,7 @@ public struct NodeMachine: Sendable {
             driveConsensus(.persisted(token))
         case .operate(let id, let request): operate(id, request)
         case .found(let reader, let answer): deliver(answer, to: reader)
-        case .shard, .sighted, .sglangFound, .routerFound, .routerAnswered, .inherited, .noted,
+        case .shard, .logFound, .sglangFound, .routerFound, .routerAnswered, .inherited, .noted,
             .masterProbed, .groupExamined:
             break
         }
@@ -217,7 +219,7 @@ public struct NodeMachine: Sendable {
             return .routine
         case .roster(let news): return .other(forDirectory: .roster(news, from: sender))
         case .memory(let memory): return .other(forDirectory: .memory(memory, from: sender))
-        case .report, .sightings, .inventory: controller?.hear(message, from: sender, at: now)
+        case .report, .findings, .inventory: controller?.hear(message, from: sender, at: now)
         case .view(let view):
             guard sender == consensus.leader else { break }
             leaderView = view

@@ -126,7 +126,7 @@ extension NodeView {
     }
 
     /// The known reports, in the order of the nodes.
-    var toldReports: [NodeReport] { contacts.everyone.compactMap { reports[$0.node] } }
+    var knownReports: [NodeReport] { contacts.everyone.compactMap { reports[$0.node] } }
 
     /// The newest report of a node that holds rank 0 of a group that ends. The leader sends it to every node.
     func reportOfMaster(on node: NodeID) -> NodeReport? {

@@ -11,7 +11,7 @@ import Testing
 
     /// Gives the follower one poll result per second.
     private func follow(
-        _ looks: [Look], limit: Duration = .seconds(60), settling: Duration = .zero
+        _ looks: [GoalState], limit: Duration = .seconds(60), settling: Duration = .zero
     ) -> (ending: Ending?, seconds: Int, news: [[String]]) {
         var follower = Follower(at: Self.start, limit: limit, settling: settling)
         var news: [[String]] = []
@@ -25,18 +25,18 @@ import Testing
         return (nil, looks.count, news)
     }
 
-    private func loading(_ state: String, _ obstacle: Pending.Obstacle? = nil) -> Look {
-        Look(pending: [Pending(subject: "decode-0", state: state, obstacle: obstacle)])
+    private func loading(_ state: String, _ obstacle: Pending.Obstacle? = nil) -> GoalState {
+        GoalState(pending: [Pending(subject: "decode-0", state: state, obstacle: obstacle)])
     }
 
     @Test func `the wait ends at the first poll without pending items`() {
-        let result = follow([loading("loads"), Look(done: "done")])
+        let result = follow([loading("loads"), GoalState(done: "done")])
         #expect(result.ending == .reached("done"))
         #expect(result.ending?.exitCode == .success)
     }
 
     @Test func `after an order the result must stay the same for a moment`() {
-        let early = Look(done: "done")
+        let early = GoalState(done: "done")
         let result = follow(
             [early, loading("stops"), early, early], settling: .seconds(1))
         #expect(result.ending == .reached("done") && result.seconds == 3)
@@ -55,7 +55,7 @@ import Testing
         let result = follow(Array(repeating: stuck, count: 30))
         #expect(result.ending == .impossible("start it") && result.seconds == 15)
         let other = Pending(subject: "prefill-0", state: "loads")
-        let both = Look(pending: stuck.pending + [other])
+        let both = GoalState(pending: stuck.pending + [other])
         #expect(follow(Array(repeating: both, count: 30)).ending == nil, "the other one goes on")
     }
 
@@ -79,7 +79,7 @@ import Testing
 
     @Test func `without a terminal each node gets its own line, even if the names are similar`() {
         let nodes = ["node-2", "node-4"].map { Pending(subject: $0, state: "is gone") }
-        let looks = [Look(pending: [nodes[0]]), Look(pending: nodes)]
+        let looks = [GoalState(pending: [nodes[0]]), GoalState(pending: nodes)]
         #expect(follow(looks).news == [["is gone"], ["is gone"]])
     }
 

@@ -12,23 +12,23 @@ import Testing
     private func said(
         _ rank: Int, _ kind: String, _ milliseconds: Int64, width: Int64 = 0, die: Int? = nil,
         accused: Accused? = nil
-    ) -> RankSighting {
+    ) -> RankFinding {
         let time = TimeSpan(
             earliest: 1_000_000_000 + milliseconds * 1000,
             latest: 1_000_000_000 + (milliseconds + width) * 1000)
-        return RankSighting(
+        return RankFinding(
             rank: NodeRank(rank), node: Self.nodes[rank],
-            sighting: Sighting(
+            finding: LogFinding(
                 kind: kind, line: "\(kind) of \(rank)", time: time, die: die, accused: accused),
             time: time)
     }
 
     private func judge(
-        _ sightings: [RankSighting], addresses: [String: NodeRank] = [:]
+        _ findings: [RankFinding], addresses: [String: NodeRank] = [:]
     ) -> FailureDiagnosis? {
-        let judged = Diagnoser.diagnose(sightings, nodes: Self.nodes, addresses: addresses)
+        let judged = Diagnoser.diagnose(findings, nodes: Self.nodes, addresses: addresses)
         #expect(
-            Diagnoser.diagnose(sightings.reversed(), nodes: Self.nodes, addresses: addresses)
+            Diagnoser.diagnose(findings.reversed(), nodes: Self.nodes, addresses: addresses)
                 == judged, "the order of the reports must not matter")
         return judged
     }
@@ -156,9 +156,9 @@ import Testing
 
     @Test func `extreme times do not crash the diagnosis`() {
         let wild = TimeSpan(earliest: .min, latest: .max)
-        let seen = RankSighting(
+        let seen = RankFinding(
             rank: .master, node: Self.nodes[0],
-            sighting: Sighting(kind: "EI0006", line: "", time: wild), time: wild)
+            finding: LogFinding(kind: "EI0006", line: "", time: wild), time: wild)
         let judged = judge([seen, said(1, "ended", 0), said(2, "peer-closed", 3)])
         #expect(judged != nil)
         _ = judged?.doubt

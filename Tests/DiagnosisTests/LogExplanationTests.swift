@@ -21,7 +21,7 @@ import Testing
             [PID: 4120] 2026-05-06-07:10:03.412.118 Error_Bind_IP_Port(EI0019): Failed to bind the port 60002.
             """)
         #expect(explanation.first?.kind == "EI0019" && explanation.first?.node.name == "1.log")
-        #expect(explanation.others.map(\.sighting.kind) == ["kernel-timeout"])
+        #expect(explanation.others.map(\.finding.kind) == ["kernel-timeout"])
         #expect(explanation.consequences == 1)
     }
 

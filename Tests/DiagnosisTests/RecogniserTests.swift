@@ -10,10 +10,10 @@ import Testing
     static func read(
         _ text: String, shape: EngineShape? = nil, from earliest: Int64 = 0,
         until latest: Int64 = now
-    ) -> [Sighting] {
+    ) -> [LogFinding] {
         var reader = EngineLogReader(shape: shape)
         reader.read(Array(text.utf8), within: TimeSpan(earliest: earliest, latest: latest))
-        return reader.sightings
+        return reader.findings
     }
 
     /// A log line and the kind of its finding.
@@ -180,10 +180,10 @@ import Testing
         let seen = TimeSpan(earliest: 1_778_022_480_000_000, latest: 1_778_022_490_000_000)
         reader.read(
             Array("[2026-05-06 07:08:09] EI0016\n".utf8), within: seen, zone: 8 * 3600)
-        #expect(reader.sightings.first?.time.earliest == 1_778_022_489_000_000)
+        #expect(reader.findings.first?.time.earliest == 1_778_022_489_000_000)
         reader = EngineLogReader()
         reader.read(Array("[2026-05-06 07:08:09] EI0016\n".utf8), within: seen)
-        #expect(reader.sightings.first?.time == seen)
+        #expect(reader.findings.first?.time == seen)
     }
 
     @Test func `a log line without a time gets the time between two polls`() {
@@ -224,8 +224,8 @@ import Testing
         var reader = EngineLogReader(
             shape: EngineShape(tensorParallel: 4, pipelineParallel: 8, nodes: 2))
         reader.read(bytes, within: TimeSpan(earliest: .min, latest: .max))
-        #expect(reader.sightings.count <= Recogniser.limit, "seed \(seed)")
-        #expect(reader.sightings.allSatisfy { $0.line.count <= Sighting.lineLimit })
+        #expect(reader.findings.count <= Recogniser.limit, "seed \(seed)")
+        #expect(reader.findings.allSatisfy { $0.line.count <= LogFinding.lineLimit })
     }
 
     private struct Generator: RandomNumberGenerator {

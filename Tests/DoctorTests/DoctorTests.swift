@@ -7,7 +7,7 @@ import Testing
 @testable import Doctor
 
 /// One fault, and the expected finding.
-struct Illness: Sendable, CustomTestStringConvertible {
+struct NodeFault: Sendable, CustomTestStringConvertible {
     let check: Check
     let severity: Severity
     let path: String
@@ -49,35 +49,36 @@ struct Illness: Sendable, CustomTestStringConvertible {
     ]
 
     static let all = [
-        Illness(
+        NodeFault(
             .holders, .error, "inventory.holders",
             [["pid": 4711, "name": "python3", "command": "x", "devices": ["davinci5"]]],
             "held by process 4711 (python3)", dies: [5]),
-        Illness(
+        NodeFault(
             .holders, .error, "abandoned",
             [["shard": "decode-0.g3.r1", "processes": [70, 71], "command": "kill 69"]],
             "decode-0.g3.r1 still runs (process 70 and 1 more), and the agent that started it has no "
                 + "record of it"),
-        Illness(
+        NodeFault(
             .holders, .error, "inventory.dies.9.memory", ["used_mb": 41000, "total_mb": 65536],
             "41000 MB of memory are in use, but no process owns them", dies: [9]),
-        Illness(.holders, .unknown, "inventory.holders", gap, "the tool: gave no answer"),
-        Illness(.interface, .error, "address", "10.20.0.9", "no interface has the address"),
-        Illness(.interface, .error, "inventory.interfaces.0.up", false, "is down"),
-        Illness(.interface, .error, "interface", "eth1", "engines use the interface eth1"),
-        Illness(
+        NodeFault(.holders, .unknown, "inventory.holders", gap, "the tool: gave no answer"),
+        NodeFault(.interface, .error, "address", "10.20.0.9", "no interface has the address"),
+        NodeFault(.interface, .error, "inventory.interfaces.0.up", false, "is down"),
+        NodeFault(.interface, .error, "interface", "eth1", "engines use the interface eth1"),
+        NodeFault(
             .reachability, .warning, "inventory.firewall.running", ["firewalld"], "firewalld"),
-        Illness(
+        NodeFault(
             .reachability, .warning, "inventory.firewall.starting_at_boot", ["firewalld"],
             "after a boot"),
-        Illness(
+        NodeFault(
             .reachability, .warning, "inventory.firewall.rules",
             [["text": "iptables: -P INPUT DROP", "for_all": true]], "iptables: -P INPUT DROP"),
-        Illness(
+        NodeFault(
             .reachability, .info, "inventory.firewall.rules",
             [["text": "nft: ip t in: ip saddr 10.0.0.1 drop", "for_all": false]], "10.0.0.1 drop"),
-        Illness(.reachability, .info, "inventory.firewall.rules", gap, "packet filter is unknown"),
-        Illness(
+        NodeFault(
+            .reachability, .info, "inventory.firewall.rules", gap, "packet filter is unknown"),
+        NodeFault(
             .ports, .error, "ports",
             [
                 [
@@ -85,119 +86,119 @@ struct Illness: Sendable, CustomTestStringConvertible {
                     "reason": "is held by process 99 (nginx)",
                 ]
             ], "10.20.0.3:8000 is held by process 99"),
-        Illness(
+        NodeFault(
             .ports, .warning, "inventory.kernel.reserved_ports", [], "60000-60031"),
-        Illness(.ports, .unknown, "inventory.kernel.ephemeral_ports", gap, "gave no answer"),
-        Illness(
+        NodeFault(.ports, .unknown, "inventory.kernel.ephemeral_ports", gap, "gave no answer"),
+        NodeFault(
             .fabric, .error, "inventory.dies.3.fabric.vnic.link", "DOWN", "virtual NIC is DOWN",
             dies: [3]),
-        Illness(
+        NodeFault(
             .fabric, .unknown, "inventory.dies.3.fabric.vnic", gap, "gave no answer", dies: [3]),
-        Illness(
+        NodeFault(
             .fabric, .unknown, "inventory.dies.7.place", gap, "super pod is unknown", dies: [7]),
-        Illness(
+        NodeFault(
             .fabric, .error, "inventory.dies.7.place.super_pod_id", 4,
             "different super pods or servers"),
-        Illness(
+        NodeFault(
             .tls, .error, "inventory.dies.2.fabric.tls", true, "TLS switch is on", dies: [2]),
-        Illness(.tls, .unknown, "inventory.dies.2.fabric.tls", gap, "is unknown", dies: [2]),
-        Illness(
+        NodeFault(.tls, .unknown, "inventory.dies.2.fabric.tls", gap, "is unknown", dies: [2]),
+        NodeFault(
             .versions, .error, "inventory.software.cann.0.version", "9.0.0",
             "CANN: 9.0.0, while most have 8.5.1"),
-        Illness(.versions, .error, "inventory.software.driver", "24.1", "driver: 24.1"),
-        Illness(
+        NodeFault(.versions, .error, "inventory.software.driver", "24.1", "driver: 24.1"),
+        NodeFault(
             .versions, .error, "inventory.software.driver", "24.1.rc1",
             "driver 24.1.rc1 is too old"),
-        Illness(.versions, .unknown, "inventory.software.firmware", gap, "firmware: the tool"),
-        Illness(
+        NodeFault(.versions, .unknown, "inventory.software.firmware", gap, "firmware: the tool"),
+        NodeFault(
             .versions, .error, "inventory.software.python",
             [["name": "torch_npu", "version": "1"]],
             "sglang: not installed, while most have 1.0"),
-        Illness(.dies, .error, "inventory.dies.5.health", "Alarm", "health is Alarm", dies: [5]),
-        Illness(.dies, .warning, "inventory.dies.5.health", "Warning", "is Warning", dies: [5]),
-        Illness(.dies, .unknown, "inventory.dies.5.health", "UNKNOWN", "UNKNOWN", dies: [5]),
-        Illness(
+        NodeFault(.dies, .error, "inventory.dies.5.health", "Alarm", "health is Alarm", dies: [5]),
+        NodeFault(.dies, .warning, "inventory.dies.5.health", "Warning", "is Warning", dies: [5]),
+        NodeFault(.dies, .unknown, "inventory.dies.5.health", "UNKNOWN", "UNKNOWN", dies: [5]),
+        NodeFault(
             .dies, .error, "inventory.pci_functions", [["device": "d803", "count": 17]],
             "lists 16 dies instead of 17", dies: [16]),
-        Illness(
+        NodeFault(
             .holders, .unknown, "inventory.unread_processes", [gap], "the tool: gave no answer"),
-        Illness(.dies, .error, "inventory.dies", gap, "gave no answer"),
-        Illness(.holders, .error, "inventory.dies", gap, "gave no answer"),
-        Illness(.dies, .error, "inventory.dies", refused, "ret is -8005"),
-        Illness(.holders, .error, "inventory.dies", refused, "ret is -8005"),
-        Illness(.dies, .unknown, "inventory.dies", forbidden, "Permission denied"),
-        Illness(
+        NodeFault(.dies, .error, "inventory.dies", gap, "gave no answer"),
+        NodeFault(.holders, .error, "inventory.dies", gap, "gave no answer"),
+        NodeFault(.dies, .error, "inventory.dies", refused, "ret is -8005"),
+        NodeFault(.holders, .error, "inventory.dies", refused, "ret is -8005"),
+        NodeFault(.dies, .unknown, "inventory.dies", forbidden, "Permission denied"),
+        NodeFault(
             .holders, .info, "inventory.holders",
             [["pid": 99, "name": "monitor", "command": "x", "devices": ["davinci_manager"]]],
             "davinci_manager held by process 99 (monitor)"),
-        Illness(
+        NodeFault(
             .dies, .warning, "inventory.dies.5.error_codes", ["81078603"],
             "health is OK, but npu-smi reports: 81078603", dies: [5]),
-        Illness(
+        NodeFault(
             .dies, .warning, "inventory.dies.5.ecc.uncorrected", 2,
             "since the boot, ECC could not correct 2 memory errors", dies: [5]),
-        Illness(
+        NodeFault(
             .dies, .info, "inventory.dies.5.ecc.uncorrected_ever", 3,
             "before this boot, ECC could not correct 3 memory errors", dies: [5]),
-        Illness(.dies, .info, "inventory.dies.5.ecc", gap, "ECC counts are unknown", dies: [5]),
-        Illness(
+        NodeFault(.dies, .info, "inventory.dies.5.ecc", gap, "ECC counts are unknown", dies: [5]),
+        NodeFault(
             .environment, .warning, "environment",
             [["name": "HCCL_SOCKET_TFNAME", "value": "eth0"]], "HCCL_SOCKET_IFNAME is"),
-        Illness(
+        NodeFault(
             .environment, .warning, "environment.1.value", "200",
             "HCCL_BUFFSIZE of the agent: 200, while most have 400"),
-        Illness(
+        NodeFault(
             .environment, .warning, "environment.0",
             ["name": "http_proxy", "value": "http://proxy"], "http_proxy is set"),
-        Illness(
+        NodeFault(
             .environment, .warning, "inventory.interfaces.1.name", "eth01",
             "HCCL_SOCKET_IFNAME=eth0 is a prefix, and matches eth0, eth01"),
-        Illness(
+        NodeFault(
             .environment, .error, "shards.0.environment.1",
             ["name": "HCCL_CONNECT_TIMEOUT", "value": "60"], "not within 120 to 7200"),
-        Illness(
+        NodeFault(
             .store, .error, "shards.0.environment.0.value", "tcp://10.20.0.2:26670",
             "ASCEND_MF_STORE_URL: tcp://10.20.0.2:26670, while most"),
-        Illness(.limits, .warning, "inventory.shared_memory_bytes", 17_179_869_184, "16 GiB"),
-        Illness(.limits, .error, "inventory.shared_memory_bytes", 67_108_864, "0 GiB"),
-        Illness(
+        NodeFault(.limits, .warning, "inventory.shared_memory_bytes", 17_179_869_184, "16 GiB"),
+        NodeFault(.limits, .error, "inventory.shared_memory_bytes", 67_108_864, "0 GiB"),
+        NodeFault(
             .limits, .warning, "inventory.open_files", ["soft": 1024, "hard": 1024], "to 1024"),
-        Illness(
+        NodeFault(
             .limits, .warning, "inventory.locked_memory", ["soft": 65536, "hard": 65536], "65536"),
-        Illness(.limits, .unknown, "inventory.locked_memory", gap, "gave no answer"),
-        Illness(.weights, .error, "inventory.weights.config_sha256", "def", "config.json: def"),
-        Illness(
+        NodeFault(.limits, .unknown, "inventory.locked_memory", gap, "gave no answer"),
+        NodeFault(.weights, .error, "inventory.weights.config_sha256", "def", "config.json: def"),
+        NodeFault(
             .weights, .error, "inventory.weights.files", [["name": "config.json", "bytes": 99]],
             "files: 1 with 99 bytes"),
-        Illness(.weights, .unknown, "inventory.weights", gap, "gave no answer"),
-        Illness(
+        NodeFault(.weights, .unknown, "inventory.weights", gap, "gave no answer"),
+        NodeFault(
             .weights, .error, "inventory.weights", missing,
             "the directory of the weights is missing: /data/glm-5.1"),
-        Illness(
+        NodeFault(
             .fabric, .warning, "inventory.dies.3.fabric.vnic.address", "192.9.9.9",
             "virtual NIC has 192.9.9.9, but its SDID requires 192.3.3.196", dies: [3]),
-        Illness(
+        NodeFault(
             .settings, .warning, "inventory.kernel.transparent_huge_pages", "always",
             "transparent huge pages: always, while most have madvise"),
-        Illness(
+        NodeFault(
             .settings, .unknown, "inventory.kernel.transparent_huge_pages", gap, "gave no answer"),
-        Illness(
+        NodeFault(
             .settings, .warning, "inventory.kernel.governors", ["powersave"], "is powersave"),
-        Illness(
+        NodeFault(
             .settings, .warning, "inventory.kernel.parameters.1.value", "60", "vm.swappiness is 60"),
-        Illness(
+        NodeFault(
             .settings, .info, "inventory.kernel.governors", missing, "no CPU has a governor"),
-        Illness(
+        NodeFault(
             .settings, .info, "untuned",
             [["wanted": "CPU governor performance", "found": "none here", "is_settable": false]],
             "CPU governor performance: none here"),
-        Illness(
+        NodeFault(
             .settings, .unknown, "inventory.kernel.parameters.0.value", nil, "cannot be read"),
-        Illness(.settings, .warning, "inventory.kernel.release", "4.19.90", "older than 5.10"),
-        Illness(
+        NodeFault(.settings, .warning, "inventory.kernel.release", "4.19.90", "older than 5.10"),
+        NodeFault(
             .settings, .warning, "inventory.kernel.virtualization", "kvm", "virtual machine (kvm)"),
-        Illness(.settings, .unknown, "inventory.kernel.virtualization", gap, "gave no answer"),
-        Illness(
+        NodeFault(.settings, .unknown, "inventory.kernel.virtualization", gap, "gave no answer"),
+        NodeFault(
             .settings, .warning, "untuned",
             [
                 [
@@ -206,23 +207,23 @@ struct Illness: Sendable, CustomTestStringConvertible {
                 ]
             ],
             "kernel.sched_migration_cost_ns=50000: the file is 500000"),
-        Illness(
+        NodeFault(
             .environment, .warning, "inventory.environment.variables.0.value",
             "/usr/local/Ascend/cann/lib64:/opt/other",
             "LD_LIBRARY_PATH, sourced: has /opt/other, lacks /usr/local/Ascend/driver/lib64"),
-        Illness(
+        NodeFault(
             .environment, .warning, "inventory.environment.variables.1.value", "/opt/cann",
             "ASCEND_HOME_PATH, sourced: /opt/cann, while most have /usr/local/Ascend/cann"),
-        Illness(
+        NodeFault(
             .environment, .warning, "inventory.environment.variables.1.name", "ASCEND_HOME",
             "ASCEND_HOME, sourced: /usr/local/Ascend/cann, while most have none; "
                 + "also ASCEND_HOME_PATH"),
-        Illness(
+        NodeFault(
             .environment, .warning, "inventory.environment",
             ["unknown": "not-installed", "subject": "x", "detail": "", "complaint": nil],
             "there is no set_env.sh"),
-        Illness(.environment, .unknown, "inventory.environment", gap, "gave no answer"),
-        Illness(
+        NodeFault(.environment, .unknown, "inventory.environment", gap, "gave no answer"),
+        NodeFault(
             .hostName, .warning, "inventory.own_addresses_in_hosts", ["127.0.1.1"], "127.0.1.1"),
     ]
 }
@@ -283,16 +284,16 @@ struct Illness: Sendable, CustomTestStringConvertible {
         #expect(diagnosis.findings.map(\.check) == Check.allCases)
     }
 
-    @Test(arguments: Illness.all)
-    func `a single fault is found on its node and its dies`(illness: Illness) throws {
-        let cluster = try Healthy.cluster(illness.path, illness.value)
+    @Test(arguments: NodeFault.all)
+    func `a single fault is found on its node and its dies`(fault: NodeFault) throws {
+        let cluster = try Healthy.cluster(fault.path, fault.value)
         let diagnosis = Diagnosis(of: cluster)
-        let found = diagnosis.findings.filter { $0.check == illness.check }
+        let found = diagnosis.findings.filter { $0.check == fault.check }
         #expect(
             found.contains {
-                $0.severity == illness.severity && $0.node == NodeID("node-3")
-                    && $0.evidence.contains(illness.evidence)
-                    && $0.dies.map(\.value) == illness.dies
+                $0.severity == fault.severity && $0.node == NodeID("node-3")
+                    && $0.evidence.contains(fault.evidence)
+                    && $0.dies.map(\.value) == fault.dies
             }, "\(found)")
         #expect(!found.contains { $0.severity == .ok })
         // The healthy nodes are not reported.
@@ -302,7 +303,7 @@ struct Illness: Sendable, CustomTestStringConvertible {
             }, "\(diagnosis.findings)")
         // Every warning and error has a remedy. Other findings have none.
         #expect(!found.contains { $0.severity >= .warning && $0.remedy.isEmpty }, "\(found)")
-        #expect(illness.severity > .info || found.allSatisfy(\.remedy.isEmpty), "\(found)")
+        #expect(fault.severity > .info || found.allSatisfy(\.remedy.isEmpty), "\(found)")
     }
 
     @Test func `a failed connection between two nodes names both`() throws {
@@ -418,7 +419,7 @@ struct Illness: Sendable, CustomTestStringConvertible {
 
     @Test func `a rehearsal needs no weights`() throws {
         let node = try Healthy.node(1).json.setting(["engine"], to: "rehearsal")
-            .setting("inventory.weights".split(separator: ".")[...], to: Illness.missing)
+            .setting("inventory.weights".split(separator: ".")[...], to: NodeFault.missing)
         #expect(try worst(of: .weights, node) == .info)
     }
 
@@ -496,7 +497,7 @@ struct Illness: Sendable, CustomTestStringConvertible {
         }
         let dies = "inventory.dies".split(separator: ".")[...]
         let holders = "inventory.holders".split(separator: ".")[...]
-        let blind = try Healthy.node(1).json.setting(dies, to: Illness.refused)
+        let blind = try Healthy.node(1).json.setting(dies, to: NodeFault.refused)
         let held = blind.setting(holders, to: [holder(4711, ["davinci4", "davinci_manager"])])
         #expect(try self.dies(heldOn: held) == [4])
         #expect(try self.dies(heldOn: held.setting(["own_processes"], to: [4711])).isEmpty)
@@ -515,8 +516,9 @@ struct Illness: Sendable, CustomTestStringConvertible {
     }
 
     @Test(arguments: [
-        (Illness.gap, Severity.error), (Illness.refused, .error), (Illness.forbidden, .unknown),
-        (Illness.missing, .unknown),
+        (NodeFault.gap, Severity.error), (NodeFault.refused, .error),
+        (NodeFault.forbidden, .unknown),
+        (NodeFault.missing, .unknown),
     ])
     func `dies that exist but cannot be listed are reported`(
         gap: JSONValue, severity: Severity

@@ -35,14 +35,14 @@ import Testing
     }
 
     @Test func `an unknown result does not prevent the launch but is reported`() throws {
-        let gate = try diagnosis("inventory.dies", Illness.forbidden).gate()
+        let gate = try diagnosis("inventory.dies", NodeFault.forbidden).gate()
         #expect(!gate.isEmpty && gate.allSatisfy { $0.standing == .unknown })
     }
 
     @Test func `an npu-smi that the driver refuses prevents the launch unless that is accepted`()
         throws
     {
-        let blind = try diagnosis("inventory.dies", Illness.refused)
+        let blind = try diagnosis("inventory.dies", NodeFault.refused)
         let blocking = blind.gate().filter { $0.standing == .blocks }
         #expect(Set(blocking.map(\.check)) == [.holders, .dies])
         let accepted = [AcceptedFinding(check: .holders), AcceptedFinding(check: .dies)]

@@ -89,11 +89,12 @@ extension EndToEnd {
                 }
                 let last = cluster.nodes[3]
                 for node in cluster.nodes.dropLast() { try cluster.end(node, signal: SIGKILL) }
-                let lonely = try cluster.wait(for: "no quorum", on: last) { !$0.hasQuorum }
-                #expect(lonely.exitCode == 3)
-                #expect(lonely.reasons.first?.contains("no quorum") == true, "\(lonely.reasons)")
+                let isolated = try cluster.wait(for: "no quorum", on: last) { !$0.hasQuorum }
+                #expect(isolated.exitCode == 3)
+                #expect(
+                    isolated.reasons.first?.contains("no quorum") == true, "\(isolated.reasons)")
                 try cluster.wait(for: "age", on: last) { ($0.ageSeconds ?? 0) > 3 }
-                expectSameGenerations(lonely, before)
+                expectSameGenerations(isolated, before)
                 try expectAlive(before, cluster)
                 let known = try KnownAnswers(cluster, on: last)
                 try cluster.checkAnswers(before, known)
@@ -117,8 +118,8 @@ extension EndToEnd {
                 let last = try cluster.node(decode?.ranks.first?.node)
                 let others = cluster.nodes.filter { $0 != last }
                 for node in others { try cluster.end(node, signal: SIGKILL) }
-                let lonely = try cluster.wait(for: "no quorum", on: last) { !$0.hasQuorum }
-                #expect(lonely.reasons.first?.contains("is stopped at 20") == true)
+                let isolated = try cluster.wait(for: "no quorum", on: last) { !$0.hasQuorum }
+                #expect(isolated.reasons.first?.contains("is stopped at 20") == true)
                 cluster.pause(.seconds(6))
                 #expect(!cluster.shards(on: last).isEmpty, "not before its time")
                 try cluster.wait(for: "the end of its engines", on: last) { _ in

@@ -11,26 +11,25 @@ extension EndToEnd {
     @Suite struct DoctorTests {
         /// The fault of each node, the number of the check that finds it, the affected dies, and
         /// the expected evidence.
-        static let illnesses:
-            [(state: [String: String], check: Int64, dies: [Int64], says: String)] =
-                [
-                    (["alarm": "5"], 8, [5], "health is Alarm: 81078603"),
-                    (
-                        ["processes": "4711:4:58953:python3"], 1, [4],
-                        "held by process 4711 (python3)"
-                    ),
-                    (["vnic_down": "3"], 5, [3], "virtual NIC is DOWN"),
-                    (["cann": "9.0.0"], 7, [], "CANN: 9.0.0, while most have 8.5.1"),
-                    (
-                        ["tls_on": "7 8"], 6, [7, 8],
-                        "TLS switch is on, while most dies have it off"
-                    ),
-                ]
+        static let faults: [(state: [String: String], check: Int64, dies: [Int64], says: String)] =
+            [
+                (["alarm": "5"], 8, [5], "health is Alarm: 81078603"),
+                (
+                    ["processes": "4711:4:58953:python3"], 1, [4],
+                    "held by process 4711 (python3)"
+                ),
+                (["vnic_down": "3"], 5, [3], "virtual NIC is DOWN"),
+                (["cann": "9.0.0"], 7, [], "CANN: 9.0.0, while most have 8.5.1"),
+                (
+                    ["tls_on": "7 8"], 6, [7, 8],
+                    "TLS switch is on, while most dies have it off"
+                ),
+            ]
 
         private func pretendNodes() throws -> [PretendNode] {
-            try Self.illnesses.enumerated().map { index, illness in
+            try Self.faults.enumerated().map { index, fault in
                 let place = ["server": "\(index + 1)", "hostname": "a3-\(index + 1)"]
-                return try PretendNode(illness.state.merging(place) { $1 })
+                return try PretendNode(fault.state.merging(place) { $1 })
             }
         }
 
@@ -44,16 +43,16 @@ extension EndToEnd {
                 let (code, document) = try diagnosis(cluster, cluster.nodes[4])
                 #expect(code == 3)
                 let findings = document["findings"]?.arrayValue ?? []
-                for (index, illness) in Self.illnesses.enumerated() {
-                    let found = findings.filter { $0["check"]?.integerValue == illness.check }
+                for (index, fault) in Self.faults.enumerated() {
+                    let found = findings.filter { $0["check"]?.integerValue == fault.check }
                     #expect(
                         found.contains { finding in
                             finding["severity"]?.stringValue == "error"
                                 && finding["node"]?.stringValue == "node-\(index + 1)"
-                                && finding["dies"] == .array(illness.dies.map { .integer($0) })
-                                && (finding["evidence"]?.stringValue ?? "").contains(illness.says)
+                                && finding["dies"] == .array(fault.dies.map { .integer($0) })
+                                && (finding["evidence"]?.stringValue ?? "").contains(fault.says)
                                 && finding["remedy"]?.stringValue?.isEmpty == false
-                        }, "\(illness): \(found)")
+                        }, "\(fault): \(found)")
                 }
                 // All agents answer and reach each other. The ports in use belong to the running
                 // shards.

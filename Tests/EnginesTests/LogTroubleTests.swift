@@ -68,7 +68,7 @@ extension EnginesTests {
             #expect(ear.accounts.isEmpty, "nobody has asked")
             watch.consult(bench.shard)
             #expect(bench.loop.run(within: .seconds(10)) { !ear.accounts.isEmpty })
-            #expect(ear.accounts.last?.sightings.map(\.kind) == ["EI0006"])
+            #expect(ear.accounts.last?.findings.map(\.kind) == ["EI0006"])
             watch.close()
             bench.host.stop(bench.shard, grace: .seconds(5))
             #expect(bench.runToEnd())

@@ -38,7 +38,7 @@ extension EnginesTests {
             let environment = [EnvironmentVariable("ASCEND_PROCESS_LOG_PATH", path)]
             let plog = try #require(PlogDirectory(environment, processID: own))
             let found = plog.read(until: 1_900_000_000_000_000, zone: 0)
-            #expect(found.sightings.map(\.kind) == ["EI0016", "EI0006"])
+            #expect(found.findings.map(\.kind) == ["EI0016", "EI0006"])
             #expect(found.failure == nil)
         }
 
@@ -65,7 +65,7 @@ extension EnginesTests {
                     + ["--tp-size", "8", "--nnodes", "2", "--node-rank", "1"],
                 host: .none, schedulers: layout)
             bench.host.launch(bench.shard, spec, .sglang)
-            #expect(bench.run { bench.sightings.last?.running == 4 })
+            #expect(bench.run { bench.findings.last?.running == 4 })
             return SchedulerRecord(readFrom: bench.directory).schedulers
         }
 
@@ -82,13 +82,13 @@ extension EnginesTests {
             bench.host.stop(bench.shard, grace: .seconds(5))
             #expect(bench.runToEnd())
             let reading = LogReading(bench.directory, processID: bench.startedProcess)
-            let said = reading.withPlog(isRunning: false).account.sightings
+            let said = reading.withPlog(isRunning: false).account.findings
             #expect(said.count <= Recogniser.limit)
             return try #require(
                 Diagnoser.diagnose(
                     said.map {
-                        RankSighting(
-                            rank: NodeRank(1), node: NodeID("b"), sighting: $0, time: $0.time)
+                        RankFinding(
+                            rank: NodeRank(1), node: NodeID("b"), finding: $0, time: $0.time)
                     }, nodes: [NodeID("a"), NodeID("b")]))
         }
 
@@ -167,7 +167,7 @@ extension EnginesTests {
             let environment = [EnvironmentVariable("ASCEND_PROCESS_LOG_PATH", path)]
             let plog = try #require(PlogDirectory(environment, processID: getpid()))
             let account = plog.read(until: 0, zone: 0)
-            #expect(account.sightings.isEmpty && account.failure?.contains("plog") == true)
+            #expect(account.findings.isEmpty && account.failure?.contains("plog") == true)
         }
     }
 }

@@ -23,17 +23,17 @@ extension EnginesTests {
                 argv: [Workbench.helper, "schedulers"] + titles, host: .none,
                 schedulers: Self.layout)
             bench.host.launch(bench.shard, spec, .command([]))
-            #expect(bench.run { bench.sightings.last?.running == titles.count })
+            #expect(bench.run { bench.findings.last?.running == titles.count })
         }
 
         @Test func `all schedulers are found, and a killed one is reported with its die`() throws {
             let bench = try Workbench()
             start(bench)
-            #expect(bench.sightings.allSatisfy { $0.expected == 4 && $0.ended.isEmpty })
+            #expect(bench.findings.allSatisfy { $0.expected == 4 && $0.ended.isEmpty })
             let victim = try #require(bench.schedulers.first { $0.title.hasSuffix("_PP1_TP0") })
             victim.identity.send(signal: SIGKILL)
-            #expect(bench.run { bench.sightings.last?.ended.isEmpty == false })
-            let told = try #require(bench.sightings.last)
+            #expect(bench.run { bench.findings.last?.ended.isEmpty == false })
+            let told = try #require(bench.findings.last)
             #expect(told.ended == ["PP1 TP0 (die 6)"] && told.running == 3)
             #expect(told.endedAt != nil, "the kernel tells when")
             #expect(bench.end == nil, "the main process goes on")
@@ -47,8 +47,8 @@ extension EnginesTests {
             start(bench)
             let victim = try #require(bench.schedulers.first { $0.title.hasSuffix("_PP1_TP0") })
             victim.identity.send(signal: SIGSTOP)
-            #expect(bench.run { bench.sightings.last?.still.isEmpty == false })
-            let told = try #require(bench.sightings.last)
+            #expect(bench.run { bench.findings.last?.still.isEmpty == false })
+            let told = try #require(bench.findings.last)
             #expect(
                 told.still == [
                     StillProcess(
@@ -57,7 +57,7 @@ extension EnginesTests {
                 ])
             #expect(told.ended.isEmpty && told.running == 4)
             victim.identity.send(signal: SIGCONT)
-            #expect(bench.run { bench.sightings.last?.still.isEmpty == true })
+            #expect(bench.run { bench.findings.last?.still.isEmpty == true })
             bench.host.stop(bench.shard, grace: .seconds(5))
             #expect(bench.runToEnd())
         }
@@ -70,7 +70,7 @@ extension EnginesTests {
             victim.identity.send(signal: SIGKILL)
             try bench.replaceHost()
             #expect(try bench.host.adoptAll().count == 1)
-            #expect(bench.run { bench.sightings.last?.ended == ["PP0 TP1 (die 5)"] })
+            #expect(bench.run { bench.findings.last?.ended == ["PP0 TP1 (die 5)"] })
             bench.host.stop(bench.shard, grace: .seconds(5))
             #expect(bench.runToEnd())
         }
@@ -83,7 +83,7 @@ extension EnginesTests {
             kill(try #require(bench.startedProcess), SIGKILL)
             #expect(bench.runToEnd())
             #expect(bench.end == .exited(.signal(SIGKILL), logTail: []))
-            #expect(bench.sightings.allSatisfy { $0.ended.isEmpty })
+            #expect(bench.findings.allSatisfy { $0.ended.isEmpty })
         }
 
         @Test func `a shard without schedulers is not polled for them`() throws {
@@ -91,7 +91,7 @@ extension EnginesTests {
             bench.launch(script: "exec sleep 1000")
             #expect(bench.runToStart())
             _ = bench.loop.run(within: .milliseconds(200)) { false }
-            #expect(bench.sightings.isEmpty)
+            #expect(bench.findings.isEmpty)
             bench.host.stop(bench.shard, grace: .seconds(5))
             #expect(bench.runToEnd())
         }
@@ -109,8 +109,8 @@ extension EnginesTests {
 }
 
 extension Workbench {
-    var sightings: [SchedulerSighting] {
-        events.compactMap { if case .schedulers(let sighting) = $0 { sighting } else { nil } }
+    var findings: [SchedulerReport] {
+        events.compactMap { if case .schedulers(let finding) = $0 { finding } else { nil } }
     }
 
     /// The running schedulers of this test.

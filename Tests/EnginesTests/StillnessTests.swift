@@ -17,7 +17,7 @@ import Testing
         for look in looks {
             now = now + .seconds(3)
             stillness.saw(
-                [process: Stillness.Look(state: look.state, ticksUsed: look.ticks)], at: now)
+                [process: Stillness.Sample(state: look.state, ticksUsed: look.ticks)], at: now)
         }
         return stillness.isStopped(process, at: now)
     }

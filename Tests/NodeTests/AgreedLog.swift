@@ -62,7 +62,7 @@ struct AgreedLog {
         NodeView(
             configuration: configuration, agreed: applied, consensus: consensus,
             nodes: nodes ?? present, reportTimes: controller?.reportTimes,
- reports: controller?.reports.all ?? [:], at: now, wall: wall)
+            reports: controller?.reports.all ?? [:], at: now, wall: wall)
     }
 
     /// The input of a part on a node that has applied the same log and does not lead.

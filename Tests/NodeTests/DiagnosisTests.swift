@@ -10,9 +10,9 @@ import Testing
 
 @Suite struct DiagnosisTests {
     /// A log finding of a shard at the current time of its node.
-    private func sighting(_ kind: String, _ cluster: Cluster, on node: Int) -> Sighting {
+    private func finding(_ kind: String, _ cluster: Cluster, on node: Int) -> LogFinding {
         let wall = cluster.simulation.wall(of: node).millisecondsSinceEpoch * 1000
-        return Sighting(
+        return LogFinding(
             kind: kind, line: "\(kind): told by a test",
             time: TimeSpan(earliest: wall, latest: wall),
             worldRank: 19, die: 3)
@@ -24,7 +24,7 @@ import Testing
             cluster.processes(of: "prefill-0").first { $0.shard.rank.value == 1 })
         let index = cluster.index(process.node)
         cluster.simulation.give(
-            .sighted(process.shard, [sighting(kind, cluster, on: index)]), to: index)
+            .logFound(process.shard, [finding(kind, cluster, on: index)]), to: index)
         try cluster.killShard("prefill-0", rank: 1)
         return index
     }
@@ -57,12 +57,12 @@ import Testing
         try cluster.killShard("prefill-0", rank: 1)
         cluster.wait { (try? $0.group("prefill-0", by: 0).lastFailure) != nil }
         #expect(try cluster.group("prefill-0", by: 0).lastFailure?.diagnosis?.kind == "ended")
-        let late = sighting("EI0016", cluster, on: index)
-        let found = Sighting(
+        let late = finding("EI0016", cluster, on: index)
+        let found = LogFinding(
             kind: late.kind, line: late.line,
             time: TimeSpan(
                 earliest: late.time.earliest - 2_000_000, latest: late.time.latest - 2_000_000))
-        cluster.simulation.give(.sighted(process.shard, [found]), to: index)
+        cluster.simulation.give(.logFound(process.shard, [found]), to: index)
         cluster.wait {
             (try? $0.group("prefill-0", by: 0).lastFailure?.diagnosis?.kind) == "EI0016"
         }
@@ -100,7 +100,7 @@ import Testing
         cluster.simulation.crashAgent(ranks[1])
         cluster.pass(.seconds(3))
         cluster.simulation.give(
-            .sighted(master.shard, [sighting(kind, cluster, on: ranks[0])]), to: ranks[0])
+            .logFound(master.shard, [finding(kind, cluster, on: ranks[0])]), to: ranks[0])
         try cluster.killShard("decode-0", rank: 0)
         cluster.wait { (try? $0.group("decode-0", by: asked).lastFailure) != nil }
         let failure = try #require(cluster.group("decode-0", by: asked).lastFailure)
@@ -122,7 +122,7 @@ import Testing
         let old = ShardID(
             group: GroupName("prefill-0"), generation: Generation(1), rank: NodeRank(1))
         cluster.simulation.give(
-            .sighted(old, [sighting("EI0020", cluster, on: index)]), to: index)
+            .logFound(old, [finding("EI0020", cluster, on: index)]), to: index)
         try cluster.killShard("prefill-0", rank: 0)
         cluster.wait { (try? $0.group("prefill-0", by: 0).lastFailure?.generation) == 2 }
         let told = try cluster.group("prefill-0", by: 0).lastFailure?.diagnosis

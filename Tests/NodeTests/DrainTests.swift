@@ -131,9 +131,9 @@ import WireProtocol
             return text
         }
         #expect(try !told().contains("older version"), "it was of this version")
-        let words = NodeSightings(node: old, shards: [], newestCommand: 19)
+        let words = NodeLogFindings(node: old, shards: [], newestCommand: 19)
         cluster.simulation.give(
-            .frame(WireMessage.sightings(words).frame, from: old), to: leader)
+            .frame(WireMessage.findings(words).frame, from: old), to: leader)
         let text = try told()
         #expect(
             text.contains("nothing changes. The agent of \(old), away now, was of an older"),

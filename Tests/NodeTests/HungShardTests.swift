@@ -45,7 +45,7 @@ import Testing
             cluster.processes(of: "decode-0").first { $0.shard.rank.value == 1 })
         let index = cluster.index(other.node)
         func see(_ running: Int) {
-            let seen = SchedulerSighting(expected: 16, running: running, ended: [], endedAt: nil)
+            let seen = SchedulerReport(expected: 16, running: running, ended: [], endedAt: nil)
             cluster.simulation.give(.shard(other.shard, .schedulers(seen)), to: index)
         }
         func notes() throws -> [String] {
@@ -70,7 +70,7 @@ import Testing
     private func see(
         _ still: [StillProcess], of process: Cluster.Process, in cluster: inout Cluster
     ) {
-        let seen = SchedulerSighting(
+        let seen = SchedulerReport(
             expected: 16, running: 16, ended: [], endedAt: nil, still: still)
         cluster.simulation.give(
             .shard(process.shard, .schedulers(seen)), to: cluster.index(process.node))
@@ -143,10 +143,10 @@ import Testing
             cluster.processes(of: "decode-0").first { $0.shard.rank.value == 1 })
         let index = cluster.index(other.node)
         let wall = cluster.simulation.wall(of: index).millisecondsSinceEpoch * 1000
-        let found = Sighting(
+        let found = LogFinding(
             kind: "EI0016", line: "EI0016: told by CANN",
             time: TimeSpan(earliest: wall, latest: wall))
-        cluster.simulation.give(.sighted(other.shard, [found]), to: index)
+        cluster.simulation.give(.logFound(other.shard, [found]), to: index)
         cluster.wait { (try? $0.group("decode-0", by: 0).lastFailure) != nil }
         let failure = try #require(cluster.group("decode-0", by: 0).lastFailure)
         #expect(failure.kind == "failure" && failure.diagnosis?.kind == "EI0016")

@@ -27,7 +27,9 @@ import Testing
     }
 
     @Test(arguments: [4, 6, 16], 1...3 as ClosedRange<UInt64>)
-    func `both sides detect lost messages of one node within four seconds`(nodes: Int, seed: UInt64) throws {
+    func `both sides detect lost messages of one node within four seconds`(nodes: Int, seed: UInt64)
+        throws
+    {
         let quiet = try quietCluster(nodes: nodes, seed: seed)
         for victim in [try #require(quiet.leader), quiet.follower] {
             let others = quiet.indices.filter { $0 != victim }
@@ -41,7 +43,9 @@ import Testing
                 cluster.pass(.seconds(4))
                 let fault: Comment = "\(loss) of node \(victim), leader \(quiet.leader ?? -1)"
                 #expect(try dead(for: victim, in: cluster) == others, fault)
-                for other in others { #expect(try dead(for: other, in: cluster) == [victim], fault) }
+                for other in others {
+                    #expect(try dead(for: other, in: cluster) == [victim], fault)
+                }
             }
         }
     }

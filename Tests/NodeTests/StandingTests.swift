@@ -126,7 +126,7 @@ import Testing
         let other = try #require(processes.first { $0.shard.rank.value == 1 })
         cluster.simulation.wedge(cluster.index(master.node), master.shard)
         let still = StillProcess(name: "the main process", processID: 77, isStopped: true)
-        let seen = SchedulerSighting(
+        let seen = SchedulerReport(
             expected: 16, running: 16, ended: [], endedAt: nil, still: [still])
         cluster.simulation.give(
             .shard(other.shard, .schedulers(seen)), to: cluster.index(other.node))
@@ -186,7 +186,7 @@ import Testing
             cluster.processes(of: "prefill-0").first { $0.shard.rank.value == 1 })
         let index = cluster.index(other.node)
         let wall = cluster.simulation.wall(of: index)
-        let seen = SchedulerSighting(
+        let seen = SchedulerReport(
             expected: 16, running: 15, ended: ["TP19 (die 3)"], endedAt: EndTime(wall))
         cluster.simulation.invariants.fell(other.shard)
         cluster.simulation.give(.shard(other.shard, .schedulers(seen)), to: index)

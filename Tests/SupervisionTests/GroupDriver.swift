@@ -35,7 +35,7 @@ struct GroupDriver {
         _ index: Int, _ state: ShardState?, since: Int64 = wallStart, absentSince: Instant? = nil,
         hostAnsweredAt: Instant? = nil, hasReported: Bool = true, why: String = "",
         logTail: [String] = [],
-        endedAt: EndTime? = nil, progress: LoadingProgress? = nil, still: Sighting? = nil,
+        endedAt: EndTime? = nil, progress: LoadingProgress? = nil, still: LogFinding? = nil,
         clockAhead: Duration = .zero
     ) -> RankView {
         let shard = ShardID(

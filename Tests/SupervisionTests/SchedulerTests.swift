@@ -5,10 +5,10 @@ import Supervision
 import Testing
 
 @Suite struct SchedulerTests {
-    private static func sighting(
+    private static func finding(
         running: Int, ended: [String] = [], at time: Int64? = nil
-    ) -> SchedulerSighting {
-        SchedulerSighting(
+    ) -> SchedulerReport {
+        SchedulerReport(
             expected: 16, running: running, ended: ended,
             endedAt: time.map { EndTime(microsecondsSinceEpoch: $0) })
     }
@@ -16,7 +16,7 @@ import Testing
     @Test(arguments: [3, 15, 16])
     func `schedulers that start do not change the state of the shard`(running: Int) {
         var shard = ShardDriver.loading(rank: 1)
-        shard.take(.schedulers(Self.sighting(running: running)))
+        shard.take(.schedulers(Self.finding(running: running)))
         #expect(shard.state == .loading && shard.actions.isEmpty)
     }
 
@@ -32,7 +32,7 @@ import Testing
     ) {
         for rank in [0, 1] {
             var shard = ShardDriver.loading(rank: rank)
-            shard.take(.schedulers(Self.sighting(running: running, ended: ended, at: 7)))
+            shard.take(.schedulers(Self.finding(running: running, ended: ended, at: 7)))
             #expect(shard.state == .unresponsive && shard.report.why == why)
             #expect(shard.report.endedAt == EndTime(microsecondsSinceEpoch: 7))
             #expect(shard.report.processID == 4711, "it runs")
@@ -43,16 +43,16 @@ import Testing
         var shard = ShardDriver.ready()
         shard.wait(.seconds(5))
         #expect(shard.wanted == [.probe(.liveness)])
-        shard.take(.schedulers(Self.sighting(running: 15, ended: ["TP3"], at: 7)))
+        shard.take(.schedulers(Self.finding(running: 15, ended: ["TP3"], at: 7)))
         let report = shard.report
-        shard.take(.probed(.answers), .schedulers(Self.sighting(running: 16)), .tick)
+        shard.take(.probed(.answers), .schedulers(Self.finding(running: 16)), .tick)
         #expect(shard.report == report)
         #expect(shard.machine.nextDeadline == nil, "nothing is asked any more")
     }
 
     @Test func `if the main process ends later, the report keeps the first cause and its time`() {
         var shard = ShardDriver.ready()
-        shard.take(.schedulers(Self.sighting(running: 15, ended: ["TP3"], at: 7)))
+        shard.take(.schedulers(Self.finding(running: 15, ended: ["TP3"], at: 7)))
         let end = EndTime(microsecondsSinceEpoch: 9)
         shard.take(.exited(.signal(9), at: end, logTail: ["last"]))
         #expect(shard.state == .exited && shard.report.logTail == ["last"])
@@ -64,7 +64,7 @@ import Testing
 
     @Test func `schedulers that end while the shard is being stopped are no failure`() {
         var shard = ShardDriver.ready()
-        shard.take(.end, .schedulers(Self.sighting(running: 3, ended: ["TP3"], at: 7)))
+        shard.take(.end, .schedulers(Self.finding(running: 3, ended: ["TP3"], at: 7)))
         #expect(shard.state == .stopping)
         shard.take(.stopped(.signal(9)))
         #expect(shard.state == .stopped)

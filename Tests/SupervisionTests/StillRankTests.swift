@@ -7,16 +7,16 @@ import Supervision
 import Testing
 
 @Suite struct StillRankTests {
-    private static let stopped = Sighting(
+    private static let stopped = LogFinding(
         kind: FailureKind.stopped.id, line: "the main process (process 77) is stopped (state T)",
         time: TimeSpan(earliest: 0, latest: 1))
-    private static let stuck = Sighting(
+    private static let stuck = LogFinding(
         kind: FailureKind.inKernel.id, line: "scheduler TP3 (process 9) is stuck in the kernel",
         time: TimeSpan(earliest: 0, latest: 1))
 
     /// Rank 0 reports its own state, and rank 1 reports a stopped or blocked process.
     private func group(
-        _ state: ShardState, _ why: String, _ still: Sighting?, ofMaster: Sighting? = nil
+        _ state: ShardState, _ why: String, _ still: LogFinding?, ofMaster: LogFinding? = nil
     ) -> GroupDriver {
         var group = GroupDriver.serving()
         group.view.ranks[0] = GroupDriver.rank(0, state, why: why, still: ofMaster)

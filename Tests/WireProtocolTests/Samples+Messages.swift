@@ -11,7 +11,7 @@ extension Sample {
     static let files: [(name: String, samples: [Sample])] = [
         ("swim", swim), ("raft", raft), ("report", report + notes), ("view", view),
         ("request", request),
-        ("answer", answer), ("command", command), ("state", state), ("sightings", sightings),
+        ("answer", answer), ("command", command), ("state", state), ("findings", findings),
         ("inventory", inventory), ("roster", roster), ("memory", memory), ("reports", reports),
     ]
 

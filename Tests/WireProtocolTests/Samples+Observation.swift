@@ -237,7 +237,7 @@ extension Sample {
             .request(
                 RequestID(1),
                 .examine(
-                    .strike(
+                    .inject(
                         .killShard(
                             ShardID(
                                 group: GroupName("组-0"), generation: Generation(largest),
@@ -247,7 +247,7 @@ extension Sample {
             .request(
                 RequestID(2),
                 .examine(
-                    .strike(
+                    .inject(
                         .freezeShard(
                             ShardID(
                                 group: GroupName("prefill-0"), generation: Generation(3),
@@ -257,15 +257,15 @@ extension Sample {
             .request(
                 RequestID(3),
                 .examine(
-                    .strike(
+                    .inject(
                         .thawShard(
                             ShardID(
                                 group: GroupName("prefill-0"), generation: Generation(3),
                                 rank: .master)))))),
-        Sample("request to kill an agent", .request(RequestID(4), .examine(.strike(.killAgent)))),
+        Sample("request to kill an agent", .request(RequestID(4), .examine(.inject(.killAgent)))),
         Sample(
             "request to freeze an agent",
-            .request(RequestID(5), .examine(.strike(.freezeAgent(seconds: 10))))),
+            .request(RequestID(5), .examine(.inject(.freezeAgent(seconds: 10))))),
         Sample(
             "request to reach nobody",
             .request(RequestID(8), .examine(.reach(dials: [], pings: [])))),

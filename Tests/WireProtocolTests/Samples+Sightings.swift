@@ -9,36 +9,36 @@ extension Sample {
     private static let shard = ShardID(
         group: GroupName("prefill-0"), generation: Generation(3), rank: NodeRank(1))
 
-    static let sightings: [Sample] = [
+    static let findings: [Sample] = [
         Sample(
-            "sightings of a node whose shards are well",
-            .sightings(NodeSightings(node: NodeID("n"), shards: []))),
+            "findings of a node whose shards are well",
+            .findings(NodeLogFindings(node: NodeID("n"), shards: []))),
         Sample(
-            "sightings of a node that tells which commands it reads",
-            .sightings(NodeSightings(node: NodeID("n"), shards: [], newestCommand: 21))),
+            "findings of a node that tells which commands it reads",
+            .findings(NodeLogFindings(node: NodeID("n"), shards: [], newestCommand: 21))),
         Sample(
-            "sightings",
-            .sightings(
-                NodeSightings(
+            "findings",
+            .findings(
+                NodeLogFindings(
                     node: NodeID("node-2"),
                     shards: [
-                        ShardSightings(shard: shard, sightings: []),
-                        ShardSightings(
+                        ShardLogFindings(shard: shard, findings: []),
+                        ShardLogFindings(
                             shard: shard,
-                            sightings: [
-                                Sighting(
+                            findings: [
+                                LogFinding(
                                     kind: "EI0015", line: "Failed to connect agent[17,18,]",
                                     time: TimeSpan(
                                         earliest: 1_795_547_128_119_000,
                                         latest: 1_795_547_128_119_999), worldRank: 0, die: 0,
                                     accused: Accused(worldRanks: [17, 18], nodeRank: 1, die: 1)),
-                                Sighting(
+                                LogFinding(
                                     kind: "heartbeat-lost", line: "显存不足",
                                     time: TimeSpan(earliest: .min, latest: .max),
                                     accused: Accused(
                                         worldRanks: [], nodeRank: nil, address: "10.0.0.1", die: 3)
                                 ),
-                                Sighting(
+                                LogFinding(
                                     kind: "of-tomorrow", line: "",
                                     time: TimeSpan(earliest: 0, latest: 0), worldRank: .max,
                                     die: .max),
@@ -52,7 +52,7 @@ extension Sample {
         Sample(
             "inventory \(document.isEmpty ? "without a word" : "of a node")",
             .inventory(
-                ToldInventory(
+                SentInventory(
                     node: NodeID("node-1"), time: WallTime(millisecondsSinceEpoch: time),
                     document: document)))
     }

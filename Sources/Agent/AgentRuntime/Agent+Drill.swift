@@ -14,18 +14,18 @@ extension Agent {
     /// The delay before the agent is killed or stopped, so that the answer can be sent first.
     private static let goodbye = Duration.milliseconds(300)
 
-    func strike(_ strike: Strike, completion: @escaping (PeerAnswer) -> Void) {
-        switch strike {
-        case .killShard(let shard): signal(shard, SIGKILL, strike, completion)
-        case .freezeShard(let shard): signal(shard, SIGSTOP, strike, completion)
-        case .thawShard(let shard): signal(shard, SIGCONT, strike, completion)
+    func inject(_ fault: InjectedFault, completion: @escaping (PeerAnswer) -> Void) {
+        switch fault {
+        case .killShard(let shard): signal(shard, SIGKILL, fault, completion)
+        case .freezeShard(let shard): signal(shard, SIGSTOP, fault, completion)
+        case .thawShard(let shard): signal(shard, SIGCONT, fault, completion)
         case .killAgent:
             log(.warning, "an operator has ordered a drill: this agent is killed")
-            completion(.struck(at: loop.wallTime + Self.goodbye, processes: [getpid()]))
+            completion(.outcome(at: loop.wallTime + Self.goodbye, processes: [getpid()]))
             later { _ = kill(getpid(), SIGKILL) }
         case .freezeAgent(let seconds):
             log(.warning, "an operator has ordered a drill: this agent is frozen for \(seconds) s")
-            completion(.struck(at: loop.wallTime + Self.goodbye, processes: [getpid()]))
+            completion(.outcome(at: loop.wallTime + Self.goodbye, processes: [getpid()]))
             // The whole agent runs on this thread, so it stops for this time and then continues.
             later { _ = sleep(UInt32(seconds)) }
         }
@@ -39,27 +39,27 @@ extension Agent {
     }
 
     private func signal(
-        _ shard: ShardID, _ number: Int32, _ strike: Strike,
+        _ shard: ShardID, _ number: Int32, _ fault: InjectedFault,
         _ completion: @escaping (PeerAnswer) -> Void
     ) {
         guard let shards else {
             return completion(.refused(.unavailable, "this agent is stopping"))
         }
-        log(.warning, "an operator has ordered a drill: \(strike.word) \(shard)")
+        log(.warning, "an operator has ordered a drill: \(fault.word) \(shard)")
         let wall = loop.wallTime
-        shards.strike(shard, signal: number) { struck in
+        shards.inject(shard, signal: number) { outcome in
             completion(
-                struck.isEmpty
+                outcome.isEmpty
                     ? .refused(
                         .notFound, "no engine of \(shard) runs on \(self.own.node)",
                         advice: "`glm-agent status` shows what runs")
-                    : .struck(at: wall, processes: struck))
+                    : .outcome(at: wall, processes: outcome))
         }
     }
 }
 
 extension PeerAnswer {
-    fileprivate static func struck(at time: WallTime, processes: [Int32]) -> PeerAnswer {
+    fileprivate static func outcome(at time: WallTime, processes: [Int32]) -> PeerAnswer {
         .document(of: StruckAnswer(struckAt: time, processes: processes).json)
     }
 }

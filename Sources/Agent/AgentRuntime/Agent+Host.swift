@@ -178,7 +178,7 @@ extension Agent {
     // MARK: - Logs
 
     func logTold(_ shard: ShardID, _ account: LogAccount) {
-        give(.sighted(shard, account.sightings))
+        give(.logFound(shard, account.findings))
         if let progress = account.progress { give(.shard(shard, .progressed(progress))) }
     }
 

@@ -18,7 +18,7 @@ enum NoteSubject: Int, CaseIterable {
 }
 
 extension Agent {
-    private static let lookInterval = Duration.seconds(60)
+    private static let pollInterval = Duration.seconds(60)
     private static let abandonedInterval = Duration.seconds(2)
     /// The whole inventory is collected again after this many checks.
     private static let looksInBetween = 60
@@ -28,7 +28,7 @@ extension Agent {
         takeDigest()
         noteKeptMemories()
         var looks = 0
-        inventoryTimer = loop.every(Self.lookInterval) { [weak self] in
+        inventoryTimer = loop.every(Self.pollInterval) { [weak self] in
             guard let self else { return }
             looks += 1
             self.noteKeptMemories()

@@ -369,7 +369,7 @@ public final class Agent: ControlSource {
             if processID == nil { logUnknown(shard) }
             runs(shard, processID, .adopted(processID: processID))
         case .lingers(let processIDs): lingers(shard, processIDs)
-        case .schedulers(let sighting): give(.shard(shard, .schedulers(sighting)))
+        case .schedulers(let finding): give(.shard(shard, .schedulers(finding)))
         case .exited(let status, let endedAt, let logTail):
             // The log explains why the shard ended, so it is read first.
             logs?.follow(shard, processID: nil)

@@ -88,30 +88,30 @@ extension ControlServer {
     /// Injects a fault on the node that runs the target.
     func drill(_ exchange: Exchange) throws {
         let body: DrillBody = try exchange.body()
-        let (node, strike) = try body.what.isOfShard ? shardFault(body) : agentFault(body)
-        operate(.examine(node, .strike(strike)), for: exchange) { [self] answer in
+        let (node, fault) = try body.what.isOfShard ? shardFault(body) : agentFault(body)
+        operate(.examine(node, .inject(fault)), for: exchange) { [self] answer in
             guard case .document(let text) = answer else {
                 throw Rejection(answer, isNameKnown: true)
             }
-            let struck = try StruckAnswer(json: JSONValue(parsing: text))
+            let outcome = try StruckAnswer(json: JSONValue(parsing: text))
             exchange.answer(
                 DrillAnswer(
                     what: body.what, target: body.target, node: node.name,
-                    struckAt: leaderTime(of: struck.struckAt, node), processes: struck.processes))
+                    struckAt: leaderTime(of: outcome.struckAt, node), processes: outcome.processes))
         }
     }
 
-    private func agentFault(_ body: DrillBody) throws -> (NodeID, Strike) {
+    private func agentFault(_ body: DrillBody) throws -> (NodeID, InjectedFault) {
         let known = source.status.members.map(\.node)
         guard known.contains(body.target) else {
             let text = unknown("node", body.target, known: known)
             throw Rejection(.notFound, text, Advice.nodes, isUnknownName: true)
         }
-        let freeze = Strike.freezeAgent(seconds: max(1, body.seconds ?? 10))
+        let freeze = InjectedFault.freezeAgent(seconds: max(1, body.seconds ?? 10))
         return (NodeID(body.target), body.what == .killAgent ? .killAgent : freeze)
     }
 
-    private func shardFault(_ body: DrillBody) throws -> (NodeID, Strike) {
+    private func shardFault(_ body: DrillBody) throws -> (NodeID, InjectedFault) {
         let state = source.state
         guard state.plansShard(body.target) else {
             let text = unknown("shard", body.target, known: state.shardNames)

@@ -14,7 +14,7 @@ import Supervision
 public struct LogAccount: Hashable, Sendable {
     public var progress: LoadingProgress?
     /// The findings in the order of the log, then those of CANN's own logs.
-    public var sightings: [Sighting] = []
+    public var findings: [LogFinding] = []
 
 }
 
@@ -48,7 +48,7 @@ struct LogReading: Sendable {
     }
 
     var account: LogAccount {
-        LogAccount(progress: reader.progress, sightings: reader.sightings + plogAccount.sightings)
+        LogAccount(progress: reader.progress, findings: reader.findings + plogAccount.findings)
     }
 
     /// The number of consecutive failures after which an error is reported. A read may fail once during a rotation.

@@ -37,9 +37,9 @@ public final class LogWatch {
         guard followed[shard] == nil else { return }
         let log = FollowedLog(
             ShardDirectory(state: stateDirectory, shard: shard), processID: processID)
-        log.timer = LoopTimer(loop) { [weak self] in self?.look(shard) }
+        log.timer = LoopTimer(loop) { [weak self] in self?.poll(shard) }
         followed[shard] = log
-        look(shard)
+        poll(shard)
     }
 
     /// Reads the engine's log and the CANN logs of a running shard now. Call this if the shard does not answer, as only
@@ -47,7 +47,7 @@ public final class LogWatch {
     public func consult(_ shard: ShardID) {
         guard let log = followed[shard] else { return }
         log.wantsPlog = true
-        look(shard)
+        poll(shard)
     }
 
     /// Reads the rest of the log of a shard that has ended, and stops following it. The completion is called after all
@@ -55,7 +55,7 @@ public final class LogWatch {
     public func finish(_ shard: ShardID, completion: @escaping () -> Void) {
         guard let log = followed[shard] else { return completion() }
         log.onFinished.append(completion)
-        look(shard)
+        poll(shard)
     }
 
     /// Stops following all logs. No more news is reported.
@@ -63,9 +63,9 @@ public final class LogWatch {
         followed = [:]
     }
 
-    private func look(_ shard: ShardID) {
-        guard let log = followed[shard], !log.isLooking else { return }
-        log.isLooking = true
+    private func poll(_ shard: ShardID) {
+        guard let log = followed[shard], !log.isPolling else { return }
+        log.isPolling = true
         let waiting = log.onFinished.count
         let wantsPlog = log.wantsPlog
         log.wantsPlog = false
@@ -76,14 +76,14 @@ public final class LogWatch {
             },
             then: { [weak self, weak log] reading in
                 guard let self, let log else { return }
-                log.isLooking = false
-                looked(shard, log, reading)
+                log.isPolling = false
+                polled(shard, log, reading)
                 guard !log.onFinished.isEmpty else {
-                    if log.wantsPlog { look(shard) }
+                    if log.wantsPlog { poll(shard) }
                     return
                 }
                 // A request that came during the read may have missed the end of the log, so read again.
-                guard waiting > 0 else { return look(shard) }
+                guard waiting > 0 else { return poll(shard) }
                 followed[shard] = nil
                 for completion in log.onFinished { completion() }
                 readPlog(shard, reading)
@@ -100,7 +100,7 @@ public final class LogWatch {
             })
     }
 
-    private func looked(_ shard: ShardID, _ log: FollowedLog, _ reading: LogReading) {
+    private func polled(_ shard: ShardID, _ log: FollowedLog, _ reading: LogReading) {
         let isNews = reading.account != log.reading?.account ?? LogAccount()
         let isTroubleNew = reading.trouble != log.reading?.trouble
         log.reading = reading
@@ -121,7 +121,7 @@ private final class FollowedLog {
     var reading: LogReading?
     var timer: LoopTimer?
     var interval = Duration.seconds(1)
-    var isLooking = false
+    var isPolling = false
     /// The next read includes the CANN logs.
     var wantsPlog = false
     var onFinished: [() -> Void] = []

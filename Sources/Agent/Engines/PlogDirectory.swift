@@ -75,7 +75,7 @@ struct PlogDirectory: Hashable, Sendable {
 
     /// The findings, and what could not be read.
     struct Account: Hashable, Sendable {
-        var sightings: [Sighting] = []
+        var findings: [LogFinding] = []
         var failure: String?
     }
 
@@ -111,22 +111,22 @@ struct PlogDirectory: Hashable, Sendable {
             } catch {
                 account.failure = error.description
             }
-            account.sightings += reader.sightings
+            account.findings += reader.findings
         }
-        account.sightings.sort { $0.time.earliest < $1.time.earliest }
-        account.sightings = Self.shortened(account.sightings)
+        account.findings.sort { $0.time.earliest < $1.time.earliest }
+        account.findings = Self.shortened(account.findings)
         return account
     }
 
     /// Of 16 logs of the same failure, perhaps only one names the culprit, and it may be the last one.
-    private static func shortened(_ sightings: [Sighting]) -> [Sighting] {
-        let all = sightings.indices
-        let accusing = all.filter { sightings[$0].accused != nil }.prefix(Recogniser.limit / 2)
+    private static func shortened(_ findings: [LogFinding]) -> [LogFinding] {
+        let all = findings.indices
+        let accusing = all.filter { findings[$0].accused != nil }.prefix(Recogniser.limit / 2)
         let others = all.filter { !accusing.contains($0) }
-        let causes = others.filter { sightings[$0].role != .consequence }
-        let consequences = others.filter { sightings[$0].role == .consequence }
+        let causes = others.filter { findings[$0].role != .consequence }
+        let consequences = others.filter { findings[$0].role == .consequence }
         let kept = (accusing + causes + consequences).prefix(Recogniser.limit)
-        return kept.sorted().map { sightings[$0] }
+        return kept.sorted().map { findings[$0] }
     }
 
     /// The pid in a file name such as `plog-4711_20260304050607123.log`.

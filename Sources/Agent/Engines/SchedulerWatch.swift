@@ -17,97 +17,100 @@ final class SchedulerWatch {
     private let directory: ShardDirectory
     private let engine: ProcessIdentity
     private let layout: SchedulerLayout
-    private let onSighting: (SchedulerSighting) -> Void
+    private let onReport: (SchedulerReport) -> Void
     private var record: SchedulerRecord?
     private var ends: [ProcessIdentity: ProcessEnd] = [:]
     private var timer: LoopTimer?
-    private var rhythm = LookRhythm()
+    private var schedule = PollSchedule()
     private var isFollowedByKernel = true
     private var firstEnd: EndTime?
-    private var told: SchedulerSighting?
+    private var told: SchedulerReport?
     private var stillness = Stillness()
 
-    /// `engine` is the main process, a child of the shim. `onSighting` is called after every change.
+    /// `engine` is the main process, a child of the shim. `onReport` is called after every change.
     init(
         _ loop: Loop, queue: FileQueue, directory: ShardDirectory, engine: ProcessIdentity,
-        layout: SchedulerLayout, onSighting: @escaping (SchedulerSighting) -> Void
+        layout: SchedulerLayout, onReport: @escaping (SchedulerReport) -> Void
     ) {
         self.loop = loop
         self.queue = queue
         self.directory = directory
         self.engine = engine
         self.layout = layout
-        self.onSighting = onSighting
-        timer = LoopTimer(loop) { [weak self] in self?.look() }
-        look()
+        self.onReport = onReport
+        timer = LoopTimer(loop) { [weak self] in self?.poll() }
+        poll()
     }
 
     /// The result of one poll.
-    private struct Sight: Sendable {
+    private struct Observation: Sendable {
         var record: SchedulerRecord
         /// The state of each running process: the main process and the schedulers.
-        var looks: [ProcessIdentity: Stillness.Look] = [:]
+        var looks: [ProcessIdentity: Stillness.Sample] = [:]
     }
 
-    private func look() {
-        guard rhythm.begins(at: loop.now) else { return }
+    private func poll() {
+        guard schedule.begins(at: loop.now) else { return }
         let known = record
         queue.compute(
             { [directory, engine, layout] in
-                Self.sight(known, directory, engine, isComplete: layout.count)
+                Self.observe(known, directory, engine, isComplete: layout.count)
             },
             then: { [weak self] in self?.saw($0) })
     }
 
-    private static func sight(
+    private static func observe(
         _ known: SchedulerRecord?, _ directory: ShardDirectory, _ engine: ProcessIdentity,
         isComplete count: Int
-    ) -> Sight {
-        var sight = Sight(record: known ?? SchedulerRecord(readFrom: directory))
+    ) -> Observation {
+        var observation = Observation(record: known ?? SchedulerRecord(readFrom: directory))
         guard let main = ProcessEntry(processID: engine.processID), main.identity == engine,
             !main.hasEnded
-        else { return sight }
+        else { return observation }
         let hasNew =
-            sight.record.schedulers.count < count && sight.record.search(below: main.parent)
-        if hasNew || !sight.record.schedulers.isEmpty && !Files.exists(directory.schedulerFile) {
+            observation.record.schedulers.count < count
+            && observation.record.search(below: main.parent)
+        if hasNew
+            || !observation.record.schedulers.isEmpty && !Files.exists(directory.schedulerFile)
+        {
             // If the file cannot be written, only a later agent misses the record.
-            try? Record(sight.record).write(to: directory.schedulerFile)
+            try? Record(observation.record).write(to: directory.schedulerFile)
         }
-        for identity in sight.record.schedulers.map(\.identity) + [engine] {
+        for identity in observation.record.schedulers.map(\.identity) + [engine] {
             guard let entry = ProcessEntry(processID: identity.processID), !entry.hasEnded,
                 entry.identity == identity
             else { continue }
-            sight.looks[identity] = Stillness.Look(
+            observation.looks[identity] = Stillness.Sample(
                 state: entry.state, ticksUsed: entry.ticksUsed)
         }
-        return sight
+        return observation
     }
 
-    private func saw(_ sight: Sight) {
-        guard sight.looks[engine] != nil, timer != nil else {
-            _ = rhythm.looked(isSteady: true, at: loop.now)
+    private func saw(_ observation: Observation) {
+        guard observation.looks[engine] != nil, timer != nil else {
+            _ = schedule.polled(isSteady: true, at: loop.now)
             return
         }
-        record = sight.record
-        let schedulers = sight.record.schedulers
-        for scheduler in schedulers where sight.looks[scheduler.identity] != nil {
+        record = observation.record
+        let schedulers = observation.record.schedulers
+        for scheduler in schedulers where observation.looks[scheduler.identity] != nil {
             follow(scheduler.identity)
         }
         let isSteady = schedulers.count >= layout.count && isFollowedByKernel
-        timer?.arm(at: rhythm.looked(isSteady: isSteady, at: loop.now))
-        let ended = schedulers.filter { sight.looks[$0.identity] == nil }
-        let sighting = SchedulerSighting(
+        timer?.arm(at: schedule.polled(isSteady: isSteady, at: loop.now))
+        let ended = schedulers.filter { observation.looks[$0.identity] == nil }
+        let report = SchedulerReport(
             expected: layout.count, running: schedulers.count - ended.count, ended: ended.map(name),
-            endedAt: ended.isEmpty ? nil : firstEnd, still: still(of: sight))
-        if sighting != told {
-            told = sighting
-            onSighting(sighting)
+            endedAt: ended.isEmpty ? nil : firstEnd, still: still(of: observation))
+        if report != told {
+            told = report
+            onReport(report)
         }
     }
 
-    private func still(of sight: Sight) -> [StillProcess] {
-        stillness.saw(sight.looks, at: loop.now)
-        var named = sight.record.schedulers.map { ($0.identity, "scheduler \(name(of: $0))") }
+    private func still(of observation: Observation) -> [StillProcess] {
+        stillness.saw(observation.looks, at: loop.now)
+        var named = observation.record.schedulers.map { ($0.identity, "scheduler \(name(of: $0))") }
         named.insert((engine, "the main process"), at: 0)
         return named.compactMap { identity, name in
             stillness.isStopped(identity, at: loop.now).map {
@@ -131,7 +134,7 @@ final class SchedulerWatch {
     private func ended(_ identity: ProcessIdentity) {
         ends[identity]?.close()
         if firstEnd == nil { firstEnd = .now }
-        timer?.arm(at: rhythm.ended(at: loop.now))
+        timer?.arm(at: schedule.ended(at: loop.now))
     }
 
     /// Ends the watch.

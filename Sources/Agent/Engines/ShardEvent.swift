@@ -14,7 +14,7 @@ public enum ShardEvent: Hashable, Sendable {
     /// The shim is gone, and SIGKILL does not end these processes. They hang in the kernel and keep their resources.
     case lingers(processIDs: [Int32])
     /// New schedulers were found, or one has ended.
-    case schedulers(SchedulerSighting)
+    case schedulers(SchedulerReport)
     /// The shard ended without an order.
     case exited(ExitStatus, at: EndTime? = nil, logTail: [String])
     /// The shard ended after an order to stop.

@@ -11,7 +11,7 @@ struct Stillness {
     static let limit = Duration.seconds(3)
 
     /// One observation of a process.
-    struct Look: Hashable, Sendable {
+    struct Sample: Hashable, Sendable {
         /// The kernel's letter for the state.
         let state: String
         let ticksUsed: UInt64
@@ -26,7 +26,7 @@ struct Stillness {
     private var stands: [ProcessIdentity: Stand] = [:]
 
     /// Adds an observation. Processes that are not in it are forgotten.
-    mutating func saw(_ looks: [ProcessIdentity: Look], at now: Instant) {
+    mutating func saw(_ looks: [ProcessIdentity: Sample], at now: Instant) {
         let before = stands
         stands = [:]
         for (identity, look) in looks {

@@ -17,14 +17,14 @@ public enum Diagnoser {
     static let together: Int64 = 10 * 1_000_000
 
     /// - Parameters:
-    ///   - sightings: the log findings of all ranks in any order, including the ends of processes.
+    ///   - findings: the log findings of all ranks in any order, including the ends of processes.
     ///   - nodes: the node of each rank.
     ///   - addresses: the node rank of each host address.
     /// - Returns: the diagnosis, or nil if there are no findings.
     public static func diagnose(
-        _ sightings: [RankSighting], nodes: [NodeID], addresses: AddressBook = [:]
+        _ findings: [RankFinding], nodes: [NodeID], addresses: AddressBook = [:]
     ) -> FailureDiagnosis? {
-        let relevant = relevant(sightings).sorted { key($0) < key($1) }
+        let relevant = relevant(findings).sorted { key($0) < key($1) }
         let candidates = relevant.filter { $0.role != .consequence }
         guard let first = first(of: candidates.isEmpty ? relevant : candidates) else { return nil }
         let rivals = rivals(of: first, among: candidates)
@@ -32,35 +32,35 @@ public enum Diagnoser {
         let rank = blamed?.rank ?? first.rank
         let accused = blamed?.accused
         return FailureDiagnosis(
-            kind: first.sighting.kind, rank: rank, node: blamed?.node ?? first.node,
-            worldRank: accused.map { $0.worldRanks.first } ?? first.sighting.worldRank,
-            die: accused.map(\.die) ?? first.sighting.die, line: first.sighting.line,
+            kind: first.finding.kind, rank: rank, node: blamed?.node ?? first.node,
+            worldRank: accused.map { $0.worldRanks.first } ?? first.finding.worldRank,
+            die: accused.map(\.die) ?? first.finding.die, line: first.finding.line,
             time: first.time, accuser: blamed == nil ? nil : first.rank,
             rivals: rivals.filter { $0 != rank }, echoes: echoes(of: first, among: relevant))
     }
 
     /// Removes findings that are much older than the end of the first process.
-    private static func relevant(_ sightings: [RankSighting]) -> [RankSighting] {
+    private static func relevant(_ findings: [RankFinding]) -> [RankFinding] {
         var ends: [NodeRank: Int64] = [:]
-        for end in sightings where end.isEnd {
+        for end in findings where end.isEnd {
             ends[end.rank] = min(ends[end.rank] ?? .max, end.time.latest)
         }
-        let firstEnd = ends.values.min() ?? sightings.map(\.time.latest).max() ?? 0
+        let firstEnd = ends.values.min() ?? findings.map(\.time.latest).max() ?? 0
         // An earlier finding of the same rank explains the end of its process. Then the end itself is not a finding.
-        return sightings.filter { seen in
+        return findings.filter { seen in
             guard seen.time.latest >= firstEnd.subtractingClamped(window) else { return false }
             if seen.isEnd {
-                return !sightings.contains { $0.rank == seen.rank && explains($0, seen) }
+                return !findings.contains { $0.rank == seen.rank && explains($0, seen) }
             }
-            guard FailureKind.named(seen.sighting.kind).isSurvivable, let end = ends[seen.rank]
+            guard FailureKind.named(seen.finding.kind).isSurvivable, let end = ends[seen.rank]
             else { return true }
             return seen.time.latest >= end.subtractingClamped(lethalWithin)
         }
     }
 
-    private static func explains(_ said: RankSighting, _ end: RankSighting) -> Bool {
-        guard !said.isEnd || said.sighting.kind == FailureKind.schedulerLost.id,
-            said.sighting.kind != end.sighting.kind
+    private static func explains(_ said: RankFinding, _ end: RankFinding) -> Bool {
+        guard !said.isEnd || said.finding.kind == FailureKind.schedulerLost.id,
+            said.finding.kind != end.finding.kind
         else { return false }
         return said.time.earliest <= end.time.latest
             && said.time.latest >= end.time.earliest.subtractingClamped(lethalWithin)
@@ -69,7 +69,7 @@ public enum Diagnoser {
     /// The earliest finding. If other findings may be equally early, the one with the most informative role wins. An
     /// exception is often written before the report that names its reason, so a more informative finding also wins if it
     /// follows soon.
-    private static func first(of sorted: [RankSighting]) -> RankSighting? {
+    private static func first(of sorted: [RankFinding]) -> RankFinding? {
         guard let bound = sorted.map(\.time.latest).min(),
             let earliest = mostInformative(sorted.filter { $0.time.earliest <= bound })
         else { return nil }
@@ -82,7 +82,7 @@ public enum Diagnoser {
 
     /// Whether a finding with that role explains an earlier one. The end of a process without a message needs no other
     /// explanation: what follows are its consequences.
-    private static func canExplain(_ role: FailureKind.Role, _ earlier: RankSighting) -> Bool {
+    private static func canExplain(_ role: FailureKind.Role, _ earlier: RankFinding) -> Bool {
         switch earlier.role {
         case .wrapper: role == .cause || role == .witness
         case .witness: role == .cause
@@ -93,7 +93,7 @@ public enum Diagnoser {
 
     /// The finding with the most informative role, then the earliest. If its rank reports several causes at that time, the
     /// first kind in the table counts.
-    private static func mostInformative(_ sorted: [RankSighting]) -> RankSighting? {
+    private static func mostInformative(_ sorted: [RankFinding]) -> RankFinding? {
         // Of equal elements, `min` returns the first, which is the earliest.
         guard let best = sorted.min(by: { weight($0) < weight($1) }) else { return nil }
         let equal = sorted.filter {
@@ -103,12 +103,12 @@ public enum Diagnoser {
         return equal.min { place($0) < place($1) }
     }
 
-    private static func place(_ seen: RankSighting) -> Int {
-        FaultTable.standard.place(of: seen.sighting.kind)
+    private static func place(_ seen: RankFinding) -> Int {
+        FaultTable.standard.place(of: seen.finding.kind)
     }
 
     private static func rivals(
-        of first: RankSighting, among candidates: [RankSighting]
+        of first: RankFinding, among candidates: [RankFinding]
     ) -> [NodeRank] {
         let rivals = candidates.filter {
             $0.rank != first.rank && weight($0) == weight(first)
@@ -117,13 +117,13 @@ public enum Diagnoser {
         return Set(rivals.map(\.rank)).sorted()
     }
 
-    private static func weight(_ seen: RankSighting) -> Int {
+    private static func weight(_ seen: RankFinding) -> Int {
         FailureKind.Role.allCases.firstIndex(of: seen.role) ?? 0
     }
 
     /// A sort key that is different for different findings, so the order is always the same.
-    private static func key(_ seen: RankSighting) -> (Int64, Int, String, String) {
-        (seen.time.earliest, seen.rank.value, seen.sighting.kind, seen.sighting.line)
+    private static func key(_ seen: RankFinding) -> (Int64, Int, String, String) {
+        (seen.time.earliest, seen.rank.value, seen.finding.kind, seen.finding.line)
     }
 
     // MARK: - Blamed ranks
@@ -137,13 +137,13 @@ public enum Diagnoser {
     /// The rank that a witness blames. The line of the witness itself may not name a rank. Then another line of the
     /// same kind, or of another witness, may name it.
     private static func blamed(
-        by first: RankSighting, _ relevant: [RankSighting], nodes: [NodeID],
+        by first: RankFinding, _ relevant: [RankFinding], nodes: [NodeID],
         addresses: AddressBook
     ) -> Blamed? {
         guard first.role == .witness else { return nil }
-        let naming = relevant.filter { $0.role == .witness && $0.sighting.accused != nil }
-        let own = naming.first { $0.rank == first.rank && $0.sighting.kind == first.sighting.kind }
-        guard let accused = (own ?? naming.first)?.sighting.accused,
+        let naming = relevant.filter { $0.role == .witness && $0.finding.accused != nil }
+        let own = naming.first { $0.rank == first.rank && $0.finding.kind == first.finding.kind }
+        guard let accused = (own ?? naming.first)?.finding.accused,
             let rank = accused.nodeRank.map({ NodeRank($0) })
                 ?? accused.address.flatMap({ addresses[$0] }),
             nodes.indices.contains(rank.value)
@@ -155,7 +155,7 @@ public enum Diagnoser {
 
     /// The first two findings of each other rank.
     private static func echoes(
-        of first: RankSighting, among relevant: [RankSighting]
+        of first: RankFinding, among relevant: [RankFinding]
     ) -> [FailureDiagnosis.Echo] {
         var told: [NodeRank: Int] = [:]
         let others = relevant.filter { seen in
@@ -165,7 +165,7 @@ public enum Diagnoser {
         }
         return others.prefix(FailureDiagnosis.echoLimit).map {
             FailureDiagnosis.Echo(
-                rank: $0.rank, node: $0.node, kind: $0.sighting.kind, line: $0.sighting.line,
+                rank: $0.rank, node: $0.node, kind: $0.finding.kind, line: $0.finding.line,
                 milliseconds: $0.time.middle.subtractingClamped(first.time.middle) / 1000)
         }
     }

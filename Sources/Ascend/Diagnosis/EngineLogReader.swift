@@ -17,7 +17,7 @@ public struct EngineLogReader: Hashable, Sendable {
     public var progress: LoadingProgress? { loading.progress }
 
     /// The findings in the order of the log. Their number is limited.
-    public var sightings: [Sighting] { recogniser.sightings }
+    public var findings: [LogFinding] { recogniser.findings }
 
     /// Reads the next bytes of the log.
     /// - Parameters:

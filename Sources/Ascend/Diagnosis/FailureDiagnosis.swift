@@ -5,24 +5,24 @@
 public import Base
 
 /// A log finding of one rank, with its time converted to the leader's clock.
-public struct RankSighting: Hashable, Sendable {
+public struct RankFinding: Hashable, Sendable {
     public let rank: NodeRank
     public let node: NodeID
-    public let sighting: Sighting
+    public let finding: LogFinding
     public let time: TimeSpan
 
-    public init(rank: NodeRank, node: NodeID, sighting: Sighting, time: TimeSpan) {
+    public init(rank: NodeRank, node: NodeID, finding: LogFinding, time: TimeSpan) {
         self.rank = rank
         self.node = node
-        self.sighting = sighting
+        self.finding = finding
         self.time = time
     }
 
-    var role: FailureKind.Role { sighting.role }
+    var role: FailureKind.Role { finding.role }
 
     /// Whether the finding only says that a process ended, without a reason.
     var isEnd: Bool {
-        sighting.kind == FailureKind.ended.id || sighting.kind == FailureKind.schedulerLost.id
+        finding.kind == FailureKind.ended.id || finding.kind == FailureKind.schedulerLost.id
     }
 }
 

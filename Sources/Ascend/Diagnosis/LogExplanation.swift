@@ -7,33 +7,33 @@ public struct LogExplanation: Sendable {
     /// The finding that explains the failure best. Nil if the table of faults has no line of these logs.
     public private(set) var first: FailureDiagnosis?
     /// The other findings that are more than consequences, sorted by log and line.
-    public private(set) var others: [RankSighting] = []
+    public private(set) var others: [RankFinding] = []
     /// The number of lines that only follow from a failure.
     public private(set) var consequences = 0
 
     /// - Parameter logs: the name and the content of each log.
     public init(_ logs: [(name: String, text: [UInt8])]) {
         let nodes = logs.map { NodeID($0.name) }
-        var found: [RankSighting] = []
-        var ends: [RankSighting] = []
+        var found: [RankFinding] = []
+        var ends: [RankFinding] = []
         for (index, log) in logs.enumerated() {
             let (recogniser, end) = Self.read(log.text)
             consequences += recogniser.consequences
-            func seen(_ sighting: Sighting) -> RankSighting {
-                RankSighting(
-                    rank: NodeRank(index), node: nodes[index], sighting: sighting,
-                    time: sighting.time)
+            func seen(_ finding: LogFinding) -> RankFinding {
+                RankFinding(
+                    rank: NodeRank(index), node: nodes[index], finding: finding,
+                    time: finding.time)
             }
-            found += recogniser.sightings.map(seen)
+            found += recogniser.findings.map(seen)
             let last = TimeSpan(earliest: end, latest: end)
-            ends.append(seen(Sighting(kind: FailureKind.ended.id, line: "", time: last)))
+            ends.append(seen(LogFinding(kind: FailureKind.ended.id, line: "", time: last)))
         }
         // Engines survive some errors. Those explain a failure only if they are close to the end of the log.
         let atEnd = Diagnoser.diagnose(found + ends, nodes: nodes)
         let isExplained = atEnd.map { $0.kind != FailureKind.ended.id } ?? false
         first = isExplained ? atEnd : Diagnoser.diagnose(found, nodes: nodes)
         others = found.filter {
-            $0.role != .consequence && $0.sighting.line != first?.line
+            $0.role != .consequence && $0.finding.line != first?.line
         }
     }
 

@@ -10,7 +10,7 @@ public struct Recogniser: Hashable, Sendable {
     /// only repeats an earlier one, then the oldest witness that blames no rank, then the oldest finding.
     public static let limit = 12
 
-    public private(set) var sightings: [Sighting] = []
+    public private(set) var findings: [LogFinding] = []
     private let shape: EngineShape?
     private let speaker: LogSpeaker?
     /// The first line of the traceback that is being read.
@@ -133,7 +133,7 @@ public struct Recogniser: Hashable, Sendable {
         if kind.role == .consequence { consequences += 1 }
         let accused = accused(by: line.text)
         let worldRank = worldRank(prefix)
-        let isTold = sightings.contains {
+        let isTold = findings.contains {
             $0.kind == kind.id && $0.worldRank == worldRank && ($0.accused != nil || accused == nil)
                 && time.earliest.subtractingClamped($0.time.earliest) < 60_000_000
         }
@@ -142,33 +142,33 @@ public struct Recogniser: Hashable, Sendable {
         if let memoryFraction, kind.variants.contains(where: { $0.number == .memoryFraction }),
             LogNumber.memoryFraction.value(in: text) == nil
         {
-            text = "\(text.shortened(to: Sighting.lineLimit - 40)) (\(memoryFraction))"
+            text = "\(text.shortened(to: LogFinding.lineLimit - 40)) (\(memoryFraction))"
         }
-        sightings.append(
-            Sighting(
+        findings.append(
+            LogFinding(
                 kind: kind.id, line: text, time: time, worldRank: worldRank,
                 die: prefix?.device ?? speaker?.die
                     ?? worldRank.flatMap { rank in shape.map { $0.die(of: rank) } },
                 accused: accused))
-        if sightings.count > Self.limit { makeRoom() }
+        if findings.count > Self.limit { makeRoom() }
     }
 
     /// Removes the least useful finding. For example, sixteen ranks may report a failed link, and only one of them
     /// names the other end.
     private mutating func makeRoom() {
-        let earlier = sightings.dropLast()
+        let earlier = findings.dropLast()
         let least =
             earlier.firstIndex { $0.role == .consequence }
             ?? earlier.indices.last { isRepetition($0) }
             ?? earlier.firstIndex { $0.role == .witness && $0.accused == nil }
-        sightings.remove(at: least ?? 0)
+        findings.remove(at: least ?? 0)
     }
 
     /// Whether another rank reported the same less than a minute earlier.
     private func isRepetition(_ index: Int) -> Bool {
-        let one = sightings[index]
+        let one = findings[index]
         return one.accused == nil
-            && sightings[..<index].contains {
+            && findings[..<index].contains {
                 $0.kind == one.kind
                     && one.time.earliest.subtractingClamped($0.time.earliest) < 60_000_000
             }

@@ -75,7 +75,8 @@ public struct ReplicatedState: Hashable, Sendable {
     /// The record of a group; an empty one if the group was never launched.
     public func record(of group: GroupName) -> GroupRecord {
         // A search by index copies only the record that it finds.
-        groups.indices.first { groups[$0].name == group }.map { groups[$0] } ?? GroupRecord(name: group)
+        groups.indices.first { groups[$0].name == group }.map { groups[$0] }
+            ?? GroupRecord(name: group)
     }
 
     /// The groups that use the transfer store of this group, in the plan's order; empty if the group does not own the

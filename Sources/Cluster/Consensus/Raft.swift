@@ -37,7 +37,7 @@ public struct Raft: Sendable {
     /// Until when this node elects nobody except a successor that the leader chose.
     var promise: Promise
     /// The commit index in the leader's first append to this run of the node, with the leader's term.
-    private(set) var firstTold: (term: Term, commit: LogIndex)?
+    private(set) var firstAppend: (term: Term, commit: LogIndex)?
     /// The replies to this node's campaign.
     var votes: [NodeID: Ballot] = [:]
     var incoming: IncomingSnapshot?
@@ -177,7 +177,7 @@ extension Raft {
     /// term, as a new leader does not know yet which entries are committed.
     public var knownBefore: LogIndex? {
         if role == .leader { return .zero }
-        return firstTold.flatMap { $0.term == term ? $0.commit : nil }
+        return firstAppend.flatMap { $0.term == term ? $0.commit : nil }
     }
 
     /// When a ``RaftInput/tick`` is needed next.
@@ -277,7 +277,7 @@ extension Raft {
                 Ballot(isGranted: granted, disk: message.stamp?.disk), from: sender, at: now)
         case .append(let index, let term, let entries, let commit, let round):
             guard follow(sender, at: now) else { return }
-            if firstTold?.term != self.term { firstTold = (self.term, commit) }
+            if firstAppend?.term != self.term { firstAppend = (self.term, commit) }
             promiseLoyalty(in: round, at: now)
             appendFromLeader(
                 after: index, of: term, entries, commit: commit, round: round, from: sender)

@@ -87,7 +87,8 @@ extension LedgerEvent: CBORRecord {
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             sequence: fields.next(), time: fields.next(), kind: fields.next(), node: fields.next(),
-            group: fields.next(), generation: fields.next(), text: fields.next(), logTail: fields.next())
+            group: fields.next(), generation: fields.next(), text: fields.next(),
+            logTail: fields.next())
     }
 }
 

@@ -4,7 +4,7 @@ import Base
 public import CBOR
 public import Diagnosis
 
-extension NodeSightings: CBORRecord {
+extension NodeLogFindings: CBORRecord {
     public func write(to output: inout CBORWriter) { output.record(node, shards, newestCommand) }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -12,15 +12,15 @@ extension NodeSightings: CBORRecord {
     }
 }
 
-extension ShardSightings: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(shard, sightings) }
+extension ShardLogFindings: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(shard, findings) }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(shard: fields.next(), sightings: fields.next())
+        try self.init(shard: fields.next(), findings: fields.next())
     }
 }
 
-extension Sighting: CBORRecord {
+extension LogFinding: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(kind, line, time, worldRank, die, accused)
     }

@@ -130,7 +130,7 @@ extension GateFinding: CBORRecord {
     }
 }
 
-extension ToldInventory: CBORRecord {
+extension SentInventory: CBORRecord {
     public func write(to output: inout CBORWriter) { output.record(node, time, document) }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -173,7 +173,7 @@ extension NodeQuestion: CBORRecord {
         case .facts(let group): output.record(1, group)
         case .reach(let dials, let pings): output.record(2, dials, pings)
         case .speed: output.record(3)
-        case .strike(let strike): output.record(4, strike)
+        case .inject(let fault): output.record(4, fault)
         case .preflight(let group): output.record(5, group)
         }
     }
@@ -183,7 +183,7 @@ extension NodeQuestion: CBORRecord {
         case 1: self = try .facts(launchOf: fields.next())
         case 2: self = try .reach(dials: fields.next(), pings: fields.next())
         case 3: self = .speed
-        case 4: self = try .strike(fields.next())
+        case 4: self = try .inject(fields.next())
         case 5: self = try .preflight(launchOf: fields.next())
         default: throw fields.invalid(Self.self)
         }

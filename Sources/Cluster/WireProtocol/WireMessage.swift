@@ -22,9 +22,9 @@ public enum WireMessage: Hashable, Sendable {
     case request(RequestID, PeerRequest)
     case answer(RequestID, PeerAnswer)
     /// Sent by every node to the leader when a shard's log has new findings.
-    case sightings(NodeSightings)
+    case findings(NodeLogFindings)
     /// Sent by every node to the leader when its inventory changes, and to a new leader.
-    case inventory(ToldInventory)
+    case inventory(SentInventory)
     /// Sent by every node to all its contacts when a stream opens and when the roster changes.
     case roster(RosterNews)
     /// Sent by every node to all its contacts when a stream opens and when its leader or its memory changes.
@@ -71,14 +71,14 @@ public struct NodeReport: Hashable, Sendable {
 }
 
 /// The log findings of a node's shards.
-public struct NodeSightings: Hashable, Sendable {
+public struct NodeLogFindings: Hashable, Sendable {
     public let node: NodeID
     /// Sorted by shard.
-    public let shards: [ShardSightings]
+    public let shards: [ShardLogFindings]
     /// The highest number of a command that the node can read.
     public let newestCommand: Int
 
-    public init(node: NodeID, shards: [ShardSightings], newestCommand: Int = Command.newest) {
+    public init(node: NodeID, shards: [ShardLogFindings], newestCommand: Int = Command.newest) {
         self.node = node
         self.shards = shards
         self.newestCommand = newestCommand
@@ -86,18 +86,18 @@ public struct NodeSightings: Hashable, Sendable {
 }
 
 /// The findings in the log of one shard, in the order of the log.
-public struct ShardSightings: Hashable, Sendable {
+public struct ShardLogFindings: Hashable, Sendable {
     public let shard: ShardID
-    public let sightings: [Sighting]
+    public let findings: [LogFinding]
 
-    public init(shard: ShardID, sightings: [Sighting]) {
+    public init(shard: ShardID, findings: [LogFinding]) {
         self.shard = shard
-        self.sightings = sightings
+        self.findings = findings
     }
 }
 
 /// The whole inventory of a node, as it was sent to the leader.
-public struct ToldInventory: Hashable, Sendable {
+public struct SentInventory: Hashable, Sendable {
     public let node: NodeID
     /// By the node's own clock.
     public let time: WallTime
@@ -200,7 +200,7 @@ public enum NodeQuestion: Hashable, Sendable {
     /// The speed of the node. The measurement keeps it busy for about a second.
     case speed
     /// Injects a fault for a drill.
-    case strike(Strike)
+    case inject(InjectedFault)
     /// Whether the installed SGLang accepts the planned commands of the node, or that of one group.
     case preflight(launchOf: GroupName?)
 }
@@ -277,7 +277,7 @@ extension WireMessage: CBORRecord {
         case .view(let view): output.record(Self.version, 4, view)
         case .request(let id, let request): output.record(Self.version, 5, id, request)
         case .answer(let id, let answer): output.record(Self.version, 6, id, answer)
-        case .sightings(let findings): output.record(Self.version, 7, findings)
+        case .findings(let findings): output.record(Self.version, 7, findings)
         case .inventory(let inventory): output.record(Self.version, 8, inventory)
         case .roster(let news): output.record(Self.version, 9, news)
         case .memory(let memory): output.record(Self.version, 10, memory)
@@ -298,7 +298,7 @@ extension WireMessage: CBORRecord {
         case 4: self = try .view(fields.next())
         case 5: self = try .request(fields.next(), fields.next())
         case 6: self = try .answer(fields.next(), fields.next())
-        case 7: self = try .sightings(fields.next())
+        case 7: self = try .findings(fields.next())
         case 8: self = try .inventory(fields.next())
         case 9: self = try .roster(fields.next())
         case 10: self = try .memory(fields.next())

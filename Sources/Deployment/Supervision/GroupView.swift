@@ -81,13 +81,13 @@ public struct RankView: Hashable, Sendable {
     /// The node's report about its shard of the newest generation.
     public let report: ShardReport?
     /// The node's finding about processes that are blocked. Nil if there are none.
-    public let still: Sighting?
+    public let still: LogFinding?
     /// How far the clock of its node is ahead of the leader's clock.
     public let clockAhead: Duration
 
     public init(
         node: NodeID, rank: NodeRank, absentSince: Instant?, hostAnsweredAt: Instant? = nil,
-        hasReported: Bool, report: ShardReport?, still: Sighting? = nil,
+        hasReported: Bool, report: ShardReport?, still: LogFinding? = nil,
         clockAhead: Duration = .zero
     ) {
         self.still = still

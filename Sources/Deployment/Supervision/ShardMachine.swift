@@ -23,7 +23,7 @@ public enum ShardInput: Hashable, Sendable {
     case probed(ProbeResult)
     /// The shard could not be probed, because this node does not know yet what it serves.
     case unasked
-    case schedulers(SchedulerSighting)
+    case schedulers(SchedulerReport)
     /// The log shows loading progress.
     case progressed(LoadingProgress)
     /// The generation of the shard has ended.
@@ -70,7 +70,7 @@ public enum ShardAction: Hashable, Sendable {
 public struct ShardMachine: Hashable, Sendable {
     public private(set) var report: ShardReport
     /// The last observation. Nil if the schedulers are not observed.
-    public private(set) var schedulers: SchedulerSighting?
+    public private(set) var schedulers: SchedulerReport?
     private let policy: SupervisionPolicy
     public private(set) var nextDeadline: Instant?
     /// When the engine's process started or was adopted.
@@ -164,9 +164,9 @@ public struct ShardMachine: Hashable, Sendable {
         case .failed(let reason): gone(.exited, .notStarted(reason), at: nil, why: reason)
         case .probed(let result): probed(result, at: now)
         case .unasked: unasked(at: now)
-        case .schedulers(let sighting):
-            schedulers = sighting
-            saw(sighting)
+        case .schedulers(let finding):
+            schedulers = finding
+            saw(finding)
         case .progressed(let progress):
             report.progress = isWarmingUp ? progress.inWarmup : progress
             if progress.phase == .ready, saidReadyAt == nil { saidReadyAt = now }
@@ -219,9 +219,9 @@ public struct ShardMachine: Hashable, Sendable {
 
     /// Handles an observation of the schedulers. A scheduler that ran and ended is permanently lost, because SGLang
     /// does not restart it. During loading, the kernel has often killed it for lack of memory.
-    private mutating func saw(_ sighting: SchedulerSighting) {
-        guard !sighting.ended.isEmpty else { return }
-        lose(sighting.loss, at: sighting.endedAt)
+    private mutating func saw(_ finding: SchedulerReport) {
+        guard !finding.ended.isEmpty else { return }
+        lose(finding.loss, at: finding.endedAt)
     }
 
     /// Records a permanent loss. The engine is not probed any more.

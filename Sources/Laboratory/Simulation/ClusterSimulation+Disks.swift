@@ -11,7 +11,7 @@ extension ClusterSimulation {
     /// How often the system restarts an agent that cannot write.
     private static let startInterval = Duration.seconds(2)
 
-    mutating func strikeDisk(_ fault: Fault, _ index: Int) {
+    mutating func injectIntoDisk(_ fault: Fault, _ index: Int) {
         switch fault.kind {
         case .diskLoss:
             guard mayForget(index) else { return }

@@ -38,7 +38,7 @@ extension ClusterSimulation {
         }
     }
 
-    mutating func strike(_ fault: Fault) {
+    mutating func inject(_ fault: Fault) {
         let index = fault.nodes.first ?? 0
         guard faultsOn, fault.nodes.allSatisfy({ $0 < nodes.count }),
             !(fault.kind.endsAgent && configuration.survivors.contains(index))
@@ -49,9 +49,9 @@ extension ClusterSimulation {
         switch fault.kind {
         case .agentCrash, .agentFlap, .hostCrash, .powerCut, .writeCrash, .officeStorm, .voteStorm,
             .otherVersion, .olderAgent:
-            strikeProcesses(fault, index)
+            injectIntoProcesses(fault, index)
         case .partition, .oneWayCut, .lossySpell, .disorder, .slowSender:
-            strikeNetwork(fault, index)
+            injectIntoNetwork(fault, index)
         case .pause: pause(index, for: fault.lasts)
         case .clockJump:
             var generator = fault.generator
@@ -60,7 +60,7 @@ extension ClusterSimulation {
         case .slowDisk:
             hosts[index].flushTime = SimulatedHost.slowFlush
             queue.schedule(.repair(.quickDisk(index)), at: now + fault.lasts)
-        case .diskLoss, .bitFlip, .fullDisk: strikeDisk(fault, index)
+        case .diskLoss, .bitFlip, .fullDisk: injectIntoDisk(fault, index)
         case .engineKill:
             guard let (index, shard) = engine(chosenBy: fault) else { return }
             queue.schedule(.engineEnds(index, shard, .signal(9)), at: now)
@@ -70,13 +70,13 @@ extension ClusterSimulation {
         case .operatorStop, .operatorRestart, .logRequest: operate(fault, index)
         case .hastyQuestion: askInHaste(fault, index)
         case .newFile: rollOut(fault)
-        case .nodeLeaves, .nodeJoins, .nodeReplaced, .voterMoves: strikeMembers(fault, index)
+        case .nodeLeaves, .nodeJoins, .nodeReplaced, .voterMoves: injectIntoMembers(fault, index)
         case .cordon, .drain, .forcedDrain: maintain(fault, index)
         }
         disturbanceChanged()
     }
 
-    private mutating func strikeProcesses(_ fault: Fault, _ index: Int) {
+    private mutating func injectIntoProcesses(_ fault: Fault, _ index: Int) {
         let lasts = fault.lasts
         switch fault.kind {
         case .agentCrash:
@@ -105,7 +105,7 @@ extension ClusterSimulation {
         }
     }
 
-    private mutating func strikeNetwork(_ fault: Fault, _ index: Int) {
+    private mutating func injectIntoNetwork(_ fault: Fault, _ index: Int) {
         switch fault.kind {
         case .partition: part(fault.nodes)
         case .oneWayCut:

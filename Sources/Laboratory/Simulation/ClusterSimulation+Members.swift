@@ -26,7 +26,7 @@ extension ClusterSimulation {
 
     // MARK: - Faults
 
-    mutating func strikeMembers(_ fault: Fault, _ index: Int) {
+    mutating func injectIntoMembers(_ fault: Fault, _ index: Int) {
         // The effect of a late order may come after the last fault. It would then look like a fault itself.
         guard now < faultsBegin + configuration.faultPeriod / 2 else { return }
         var generator = fault.generator

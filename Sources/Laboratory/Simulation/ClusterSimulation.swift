@@ -251,7 +251,7 @@ public struct ClusterSimulation {
         case .engineStarted(let index, let shard): engineStarted(index, shard)
         case .engineEnds(let index, let shard, let status): engineEnds(index, shard, status)
         case .engineStopped(let index, let shard): engineStopped(index, shard)
-        case .fault(let fault): strike(fault)
+        case .fault(let fault): inject(fault)
         case .crash(let index, let life, let pause):
             guard hosts[index].life == life, hosts[index].isAgentUp, faultsOn else { return }
             crashAgent(index)
@@ -382,7 +382,9 @@ public struct ClusterSimulation {
         case .findSGLang(let shard, _): findSGLang(shard, on: index)
         case .examine(let asker, _): later(.found(asker, .document("{}")), index)
         case .answer(let id, let answer):
-            if keepsTranscript { note("\(nodes[index].node): request \(id.value) is answered: \(answer)") }
+            if keepsTranscript {
+                note("\(nodes[index].node): request \(id.value) is answered: \(answer)")
+            }
             answers[id] = answer
             invariants.answered(id, answer)
         case .log(_, let text): note("\(nodes[index].node): \(text)")

@@ -65,7 +65,9 @@ struct SimulatedNetwork {
     }
 
     /// The pairs of one node with each other node.
-    func pairs(of node: Int) -> [Pair] { (0..<nodeCount).filter { $0 != node }.map { Pair($0, node) } }
+    func pairs(of node: Int) -> [Pair] {
+        (0..<nodeCount).filter { $0 != node }.map { Pair($0, node) }
+    }
 
     subscript(pair: Pair) -> Link {
         get { table[pair.low * nodeCount + pair.high] }

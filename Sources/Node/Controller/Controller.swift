@@ -44,11 +44,11 @@ struct Controller: NodePart, Sendable {
     /// The parts of the reports on which decisions depend.
     private var relevantReports: [NodeID: NodeReport] = [:]
     /// The problems that each node found in the logs of its shards.
-    private(set) var findings: [NodeID: NodeSightings] = [:]
+    private(set) var findings: [NodeID: NodeLogFindings] = [:]
     /// The highest number of a command that each node reads. The entry of a dead node is kept.
     private(set) var understood: [NodeID: Int] = [:]
     /// The last inventory that each node sent. The entry of a dead node is kept.
-    private(set) var inventories: [NodeID: ToldInventory] = [:]
+    private(set) var inventories: [NodeID: SentInventory] = [:]
 
     /// The node that this leader last asked to lead instead.
     var handsOverTo: NodeID?
@@ -152,7 +152,7 @@ struct Controller: NodePart, Sendable {
         let contacts: Contacts
         let memberships: [NodeID: Member]
         let relevantReports: [NodeID: NodeReport]
-        let findings: [NodeID: NodeSightings]
+        let findings: [NodeID: NodeLogFindings]
         let machines: [GroupName: GroupMachine]
         let gates: [GroupName: LaunchGate]
         let underway: Set<Subject>
@@ -183,7 +183,7 @@ struct Controller: NodePart, Sendable {
             if relevantReports[sender] != relevant { relevantReports[sender] = relevant }
             reports[sender] = report
             reportTimes.heardAt[sender] = now
-        case .sightings(let told):
+        case .findings(let told):
             guard told.node == sender, findings[sender] != told else { return }
             findings[sender] = told
             understood[sender] = told.newestCommand

@@ -9,17 +9,17 @@ import WireProtocol
 
 extension Controller {
     /// The log findings of all ranks of a group's newest generation. Their times are converted to this node's clock.
-    private func rankFindings(_ record: GroupRecord) -> [RankSighting] {
+    private func rankFindings(_ record: GroupRecord) -> [RankFinding] {
         guard let group = record.launched else { return [] }
-        return group.ranks.enumerated().flatMap { index, planned -> [RankSighting] in
+        return group.ranks.enumerated().flatMap { index, planned -> [RankFinding] in
             let shard = ShardID(
                 group: record.name, generation: record.generation, rank: NodeRank(index))
             let said = findings[planned.node]?.shards.first { $0.shard == shard }
             let ahead = view.clockAhead(of: planned.node)
             let back = TimeSpan(earliest: -ahead.latest, latest: -ahead.earliest)
-            return (said?.sightings ?? []).map {
-                RankSighting(
-                    rank: shard.rank, node: planned.node, sighting: $0,
+            return (said?.findings ?? []).map {
+                RankFinding(
+                    rank: shard.rank, node: planned.node, finding: $0,
                     time: $0.time.shifted(by: back))
             }
         }
@@ -66,8 +66,8 @@ extension Controller {
     }
 
     /// The finding that the processes of a shard are stopped or stuck in the kernel. Nil if there is none.
-    func still(_ shard: ShardID, on node: NodeID) -> Sighting? {
-        findings[node]?.shards.first { $0.shard == shard }?.sightings.first {
+    func still(_ shard: ShardID, on node: NodeID) -> LogFinding? {
+        findings[node]?.shards.first { $0.shard == shard }?.findings.first {
             $0.kind == FailureKind.stopped.id || $0.kind == FailureKind.inKernel.id
         }
     }

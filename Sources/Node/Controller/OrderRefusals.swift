@@ -149,7 +149,7 @@ extension Controller {
     // MARK: - Inventories
 
     /// The last inventory that a node sent to the leader, even if the node is gone now.
-    func toldInventory(of node: NodeID) -> PeerAnswer {
+    func sentInventory(of node: NodeID) -> PeerAnswer {
         guard view.contacts.everyone.contains(where: { $0.node == node }) else {
             let known = view.contacts.everyone.map(\.node.name)
             return .refused(

@@ -62,7 +62,7 @@ struct Directory: NodePart, Sendable {
     /// The memories of the other nodes.
     var memories = MemorySurvey()
     /// The memory that this node last sent to the others.
-    var toldMemory: Memory?
+    var sentMemory: Memory?
     /// When to send the memory again while there is no leader.
     var memoryDue = Instant.zero
     /// Since when this node knows that the cluster that continues is not the one that it remembers.

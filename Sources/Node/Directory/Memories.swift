@@ -12,8 +12,8 @@ extension Directory {
     mutating func compareMemories() {
         let memory = view.memory
         let isRepeated = memory.leader == nil && memoryDue <= now
-        if isRepeated || memory.differs(from: toldMemory) {
-            toldMemory = memory
+        if isRepeated || memory.differs(from: sentMemory) {
+            sentMemory = memory
             memoryDue = now + configuration.reportInterval
             send(.memory(memory), to: otherNames)
         }
@@ -38,7 +38,7 @@ extension Directory {
     }
 
     mutating func tellMemory(to node: NodeID) {
-        send(.memory(toldMemory ?? view.memory), to: [node])
+        send(.memory(sentMemory ?? view.memory), to: [node])
     }
 
     /// The nodes that have not sent their memory.
@@ -50,7 +50,7 @@ extension Directory {
     private mutating func giveWay() {
         // Both sides compare the memories that they sent to each other. Otherwise each could consider its own cluster
         // the larger one.
-        guard let own = toldMemory else { return }
+        guard let own = sentMemory else { return }
         guard let cluster = own.cluster, memories.knowsAnother(than: cluster) else {
             supersededSince = nil
             return

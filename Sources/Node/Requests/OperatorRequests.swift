@@ -57,7 +57,7 @@ extension NodeMachine {
             }
         case .inventory(let node):
             if let controller {
-                actions.append(.answer(id, controller.toldInventory(of: node)))
+                actions.append(.answer(id, controller.sentInventory(of: node)))
             } else if let leader = consensus.leader {
                 forward(.inventory(node), id, to: leader)
             } else {
@@ -128,7 +128,7 @@ extension NodeMachine {
         case .inventory(let wanted):
             let text = "\(configuration.local) does not lead any more"
             let answer =
-                controller?.toldInventory(of: wanted)
+                controller?.sentInventory(of: wanted)
                 ?? .refused(.unavailable, text, advice: Advice.again)
             send(.answer(id, answer), to: node)
         case .confirm: confirm(for: .peer(node, id))
@@ -142,7 +142,7 @@ extension NodeMachine {
             let how =
                 directory.membership.state(of: node) == .left ? "was stopped" : "does not answer"
             // The doctor names the node itself.
-            let name = if case .strike = question { "\(node): " } else { "" }
+            let name = if case .inject = question { "\(node): " } else { "" }
             actions.append(
                 .answer(
                     id,
@@ -350,9 +350,9 @@ extension NodeQuestion {
     fileprivate var bounded: NodeQuestion {
         switch self {
         case .facts, .speed, .preflight: self
-        case .strike(.freezeAgent(let seconds)):
-            .strike(.freezeAgent(seconds: min(seconds, Strike.longestFreeze)))
-        case .strike: self
+        case .inject(.freezeAgent(let seconds)):
+            .inject(.freezeAgent(seconds: min(seconds, InjectedFault.longestFreeze)))
+        case .inject: self
         case .reach(let dials, let pings):
             .reach(dials: Array(dials.prefix(1000)), pings: Array(pings.prefix(128)))
         }

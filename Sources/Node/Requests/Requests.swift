@@ -83,7 +83,7 @@ struct Requests: Sendable {
         let isExamination = if case .examine = request { true } else { false }
         let isOrder =
             switch request {
-            case .propose, .members, .examine(.strike): true
+            case .propose, .members, .examine(.inject): true
             case .log, .examine, .inventory, .confirm: false
             }
         lastForwarded += 1

@@ -107,7 +107,7 @@ extension StatusReport {
     /// know it.
     private func failingRequests(of shard: ShardID, on node: NodeID) -> String? {
         let limit = EndTime(wall).microsecondsSinceEpoch - 120_000_000
-        let told = controller?.findings[node]?.shards.first { $0.shard == shard }?.sightings
+        let told = controller?.findings[node]?.shards.first { $0.shard == shard }?.findings
         let found = (worker.logFindings[shard]?.inLog ?? told)?.last {
             $0.time.latest > limit && FailureKind.named($0.kind).isSeenAlive
         }
@@ -140,7 +140,9 @@ extension StatusReport {
             isStale: !consensus.hasQuorum, nextLaunch: summary.launchAt,
             needsOperator: summary.needsOperator)
         var judgement = GroupJudgement(
-            condition: summary.condition, why: summary.why + (summary.servesDegraded ? "; the engine answers" : ""), standing: standing)
+            condition: summary.condition,
+            why: summary.why + (summary.servesDegraded ? "; the engine answers" : ""),
+            standing: standing)
         if standing.isStale { outdate(&judgement, record, summary) }
         return judgement
     }
@@ -160,7 +162,9 @@ extension StatusReport {
     }
 
     /// Marks the last view of a running generation as outdated. If rank 0 runs on this node, the node still probes it.
-    private func outdate(_ judgement: inout GroupJudgement, _ record: GroupRecord, _ summary: GroupSummary) {
+    private func outdate(
+        _ judgement: inout GroupJudgement, _ record: GroupRecord, _ summary: GroupSummary
+    ) {
         judgement.standing.nextLaunch = nil
         guard record.phase == .running else { return }
         let age = view.leaderViewAt.map { (now - $0).wholeSeconds } ?? "some time"
@@ -190,7 +194,7 @@ extension StatusReport {
         let engines = groups.filter { $0.role != "store" }
         guard !engines.isEmpty else {
             // After the loss of all disks, engines may serve that no plan contains yet.
-            let told = view.toldReports.flatMap(\.shards)
+            let told = view.knownReports.flatMap(\.shards)
             return told.contains { !$0.state.isOver } ? nil : false
         }
         let ofRoles = engines.map { group in

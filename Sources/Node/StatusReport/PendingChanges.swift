@@ -87,7 +87,7 @@ extension StatusReport {
         let told: [NodeNote] =
             digest == configuration.deploymentDigest
             ? directory.notes
-            : view.toldReports.filter { $0.deploymentDigest == digest }.flatMap(\.notes)
+            : view.knownReports.filter { $0.deploymentDigest == digest }.flatMap(\.notes)
         for case .deploymentDifference(let difference) in told { return difference }
         return "in what, its agent has not told yet"
     }

@@ -14,19 +14,19 @@ import WireProtocol
 
 /// The known problems of one shard, and how it ended.
 struct ShardFindings: Equatable, Sendable {
-    var inLog: [Sighting] = []
-    var end: Sighting?
+    var inLog: [LogFinding] = []
+    var end: LogFinding?
     /// A scheduler process of the shard that has ended.
-    var lost: Sighting?
+    var lost: LogFinding?
     /// Processes of the shard that are stopped or stuck in the kernel.
-    var still: Sighting?
+    var still: LogFinding?
 
-    var all: [Sighting] { inLog + [lost, still, end].compactMap { $0 } }
+    var all: [LogFinding] { inLog + [lost, still, end].compactMap { $0 } }
 }
 
 extension Worker {
     /// The log of a shard has a new finding. `found` contains all its findings.
-    mutating func logFound(_ found: [Sighting], in shard: ShardID) {
+    mutating func logFound(_ found: [LogFinding], in shard: ShardID) {
         guard shard.generation >= state.record(of: shard.group).generation,
             logFindings[shard]?.inLog ?? [] != found
         else { return }
@@ -35,11 +35,11 @@ extension Worker {
 
     /// Records what this node saw of a shard's processes and no log contains: a lost scheduler, or processes that are
     /// stopped or stuck.
-    mutating func foundProcesses(of shard: ShardID, _ seen: SchedulerSighting) {
+    mutating func foundProcesses(of shard: ShardID, _ seen: SchedulerReport) {
         if let report = shards[shard]?.report, report.state == .unresponsive,
             let ended = report.endedAt?.microsecondsSinceEpoch
         {
-            logFindings[shard, default: ShardFindings()].lost = Sighting(
+            logFindings[shard, default: ShardFindings()].lost = LogFinding(
                 kind: FailureKind.schedulerLost.id, line: report.why,
                 time: TimeSpan(earliest: ended, latest: ended))
         }
@@ -48,7 +48,7 @@ extension Worker {
         guard told?.line != before?.line || told?.kind.id != before?.kind else { return }
         let latest = EndTime(wall).microsecondsSinceEpoch
         logFindings[shard, default: ShardFindings()].still = told.map {
-            Sighting(
+            LogFinding(
                 kind: $0.kind.id, line: $0.line,
                 time: TimeSpan(earliest: latest - Self.stillFor, latest: latest))
         }
@@ -64,7 +64,7 @@ extension Worker {
         else { return }
         let ended = (report.endedAt ?? EndTime(report.since)).microsecondsSinceEpoch
         let isStarted: Bool = if case .notStarted = report.exit { false } else { true }
-        logFindings[shard, default: ShardFindings()].end = Sighting(
+        logFindings[shard, default: ShardFindings()].end = LogFinding(
             kind: isStarted ? FailureKind.ended.id : FailureKind.notStarted.id, line: report.why,
             time: TimeSpan(earliest: ended, latest: ended))
     }

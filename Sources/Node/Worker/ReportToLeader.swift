@@ -12,7 +12,7 @@ import Supervision
 import WireProtocol
 
 /// The last message of one kind that was sent to the leader.
-struct Told<Value: Equatable & Sendable>: Sendable {
+struct LastSent<Value: Equatable & Sendable>: Sendable {
     /// The time after which an unchanged message is sent again. Nil if it is not repeated.
     let interval: Duration?
     private(set) var due = Instant.zero
@@ -40,19 +40,19 @@ extension Worker {
         var messages: [WireMessage] = []
         // The findings are sent before the report, so that the leader knows the reason when it learns of an end.
         let findings = currentFindings()
-        if toldFindings.isNews(findings, to: view.leader, at: now) {
-            messages.append(.sightings(findings))
+        if sentFindings.isNews(findings, to: view.leader, at: now) {
+            messages.append(.findings(findings))
         }
         let leads = view.leader?.node == local
         if let inventory, leads || inventoryDue <= now,
-            toldInventory.isNews(inventory, to: view.leader, at: now)
+            sentInventory.isNews(inventory, to: view.leader, at: now)
         {
             messages.append(.inventory(inventory))
             if !leads { inventoryDue = now + Self.inventoryPause }
         }
         lookForUnwatched()
         let report = currentReport
-        if toldReport.isNews(view.relevantPart(of: report), to: view.leader, at: now) {
+        if sentReport.isNews(view.relevantPart(of: report), to: view.leader, at: now) {
             messages.append(.report(report))
         }
         return messages
@@ -67,18 +67,18 @@ extension Worker {
     }
 
     /// When to send the next message to the leader even if nothing changes.
-    var reportDeadline: Instant { min(toldReport.due, toldFindings.due) }
+    var reportDeadline: Instant { min(sentReport.due, sentFindings.due) }
 
     /// The findings of all shards. They are sent even if there are none, because the message also tells which
     /// commands this node reads.
-    private mutating func currentFindings() -> NodeSightings {
+    private mutating func currentFindings() -> NodeLogFindings {
         logFindings = logFindings.filter {
             $0.key.generation >= state.record(of: $0.key.group).generation
         }
-        return NodeSightings(
+        return NodeLogFindings(
             node: local,
             shards: logFindings.keys.sorted().map { shard in
-                ShardSightings(shard: shard, sightings: logFindings[shard]?.all ?? [])
+                ShardLogFindings(shard: shard, findings: logFindings[shard]?.all ?? [])
             }, newestCommand: configuration.newestCommand)
     }
 
@@ -120,7 +120,7 @@ extension Worker {
             return
         }
         inventoryDigest = digest
-        inventory = ToldInventory(node: local, time: wall, document: document)
+        inventory = SentInventory(node: local, time: wall, document: document)
     }
 
     // MARK: - Notes

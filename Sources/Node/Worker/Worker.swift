@@ -40,11 +40,11 @@ struct Worker: NodePart, Sendable {
     var agentNotes: [String] = []
     /// The digest and the document of this node's inventory.
     var inventoryDigest: InventoryDigest?
-    var inventory: ToldInventory?
+    var inventory: SentInventory?
 
-    var toldReport: Told<NodeReport>
-    var toldFindings = Told<NodeSightings>(interval: .seconds(4))
-    var toldInventory = Told<ToldInventory>(interval: nil)
+    var sentReport: LastSent<NodeReport>
+    var sentFindings = LastSent<NodeLogFindings>(interval: .seconds(4))
+    var sentInventory = LastSent<SentInventory>(interval: nil)
     /// The earliest time to send the next inventory.
     var inventoryDue = Instant.zero
 
@@ -53,7 +53,7 @@ struct Worker: NodePart, Sendable {
 
     init(_ view: NodeView) {
         self.view = view
-        toldReport = Told(interval: view.configuration.reportInterval)
+        sentReport = LastSent(interval: view.configuration.reportInterval)
     }
 
     /// Handles an input for the worker, and starts or ends shards to match the agreed state.
@@ -80,7 +80,7 @@ struct Worker: NodePart, Sendable {
         switch input {
         case .tick: for shard in shards.keys.sorted() { drive(shard, .tick) }
         case .shard(let shard, let input): drive(shard, input)
-        case .sighted(let shard, let found): logFound(found, in: shard)
+        case .logFound(let shard, let found): logFound(found, in: shard)
         case .sglangFound(let shard, let finding): sglangFound(shard, finding)
         case .routerFound(let shard, let finding): routerFound(shard, finding)
         case .routerAnswered(let shard, let answer): routerAnswered(shard, answer)
@@ -103,7 +103,8 @@ struct Worker: NodePart, Sendable {
 
     /// When the next step is due even if nothing happens.
     var nextDeadline: Instant? {
-        var next = earlier(reportDeadline, earlier(quorumLossDeadline, router?.machine.nextDeadline))
+        var next = earlier(
+            reportDeadline, earlier(quorumLossDeadline, router?.machine.nextDeadline))
         for shard in shards.values { next = earlier(next, shard.nextDeadline) }
         for limit in stopLimits.values where limit > now { next = earlier(next, limit) }
         return next
@@ -123,7 +124,7 @@ struct Worker: NodePart, Sendable {
         let findings: [ShardID: ShardFindings]
         let notes: [String]
         let builtInRouter: ShardID?
-        let inventory: ToldInventory?
+        let inventory: SentInventory?
 
         init(_ worker: Worker) {
             let view = worker.view

@@ -64,14 +64,15 @@ final class TestCluster {
         return String(cString: made)
     }
 
-    /// Several working copies may run their tests on one machine, so the network depends on the
-    /// process number.
+    /// Suites that run at the same time have different lanes (Tests/suites.py). Without a lane, the
+    /// network depends on the process number.
     private static func nextNetwork() -> String {
         let number = networkCount.withLock { count in
             count += 1
             return count
         }
-        return "127.\(100 + Int(getpid()) % 150).\(number)"
+        let lane = getenv("GLM_TEST_LANE").flatMap { Int(String(cString: $0)) }
+        return "127.\(100 + (lane ?? 10 + Int(getpid()) % 140)).\(number)"
     }
 
     func setSecret(of node: TestNode, to text: String) throws {

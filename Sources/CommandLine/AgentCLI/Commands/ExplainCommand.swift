@@ -75,9 +75,9 @@ extension LogExplanation {
             lines += ["", screen.styled("OTHER ERRORS IN THE LOG", .heading)]
         }
         for other in others {
-            let kind = FailureKind.named(other.sighting.kind, saying: other.sighting.line)
+            let kind = FailureKind.named(other.finding.kind, saying: other.finding.line)
             lines.append("\(isOne ? "" : "\(other.node): ")\(kind.title) (\(kind.id))")
-            lines.append("  | \(other.sighting.line.printable)")
+            lines.append("  | \(other.finding.line.printable)")
         }
         if consequences > 0, known.role != .consequence {
             let verb = consequences == 1 ? "follows" : "follow"
@@ -98,7 +98,7 @@ extension LogExplanation {
         }
         return Document(
             first: first.map { found($0.kind, $0.line, $0.node) },
-            others: others.map { found($0.sighting.kind, $0.sighting.line, $0.node) },
+            others: others.map { found($0.finding.kind, $0.finding.line, $0.node) },
             consequences: consequences)
     }
 }

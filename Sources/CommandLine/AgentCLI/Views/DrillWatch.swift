@@ -128,8 +128,9 @@ struct DrillWatch {
     // MARK: - Results
 
     /// The state of the drill in the form that all waiting commands use.
-    var look: Look {
-        Look(pending: result == nil ? [Pending(subject: order.what.rawValue, state: progress)] : [])
+    var look: GoalState {
+        GoalState(
+            pending: result == nil ? [Pending(subject: order.what.rawValue, state: progress)] : [])
     }
 
     private var progress: String {

@@ -10,9 +10,9 @@ struct DrainedGoal: Goal {
     /// The status before the drain.
     let before: ClusterStatus
 
-    func look(at status: ClusterStatus) -> Look {
+    func look(at status: ClusterStatus) -> GoalState {
         let cordon = status.members.first { $0.node == node }?.cordon
-        var look = Look(
+        var look = GoalState(
             done: "done: \(node) is empty; to use it again: "
                 + "glm-agent uncordon \(node)")
         if cordon == nil || cordon == "cordoned" {
@@ -62,7 +62,6 @@ struct DrainedGoal: Goal {
     }
 
     private struct Report: Encodable {
-        let node: String
         let drained: Bool
         let groups: [GroupReport]
     }
@@ -79,7 +78,7 @@ struct DrainedGoal: Goal {
             GroupReport(
                 group: $0.name, state: $0.state, generation: $0.generation, restart: $0.lastRestart)
         }
-        return Report(node: node, drained: look(at: status).pending.isEmpty, groups: groups)
+        return Report(drained: look(at: status).pending.isEmpty, groups: groups)
     }
 }
 

@@ -31,7 +31,7 @@ struct Follower {
     /// How long a result must stay the same, as the agent learns the consequences of an order step by step.
     private let settling: Duration
     private let patience: Duration
-    private var look = Look()
+    private var look = GoalState()
     /// When each pending item was first seen in its current state.
     private var firstSeen: [String: WallTime] = [:]
     /// Since when nothing is pending.
@@ -55,7 +55,7 @@ struct Follower {
 
     /// Handles the result of a poll.
     /// - Returns: the new pending items, for output without a terminal.
-    mutating func sees(_ look: Look, at now: Instant, wall: WallTime) -> [Pending] {
+    mutating func sees(_ look: GoalState, at now: Instant, wall: WallTime) -> [Pending] {
         let known = firstSeen
         self.look = look
         firstSeen = [:]

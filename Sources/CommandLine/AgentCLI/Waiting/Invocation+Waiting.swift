@@ -56,13 +56,13 @@ extension Invocation {
                 let seen = try control.status()
                 status = seen
                 lastHeard = currentInstant()
-                return seen.missingLeader.map { Look(pending: [$0]) } ?? goal.look(at: seen)
+                return seen.missingLeader.map { GoalState(pending: [$0]) } ?? goal.look(at: seen)
             } catch let error as CommandFailure {
                 // A restarted agent answers again within seconds.
                 guard error.mayPass, currentInstant() - lastHeard < Follower.patience else {
                     throw error
                 }
-                return Look(pending: [Pending(subject: "the agent", state: "does not answer")])
+                return GoalState(pending: [Pending(subject: "the agent", state: "does not answer")])
             }
         }
         struct Outcome: Encodable {
@@ -83,7 +83,7 @@ extension Invocation {
     /// Polls until the wait ends, and shows what is pending.
     func follow(
         within limit: Duration, settling: Duration = .zero,
-        patience: Duration = Follower.patience, _ look: () throws -> Look
+        patience: Duration = Follower.patience, _ look: () throws -> GoalState
     ) throws -> Ending {
         var follower = Follower(
             at: currentInstant(), limit: limit, settling: settling, patience: patience)

@@ -4,7 +4,7 @@ import Base
 import Node
 
 struct RolloutGoal: Goal {
-    func look(at status: ClusterStatus) -> Look {
+    func look(at status: ClusterStatus) -> GoalState {
         var look = ServingGoal(skipsStopped: true).look(at: status)
         let waits = status.rollout?.waits?.printable ?? ""
         let names = status.rollout?.pending ?? []

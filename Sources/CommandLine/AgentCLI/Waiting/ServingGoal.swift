@@ -12,10 +12,10 @@ struct ServingGoal: Goal {
     /// stopped.
     var skipsStopped = false
 
-    func look(at status: ClusterStatus) -> Look {
+    func look(at status: ClusterStatus) -> GoalState {
         let isStopped = status.wanted == "stopped"
         let groups = status.allGroups.filter { group == nil || $0.name == group }
-        var look = Look(done: "done: \(group ?? "every group") serves")
+        var look = GoalState(done: "done: \(group ?? "every group") serves")
         if skipsStopped, isStopped {
             look.done = "done: the deployment is stopped; to start it: glm-agent start"
         } else if isStopped {

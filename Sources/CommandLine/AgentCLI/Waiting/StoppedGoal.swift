@@ -10,7 +10,7 @@ struct StoppedGoal: Goal {
     /// The generations that this command has ordered to stop; nil if it gave no order.
     var generations: [String: UInt64]?
 
-    func look(at status: ClusterStatus) -> Look {
+    func look(at status: ClusterStatus) -> GoalState {
         // A group that was never launched has no processes.
         let groups = status.allGroups.filter {
             (group == nil || $0.name == group) && $0.generation > 0
@@ -21,7 +21,7 @@ struct StoppedGoal: Goal {
             }
             return group.ranks.compactMap { self.pending($0, of: group, status) }
         }
-        return Look(pending: pending, done: "done: \(group ?? "the deployment") has stopped")
+        return GoalState(pending: pending, done: "done: \(group ?? "the deployment") has stopped")
     }
 
     private func pending(

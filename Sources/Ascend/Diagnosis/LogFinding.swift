@@ -3,7 +3,7 @@
 import Base
 
 /// One finding in the log of one rank.
-public struct Sighting: Hashable, Sendable {
+public struct LogFinding: Hashable, Sendable {
     /// The ID of the ``FailureKind``.
     public let kind: String
     /// The text for people, at most ``lineLimit`` characters.

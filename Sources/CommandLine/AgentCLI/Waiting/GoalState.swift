@@ -7,7 +7,7 @@ import Node
 /// The goal of a waiting command.
 protocol Goal {
     /// Returns what is pending according to this status.
-    func look(at status: ClusterStatus) -> Look
+    func look(at status: ClusterStatus) -> GoalState
     /// Additional members for the JSON output.
     func report(of status: ClusterStatus) -> (any Encodable)?
 }
@@ -17,7 +17,7 @@ extension Goal {
 }
 
 /// The state of a goal according to one status.
-struct Look: Hashable {
+struct GoalState: Hashable {
     /// The pending items. The goal is reached if this is empty.
     var pending: [Pending] = []
     /// The message when the goal is reached.

@@ -4,7 +4,7 @@
 import Base
 
 /// The poll times of a shard's schedulers.
-struct LookRhythm {
+struct PollSchedule {
     /// The interval while some schedulers are unknown, or while the kernel cannot report when they end. It starts
     /// shorter, as some engines start fast.
     static let searchInterval = Duration.seconds(3)
@@ -15,14 +15,14 @@ struct LookRhythm {
     static let settleTime = Duration.milliseconds(100)
 
     private var interval = firstInterval
-    private var isLooking = false
+    private var isPolling = false
     /// The earliest time of a poll that also shows what follows the end of a scheduler; nil if none has ended.
     private var settles: Instant?
 
     /// Whether a poll may start now. It may not while another one is running.
     mutating func begins(at now: Instant) -> Bool {
-        guard !isLooking else { return false }
-        isLooking = true
+        guard !isPolling else { return false }
+        isPolling = true
         if let settles, settles <= now { self.settles = nil }
         return true
     }
@@ -40,8 +40,8 @@ struct LookRhythm {
     ///   - isSteady: whether all schedulers are known and the kernel reports when they end.
     ///   - now: the time.
     /// - Returns: when to poll next.
-    mutating func looked(isSteady: Bool, at now: Instant) -> Instant {
-        isLooking = false
+    mutating func polled(isSteady: Bool, at now: Instant) -> Instant {
+        isPolling = false
         let next = now + (isSteady ? Self.checkInterval : interval)
         interval = min(interval * 2, Self.searchInterval)
         return min(next, settles ?? next)

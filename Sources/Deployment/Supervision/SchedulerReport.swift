@@ -5,7 +5,7 @@
 public import Diagnosis
 
 /// The schedulers of one shard, as the agent on its node observes them.
-public struct SchedulerSighting: Hashable, Sendable {
+public struct SchedulerReport: Hashable, Sendable {
     /// The expected number: one for each die of the shard on this node.
     public let expected: Int
     public let running: Int

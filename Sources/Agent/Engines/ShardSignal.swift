@@ -9,7 +9,7 @@ import Host
 extension ShardHost {
     /// Injects a fault into the engine of a shard on this node. Reports the affected processes; none if its engine does
     /// not run. SIGKILL goes only to the main process, as when memory runs out. Other signals go to all processes.
-    public func strike(
+    public func inject(
         _ shard: ShardID, signal: Int32, completion: @escaping ([Int32]) -> Void
     ) {
         guard let engine = engine(of: shard) else { return completion([]) }

@@ -12,7 +12,7 @@ import WireProtocol
 
 @testable import Simulation
 
-@Suite struct UnheardTests {
+@Suite struct UnreachableNodeTests {
     private func cut(_ cluster: inout Cluster, _ one: Int, _ other: Int) {
         cluster.simulation.cut(from: one, to: other)
         cluster.simulation.cut(from: other, to: one)

@@ -4,7 +4,7 @@ public import Base
 public import CBOR
 
 /// One fault to inject.
-public enum Strike: Hashable, Sendable {
+public enum InjectedFault: Hashable, Sendable {
     case killShard(ShardID)
     case freezeShard(ShardID)
     case thawShard(ShardID)
@@ -27,7 +27,7 @@ public enum Strike: Hashable, Sendable {
     }
 }
 
-extension Strike: CBORRecord {
+extension InjectedFault: CBORRecord {
     public func write(to output: inout CBORWriter) {
         switch self {
         case .killShard(let shard): output.record(1, shard)

@@ -1,0 +1,84 @@
+#!/usr/bin/env python3
+"""Runs the built Swift tests in several processes at once, and prints the time of each suite.
+
+    Tests/suites.py DIRECTORY [PATTERN]
+
+DIRECTORY has the built tests. PATTERN is a regular expression that selects tests by their full names.
+The output of a suite is shown only if the suite fails.
+"""
+
+import os
+import queue
+import re
+import subprocess
+import sys
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+# These suites only compute. They have a low priority, so that they do not delay the suites that measure times.
+COMPUTING = re.compile(
+    "(Base|CBOR|YAML|Ascend|Diagnosis|Profiles|Planning|Doctor|Supervision|Membership|Consensus|ClusterState"
+    "|WireProtocol|Node|Simulation|Tidy)Tests")
+# How many suites of each kind run at once. End-to-end suites mostly wait, and each has addresses of its own.
+# The other suites that use the system share fixed ports.
+LANES = {"end to end": 4, "system": 1, "computing": 2}
+
+
+def suite_of(test):
+    """The target of a test. The end-to-end tests are divided further."""
+    return re.match(r"EndToEndTests\.EndToEnd/\w+|\w+", test).group()
+
+
+def kind_of(suite):
+    if suite.startswith("EndToEndTests"):
+        return "end to end"
+    return "computing" if COMPUTING.fullmatch(suite) else "system"
+
+
+def run(program, suite, pattern, lane):
+    """Runs one suite. Returns whether it passed."""
+    command = [*program, "--no-parallel", "--filter", rf"^(?=.*(?:{pattern})){re.escape(suite)}[./]"]
+    if kind_of(suite) == "computing":
+        command = ["nice", "-n", "19", *command]
+    started = time.monotonic()
+    with tempfile.TemporaryFile("w+", errors="replace") as output:
+        process = subprocess.Popen(
+            command, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+            env=dict(os.environ, GLM_TEST_LANE=str(lane)))
+        _, status, usage = os.wait4(process.pid, 0)
+        output.seek(0)
+        lines = [line for line in output if not re.search(r" started\.$| passed after ", line)]
+    times = f"{time.monotonic() - started:4.0f} s, {usage.ru_utime + usage.ru_stime:3.0f} s of processor time"
+    if status == 0:
+        print(f"    passed {times}  {suite}", flush=True)
+    else:
+        print(f"{''.join(lines)}    FAILED {times}  {suite}\n    repeat it: Tests/run only {suite}", flush=True)
+    return status == 0
+
+
+def main(directory, pattern="."):
+    program = [f"{directory}/glm-agentPackageTests.xctest", "--testing-library", "swift-testing"]
+    listed = subprocess.run([*program, "--list-tests"], capture_output=True, text=True, check=True).stdout
+    tests = [suite_of(test) for test in listed.splitlines() if re.search(pattern, test)]
+    if not tests:
+        sys.exit(f"no test matches {pattern}")
+    waiting = {kind: queue.SimpleQueue() for kind in LANES}
+    # The largest suites begin first, so that all lanes end at about the same time.
+    for suite in sorted(set(tests), key=lambda suite: (-tests.count(suite), suite)):
+        waiting[kind_of(suite)].put(suite)
+    lanes = [kind for kind, count in LANES.items() for _ in range(count)]
+    for kind in lanes:
+        waiting[kind].put(None)
+
+    def failures(lane):
+        return [suite for suite in iter(waiting[lanes[lane]].get, None) if not run(program, suite, pattern, lane)]
+
+    with ThreadPoolExecutor(len(lanes)) as pool:
+        failed = sum(pool.map(failures, range(len(lanes))), [])
+    print(f"    {len(tests)} tests; failed suites: {', '.join(failed) or 'none'}")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]) if 2 <= len(sys.argv) <= 3 else __doc__)
