@@ -46,7 +46,7 @@ final class SchedulerWatch {
     private struct Observation: Sendable {
         var record: SchedulerRecord
         /// The state of each running process: the main process and the schedulers.
-        var looks: [ProcessIdentity: Stillness.Sample] = [:]
+        var samples: [ProcessIdentity: Stillness.Sample] = [:]
     }
 
     private func poll() {
@@ -80,25 +80,25 @@ final class SchedulerWatch {
             guard let entry = ProcessEntry(processID: identity.processID), !entry.hasEnded,
                 entry.identity == identity
             else { continue }
-            observation.looks[identity] = Stillness.Sample(
+            observation.samples[identity] = Stillness.Sample(
                 state: entry.state, ticksUsed: entry.ticksUsed)
         }
         return observation
     }
 
     private func saw(_ observation: Observation) {
-        guard observation.looks[engine] != nil, timer != nil else {
+        guard observation.samples[engine] != nil, timer != nil else {
             _ = schedule.polled(isSteady: true, at: loop.now)
             return
         }
         record = observation.record
         let schedulers = observation.record.schedulers
-        for scheduler in schedulers where observation.looks[scheduler.identity] != nil {
+        for scheduler in schedulers where observation.samples[scheduler.identity] != nil {
             follow(scheduler.identity)
         }
         let isSteady = schedulers.count >= layout.count && isFollowedByKernel
         timer?.arm(at: schedule.polled(isSteady: isSteady, at: loop.now))
-        let ended = schedulers.filter { observation.looks[$0.identity] == nil }
+        let ended = schedulers.filter { observation.samples[$0.identity] == nil }
         let report = SchedulerReport(
             expected: layout.count, running: schedulers.count - ended.count, ended: ended.map(name),
             endedAt: ended.isEmpty ? nil : firstEnd, still: still(of: observation))
@@ -109,7 +109,7 @@ final class SchedulerWatch {
     }
 
     private func still(of observation: Observation) -> [StillProcess] {
-        stillness.saw(observation.looks, at: loop.now)
+        stillness.saw(observation.samples, at: loop.now)
         var named = observation.record.schedulers.map { ($0.identity, "scheduler \(name(of: $0))") }
         named.insert((engine, "the main process"), at: 0)
         return named.compactMap { identity, name in

@@ -26,16 +26,16 @@ struct Stillness {
     private var stands: [ProcessIdentity: Stand] = [:]
 
     /// Adds an observation. Processes that are not in it are forgotten.
-    mutating func saw(_ looks: [ProcessIdentity: Sample], at now: Instant) {
+    mutating func saw(_ samples: [ProcessIdentity: Sample], at now: Instant) {
         let before = stands
         stands = [:]
-        for (identity, look) in looks {
-            let isStopped = look.state == "T" || look.state == "t"
-            guard isStopped || look.state == "D" else { continue }
+        for (identity, sample) in samples {
+            let isStopped = sample.state == "T" || sample.state == "t"
+            guard isStopped || sample.state == "D" else { continue }
             let stand = before[identity]
-            let isSame = stand?.isStopped == isStopped && stand?.ticksUsed == look.ticksUsed
+            let isSame = stand?.isStopped == isStopped && stand?.ticksUsed == sample.ticksUsed
             stands[identity] = Stand(
-                isStopped: isStopped, ticksUsed: look.ticksUsed,
+                isStopped: isStopped, ticksUsed: sample.ticksUsed,
                 since: isSame ? stand?.since ?? now : now)
         }
     }
