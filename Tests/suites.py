@@ -31,7 +31,8 @@ def suite_of(test):
 
 
 def kind_of(suite):
-    if suite.startswith("EndToEndTests"):
+    # `glm-agent rehearse` takes the first free addresses, as the system suites do.
+    if suite.startswith("EndToEndTests") and "Rehears" not in suite:
         return "end to end"
     return "computing" if COMPUTING.fullmatch(suite) else "system"
 

@@ -12,17 +12,16 @@ import Testing
     /// Gives the follower one poll result per second.
     private func follow(
         _ looks: [GoalState], limit: Duration = .seconds(60), settling: Duration = .zero
-    ) -> (ending: Ending?, seconds: Int, news: [[String]]) {
+    ) -> (ending: Ending?, seconds: Int) {
         var follower = Follower(at: Self.start, limit: limit, settling: settling)
-        var news: [[String]] = []
         for (second, look) in looks.enumerated() {
             let now = Self.start + .seconds(second)
             let wall = WallTime(
                 millisecondsSinceEpoch: Self.noon.millisecondsSinceEpoch + Int64(second) * 1000)
-            news.append(follower.sees(look, at: now, wall: wall).map(\.state))
-            if let ending = follower.ending(at: now) { return (ending, second, news) }
+            follower.sees(look, at: now, wall: wall)
+            if let ending = follower.ending(at: now) { return (ending, second) }
         }
-        return (nil, looks.count, news)
+        return (nil, looks.count)
     }
 
     private func loading(_ state: String, _ obstacle: Pending.Obstacle? = nil) -> GoalState {
@@ -70,20 +69,7 @@ import Testing
         #expect(result.seconds == 5 && result.ending?.exitCode == .timedOut)
     }
 
-    @Test func `without a terminal a line is printed for each change, but not for new numbers`() {
-        let looks = ["for n1", "for n1", "3 ranks end", "2 ranks end", "for n1"].map {
-            loading($0)
-        }
-        #expect(follow(looks).news == [["for n1"], [], ["3 ranks end"], [], ["for n1"]])
-    }
-
-    @Test func `without a terminal each node gets its own line, even if the names are similar`() {
-        let nodes = ["node-2", "node-4"].map { Pending(subject: $0, state: "is gone") }
-        let looks = [GoalState(pending: [nodes[0]]), GoalState(pending: nodes)]
-        #expect(follow(looks).news == [["is gone"], ["is gone"]])
-    }
-
-    @Test func `the output shows since when each item is pending, with and without a terminal`() {
+    @Test func `the output shows since when each item is pending`() {
         var follower = Follower(at: Self.start, limit: .seconds(60))
         var look = loading("loads")
         look.pending[0].progress = "weights 40 %"
@@ -91,12 +77,7 @@ import Testing
             Pending(
                 subject: "n4", state: "is gone",
                 since: WallTime(millisecondsSinceEpoch: 1_795_547_100_000 - 300_000)))
-        _ = follower.sees(look, at: Self.start, wall: Self.noon)
-        #expect(
-            look.pending.map(follower.logLine) == [
-                "  decode-0: loads, since 2026-11-24T19:05:00.000Z",
-                "  n4: is gone, since 2026-11-24T19:00:00.000Z",
-            ])
+        follower.sees(look, at: Self.start, wall: Self.noon)
         let later = WallTime(millisecondsSinceEpoch: 1_795_547_112_000)
         #expect(
             follower.lines(at: later) == [

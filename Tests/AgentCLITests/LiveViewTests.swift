@@ -23,8 +23,18 @@ import Testing
         let (console, printed) = testConsole(terminal: TerminalSize(columns: 80, rows: 4))
         let view = LiveView(console)
         view.draw("1\n2\n3\n4\n5\n")
-        #expect(printed.out.contains("1\n2\n  … 3 more lines: a higher terminal shows them\n"))
+        #expect(printed.out.contains("1\n2\n  … 3 more lines: scroll with the arrow keys\n"))
         #expect(!printed.out.contains("4"))
+    }
+
+    @Test(arguments: [("[B", "2\n3\n"), ("[6~\u{1B}[6~", "4\n5\n"), ("[A", "1\n2\n")])
+    func `keys scroll a high text up to its ends, and the next text keeps the position`(keys: String, shown: String) {
+        let (console, printed) = testConsole(terminal: TerminalSize(columns: 80, rows: 4))
+        let view = LiveView(console)
+        view.draw("a\nb\nc\nd\ne\n")
+        view.scroll(by: "\u{1B}" + keys)
+        view.draw("1\n2\n3\n4\n5\n")
+        #expect(printed.out.contains("\(shown)  … 3 more lines"))
     }
 
     @Test func `empty lines are removed first if a text is too high`() {

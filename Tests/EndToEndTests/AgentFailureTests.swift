@@ -90,7 +90,7 @@ extension EndToEnd {
                 let last = cluster.nodes[3]
                 for node in cluster.nodes.dropLast() { try cluster.end(node, signal: SIGKILL) }
                 let isolated = try cluster.wait(for: "no quorum", on: last) { !$0.hasQuorum }
-                #expect(isolated.exitCode == 3)
+                #expect(try cluster.ask(last, ["status"]).code == 3)
                 #expect(
                     isolated.reasons.first?.contains("no quorum") == true, "\(isolated.reasons)")
                 try cluster.wait(for: "age", on: last) { ($0.ageSeconds ?? 0) > 3 }

@@ -43,12 +43,12 @@ extension EndToEnd {
             }
         }
 
-        /// All listening TCP sockets in 127.0.0.0/8.
+        /// All listening TCP sockets in 127.0.0.0/16. The clusters of other tests have other addresses.
         private func listeners() throws -> Set<String> {
             let text = String(decoding: try Files.read("/proc/net/tcp"), as: UTF8.self)
             let rows = text.split(separator: "\n").dropFirst().map { $0.split(separator: " ") }
             // The kernel prints the address as a little-endian number. 0A means LISTEN.
-            let listening = rows.filter { $0[3] == "0A" && $0[1].contains("7F:") }
+            let listening = rows.filter { $0[3] == "0A" && $0[1].contains("007F:") }
             return Set(listening.map { String($0[1]) })
         }
     }

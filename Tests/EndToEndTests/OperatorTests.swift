@@ -38,7 +38,7 @@ extension EndToEnd {
                     $0.groups.allSatisfy { $0.state == "stopped" }
                 }
                 #expect(stopped.json["wanted"] == "stopped")
-                #expect(stopped.exitCode == 3)
+                #expect(!stopped.isReady)
                 #expect(stopped.reasons == ["the deployment is stopped by the operator"])
 
                 let start = try cluster.ask(cluster.nodes[2], ["start"])
@@ -55,7 +55,7 @@ extension EndToEnd {
                 #expect(
                     restart.output.hasPrefix(
                         "decode-0: restart agreed; generation 2 ends, generation 3 follows; "))
-                #expect(restart.output.contains(", since 20"), "\(restart.output)")
+                #expect(restart.output.contains(/, for \d/), "\(restart.output)")
                 #expect(restart.output.hasSuffix("done: decode-0 serves\n"), "\(restart.output)")
                 let after = try cluster.waitUntilReady()
                 #expect(after.group("decode-0")?.generation == 3)
@@ -99,7 +99,7 @@ extension EndToEnd {
                 #expect(stop.code == 0, "\(stop.output)")
                 let reason = "decode-0 is stopped by the operator; no decode group serves"
                 let stopped = try cluster.wait(for: "stopped") { $0.reasons == [reason] }
-                #expect(!stopped.isReady && stopped.exitCode == 3)
+                #expect(!stopped.isReady)
                 let shown = try cluster.ask(cluster.nodes[2], ["status"])
                 #expect(shown.code == 3 && shown.output.contains("ready     no (\(reason))"))
                 _ = try cluster.ask(cluster.nodes[3], ["start", "decode-0"])

@@ -6,7 +6,7 @@ import Testing
 
 extension EndToEnd {
     @Suite struct TerminalTests {
-        @Test func `the watched status fits the terminal and adapts when its size changes`() throws
+        @Test func `the watched status fits the terminal, scrolls, and adapts when its size changes`() throws
         {
             try TestCluster.run { cluster in
                 let ready = try cluster.waitUntilReady()
@@ -17,11 +17,14 @@ extension EndToEnd {
                     running: "\(Command.program) status --watch --socket \(socket)")
                 defer { terminal.close() }
                 let small = terminal.screen {
-                    $0.contains("more lines: a higher terminal shows them")
+                    $0.contains("more lines: scroll with the arrow keys")
                 }
                 #expect(small.hasPrefix("cluster   end-to-end"), "\(small)")
                 // The addresses are complete, so nothing was written over the last column.
                 for url in urls { #expect(small.contains("\(url),"), "\(small)") }
+                #expect(!small.contains("\(cluster.nodes[3].address)  alive"), "\(small)")
+                terminal.press("NPage NPage")
+                _ = terminal.screen { !$0.hasPrefix("cluster") && $0.contains("MEMBERS") }
                 terminal.resize(columns: 200, rows: 60)
                 let large = terminal.screen { $0.contains("MEMBERS") && !$0.contains("more lines") }
                 #expect(large.hasPrefix("cluster   end-to-end"), "\(large)")
@@ -40,6 +43,8 @@ private struct Terminal {
     init(columns: Int, rows: Int, running command: String) {
         tmux("new-session -d -x \(columns) -y \(rows) '\(command)'")
     }
+
+    func press(_ keys: String) { tmux("send-keys \(keys)") }
 
     func resize(columns: Int, rows: Int) {
         tmux("resize-window -x \(columns) -y \(rows)")

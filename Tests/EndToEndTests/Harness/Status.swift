@@ -5,7 +5,6 @@ import Base
 /// The status that one node reports.
 struct Status {
     let json: JSONValue
-    let exitCode: Int32
 
     struct Rank: Hashable {
         let rank: Int

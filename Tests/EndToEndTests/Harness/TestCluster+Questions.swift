@@ -18,15 +18,25 @@ extension TestCluster {
         let command = try begin(["status", "--json", "--socket", node.socket])
         let code = try command.exitCode()
         guard code != 4 else { return nil }
-        let status = Status(json: try JSONValue(parsing: command.output), exitCode: code)
-        let violations = schema.violations(of: status.json)
-        guard violations.isEmpty else {
-            throw TestFailure("the status breaks its schema: \(violations)")
-        }
+        let status = try validStatus(JSONValue(parsing: command.output))
         guard code == (status.isReady ? 0 : 3) else {
             throw TestFailure("status gave \(code), ready: \(status.isReady)")
         }
         return status
+    }
+
+    /// The same status from the agent's socket. A poll must not start a process, because that would keep the processors busy.
+    private func polledStatus(_ node: TestNode) throws -> Status? {
+        var request = HTTPClientRequest(.get, "http://agent/v1/status", timeout: .seconds(5))
+        request.unixSocketPath = node.socket
+        guard let response = try? HTTPClient.sendAndWait(request), response.status == .ok else { return nil }
+        return try validStatus(JSONValue(parsing: response.body))
+    }
+
+    private func validStatus(_ document: JSONValue) throws -> Status {
+        let violations = schema.violations(of: document)
+        try check(violations.isEmpty, "the status breaks its schema: \(violations)")
+        return Status(json: document)
     }
 
     func status(_ node: TestNode) throws -> Status {
@@ -48,11 +58,11 @@ extension TestCluster {
             throw TestFailure("no agent runs")
         }
         while true {
-            if let status = try statusIfAny(asked), try condition(status) { return status }
+            if let status = try polledStatus(asked), try condition(status) { return status }
             guard loop.now < deadline else {
                 throw TestFailure("not within \(limit), seen from \(asked.name): \(what)")
             }
-            pause(.milliseconds(50))
+            pause(.milliseconds(100))
         }
     }
 
@@ -69,7 +79,7 @@ extension TestCluster {
         let deadline = loop.now + limit
         while try !condition() {
             guard loop.now < deadline else { throw TestFailure("not within \(limit): \(what)") }
-            pause(.milliseconds(50))
+            pause(.milliseconds(100))
         }
     }
 

@@ -26,7 +26,7 @@ func showStatus(_ invocation: Invocation) throws -> ExitCode {
         } catch {
             view.draw("glm-agent: \(error)\n")
         }
-        sleep(1)
+        view.pause(.seconds(1))
     }
 }
 

@@ -55,7 +55,10 @@ private func stay(_ cluster: RehearsalCluster, _ console: Console) {
         if console.isTerminal, let status = cluster.status() {
             live.draw(status, below: ([hint] + Array(kills.suffix(3))).text + "\n")
         }
-        cluster.wait(.seconds(1))
+        for _ in 0..<10 where !cluster.isInterrupted {
+            live.pause(.milliseconds(100))
+            cluster.wait(.milliseconds(1))
+        }
     }
     if let failed = cluster.failedAgent {
         console.complain("the agent of \(failed.node.name) \(failed.exit)")

@@ -1,12 +1,17 @@
 // A text that is redrawn in place. The output above it stays, and so does the last text when the program ends. Each
 // redraw is one write, so the screen does not flicker.
 
+import Base
+import Glibc
 import Node
 
 /// A part of the terminal that is updated. Without a terminal, the texts are printed one after the other.
 final class LiveView {
     private let console: Console
     private var drawn: (lines: Int, columns: Int)?
+    /// All lines of the last text, and how many of them are scrolled out at the top.
+    private var lines: [String] = []
+    private var scrolled = 0
 
     init(_ console: Console) {
         self.console = console
@@ -14,18 +19,48 @@ final class LiveView {
 
     /// Replaces the previous text. A line that has scrolled away cannot be replaced, so the text must fit into the
     /// terminal. If it is too high, `brief` is used, then `sorted`, which has its most important lines first. If that
-    /// is still too high, empty lines are removed, and then the end is cut.
+    /// is still too high, empty lines are removed, and the user can scroll through the rest.
     func draw(_ text: String, brief: String? = nil, sorted: String? = nil) {
         guard let terminal = console.terminal else { return console.outRaw(text) }
         let room = max(2, terminal.rows - 1)
-        var lines = lines(of: text, terminal)
+        lines = wrap(text, terminal)
         for shorter in [brief, sorted] where lines.count > room {
-            if let shorter { lines = self.lines(of: shorter, terminal) }
+            if let shorter { lines = wrap(shorter, terminal) }
         }
         if lines.count > room { lines.removeAll(where: \.isEmpty) }
-        if lines.count > room {
-            let note = "  … \(lines.count - room + 1) more lines: a higher terminal shows them"
-            lines = Array(lines.prefix(room - 1)) + note.wrapped(to: terminal.columns).prefix(1)
+        redraw()
+    }
+
+    /// Waits for about this time. The user can scroll meanwhile, if the text is too high.
+    func pause(_ duration: Duration) {
+        let end = currentInstant() + duration
+        while currentInstant() < end {
+            guard lines.count > drawn?.lines ?? 0 else {
+                usleep(20_000)
+                continue
+            }
+            let keys = readKeys()
+            if !keys.isEmpty { scroll(by: String(decoding: keys, as: UTF8.self)) }
+        }
+    }
+
+    /// Scrolls by the arrow keys, Page Up and Page Down, as the terminal sends them.
+    func scroll(by keys: String) {
+        let page = (drawn?.lines ?? 1) - 1
+        let distances = ["[A": -1, "OA": -1, "[B": 1, "OB": 1, "[5~": -page, "[6~": page]
+        for key in keys.split(separator: "\u{1B}") { scrolled += distances[String(key)] ?? 0 }
+        redraw()
+    }
+
+    private func redraw() {
+        guard let terminal = console.terminal else { return }
+        let room = max(2, terminal.rows - 1)
+        let hidden = lines.count > room ? lines.count - room + 1 : 0
+        scrolled = min(max(0, scrolled), hidden)
+        var lines = Array(lines.dropFirst(scrolled).dropLast(hidden - scrolled))
+        if hidden > 0 {
+            let note = "  … \(hidden) more lines: scroll with the arrow keys"
+            lines += note.wrapped(to: terminal.columns).prefix(1)
         }
         // ECMA-48: move to the first line and clear from there (CPL, ED). If the width of the terminal has changed, the
         // lines may have moved, so the whole screen is cleared (CUP).
@@ -48,7 +83,7 @@ final class LiveView {
         draw(head + whole.text, brief: head + brief.text, sorted: head + brief.sortedText)
     }
 
-    private func lines(of text: String, _ terminal: TerminalSize) -> [String] {
+    private func wrap(_ text: String, _ terminal: TerminalSize) -> [String] {
         let lines = text.fitted(to: terminal.columns)
         return lines.last == "" ? lines.dropLast() : lines
     }

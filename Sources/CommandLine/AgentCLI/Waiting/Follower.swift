@@ -51,11 +51,10 @@ struct Follower {
         self.patience = patience
     }
 
-    // MARK: - Looking
+    // MARK: - Polls
 
     /// Handles the result of a poll.
-    /// - Returns: the new pending items, for output without a terminal.
-    mutating func sees(_ look: GoalState, at now: Instant, wall: WallTime) -> [Pending] {
+    mutating func sees(_ look: GoalState, at now: Instant, wall: WallTime) {
         let known = firstSeen
         self.look = look
         firstSeen = [:]
@@ -67,7 +66,6 @@ struct Follower {
         lastingSince = lasting.isEmpty ? nil : lastingSince ?? now
         let isStuck = !look.pending.isEmpty && look.pending.allSatisfy { $0.obstacle != nil }
         stuckSince = isStuck ? stuckSince ?? now : nil
-        return look.pending.filter { known[$0.withoutNumbers] == nil }
     }
 
     private var lasting: [String] {
@@ -94,14 +92,9 @@ struct Follower {
                 + "use --timeout.")
     }
 
-    // MARK: - Telling
+    // MARK: - Output
 
-    /// A pending item for output without a terminal. The line is not updated, so it has a time and not an age.
-    func logLine(of pending: Pending) -> String {
-        "  \(pending.subject): \(pending.state), since \(firstSeen[pending.withoutNumbers].shown)"
-    }
-
-    /// All pending items with their ages, for a terminal.
+    /// All pending items with their ages.
     func lines(at wall: WallTime) -> [String] {
         look.pending.map { pending in
             let since = firstSeen[pending.withoutNumbers] ?? wall

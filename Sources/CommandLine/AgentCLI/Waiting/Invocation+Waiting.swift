@@ -1,9 +1,8 @@
 // The loop of all waiting commands. It polls the agent's status, passes it to the follower, and shows what is pending.
-// A terminal shows a live view. Other output gets one line per change.
+// A terminal shows a live view. Other output gets new lines every second.
 
 import Base
 import ControlAPI
-import Glibc
 import Node
 import YAML
 
@@ -89,18 +88,20 @@ extension Invocation {
             at: currentInstant(), limit: limit, settling: settling, patience: patience)
         let view = LiveView(console)
         let isShown = !isJSON
+        var printDue = currentInstant()
         var shown: [String] = []
         while true {
-            let news = follower.sees(try look(), at: currentInstant(), wall: currentWallTime())
+            follower.sees(try look(), at: currentInstant(), wall: currentWallTime())
             if isShown, console.isTerminal {
                 let lines = follower.lines(at: currentWallTime())
                 if lines != shown { view.draw(lines.text) }
                 shown = lines
-            } else if isShown {
-                for pending in news { console.out(follower.logLine(of: pending)) }
+            } else if isShown, printDue <= currentInstant() {
+                printDue = currentInstant() + .seconds(1)
+                for line in follower.lines(at: currentWallTime()) { console.out(line) }
             }
             if let ending = follower.ending(at: currentInstant()) { return ending }
-            usleep(300_000)
+            view.pause(.milliseconds(250))
         }
     }
 }
