@@ -53,7 +53,7 @@ import Testing
             "an absent node of a generation that has served": policy.stableView,
             "an absent node of a load, its host silent": policy.unresponsiveAfter,
             "an absent node of a load, its host answering": policy.loadLimit,
-            "the next agent gone report of a host": RankView.hostWord,
+            "the next agent gone report of a host": RankView.hostAnswerLifetime,
             "a probe of rank 0 by the leader": policy.probeLimit * 2,
             "an absence that may explain a failure":
                 policy.unresponsiveAfter + policy.probeLimit,

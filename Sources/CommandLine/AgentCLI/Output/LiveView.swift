@@ -2,6 +2,7 @@
 // redraw is one write, so the screen does not flicker.
 
 import Base
+import EventLoop
 import Glibc
 import Node
 

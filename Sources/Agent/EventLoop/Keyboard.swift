@@ -1,10 +1,11 @@
 // Reads single keys from the terminal. The terminal has its normal mode again after each call, so a program that ends
 // between two calls leaves nothing to restore.
 
+import CLibuv
 import Glibc
 
 /// Waits a tenth of a second for keys. Returns no bytes if standard input is not a terminal that this process may read.
-func readKeys() -> [UInt8] {
+public func readKeys() -> [UInt8] {
     let milliseconds: Int32 = 100
     var normal = termios()
     guard tcgetpgrp(STDIN_FILENO) == getpgrp(), tcgetattr(STDIN_FILENO, &normal) == 0 else {
