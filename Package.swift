@@ -2,7 +2,7 @@
 import PackageDescription
 
 // Every target is built in Swift 6 mode, with warnings as errors. A target imports only what is
-// listed here. The targets stand in rooms, and a room uses only the rooms before it: Sources/README.md.
+// listed here. The targets are in folders ("rooms"). A folder uses only those before it: Sources/README.md.
 let strict: [SwiftSetting] = [
     .swiftLanguageMode(.v6),
     .treatAllWarnings(as: .error),
@@ -30,7 +30,7 @@ let oneBatch = strict + inDebugBuilds(["-driver-batch-count", "1", "-no-emit-mod
 /// The pure cores are optimized in debug builds too, because the tests simulate hundreds of clusters.
 let optimized = whole + inDebugBuilds(["-O"])
 
-/// The path of a target. A target without a room is one by itself.
+/// The path of a target. A target without a room has its own folder.
 func path(_ name: String, in room: String?) -> String {
     "Sources/" + (room.map { "\($0)/" } ?? "") + name
 }
@@ -59,15 +59,15 @@ func system(_ name: String, pkgConfig: String, debian: String) -> Target {
 }
 
 let cLibraries: [Target] = [
-    // The loop, TCP, Unix sockets, processes, signals and files: one well-kept library for all.
+    // The loop, TCP, Unix sockets, processes, signals and files: one library provides all of them.
     system("CLibuv", pkgConfig: "libuv", debian: "libuv1-dev"),
-    // The bytes of the wire: CBOR is specified (RFC 8949) and read by every language.
+    // The encoding of messages: CBOR is specified (RFC 8949) and read by every language.
     system("CLibcbor", pkgConfig: "libcbor", debian: "libcbor-dev"),
     // Configuration and profiles, with a line and column for every node.
     system("CLibyaml", pkgConfig: "yaml-0.1", debian: "libyaml-dev"),
     // TLS 1.3 with a pre-shared key between agents.
     system("COpenSSL", pkgConfig: "openssl", debian: "libssl-dev"),
-    // HTTP server: control socket, read-only listener, the rehearsal engine's surface.
+    // HTTP server: control socket, read-only listener, the endpoints of the rehearsal engine.
     system("CMicrohttpd", pkgConfig: "libmicrohttpd", debian: "libmicrohttpd-dev"),
     // HTTP client: probes, the command line, the rehearsal router.
     system("CCurl", pkgConfig: "libcurl", debian: "libcurl4-openssl-dev"),
@@ -86,7 +86,7 @@ let ascend =
         "Diagnosis", in: "Ascend", ["Base", "YAML"], resources: [.embedInCode("faults.yaml")],
         settings: optimized)
 
-// What is to run, where, and how a group of it lives.
+// Profiles, planning, checks and supervision.
 let deployment =
     module(
         "Profiles", in: "Deployment", ["Base", "YAML"],
@@ -98,7 +98,7 @@ let deployment =
         "Doctor", in: "Deployment", ["Base", "YAML", "Ascend", "Profiles"])
     + module("Supervision", in: "Deployment", ["Base", "Diagnosis"], settings: optimized)
 
-// Who is there, who leads, and what is agreed.
+// Membership, consensus and the replicated state.
 let cluster =
     module("Membership", in: "Cluster", ["Base"], settings: optimized)
     + module("Consensus", in: "Cluster", ["Base"], settings: optimized)
@@ -152,7 +152,7 @@ let agent =
             "Consensus", "Membership", "WireProtocol", "Ascend", "Doctor", "Diagnosis",
         ], tests: ["PretendNode"], resources: [.embedInCode("agent.yaml")])
 
-// Stand-ins: a simulated world for many nodes, and an engine that needs no NPU.
+// A simulator for many nodes, and an engine that needs no NPU.
 let simulation = module(
     "Simulation", in: "Laboratory",
     [
@@ -162,7 +162,7 @@ let simulation = module(
 let rehearsalEngine = module(
     "RehearsalEngine", in: "Laboratory", ["Base", "EventLoop", "HTTP", "CSystem", "Profiles"])
 
-// What a person types.
+// The command line.
 let commandLine =
     module(
         "AgentCLI", in: "CommandLine",
@@ -204,7 +204,7 @@ let tests: [Target] = [
         exclude: ["README.md", "make-root", "five-faults", "tools"], swiftSettings: strict),
 ]
 
-/// The targets that need no world: Tests/Mutations builds a copy of them.
+/// The targets without I/O: Tests/Mutations builds a copy of them.
 let cores = primitives + ascend + deployment + cluster + node + simulation
 
 let package = Package(

@@ -11,11 +11,11 @@ extension NodeNote {
         case .deploymentDifference(let differences):
             "its file wants another deployment: \(differences)"
         case .nodesDifference(let differences):
-            "its file differs from the cluster: it \(differences); the cluster goes by what is agreed: make "
+            "its file differs from the cluster: it \(differences); the cluster uses the agreed nodes: make "
                 + "`nodes` the same, or use `glm-agent members add` and `remove`"
         case .settingsDifference(let differences, let leader):
-            "its file has other settings than that of \(leader), which leads: \(differences); whoever leads "
-                + "goes by its own file: make them the same on every node, then restart the agents"
+            "its file has other settings than that of \(leader), which leads: \(differences); every leader "
+                + "uses its own file: make them the same on every node, then restart the agents"
         case .builtInRouter:
             "router: built-in, since sglang_router is not installed on \(node); pip install "
                 + "sglang-router==0.3.2, then `glm-agent restart router`"

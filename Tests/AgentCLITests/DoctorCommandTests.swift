@@ -55,7 +55,7 @@ struct DoctorCommandTests {
                 warning [13] governor
                     set it
 
-                decode-0 has failed: `glm-agent why decode-0` tells what of, and what to do
+                decode-0 has failed: `glm-agent why decode-0` shows the cause and what to do
 
                 4 warnings
 

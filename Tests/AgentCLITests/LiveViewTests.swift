@@ -23,7 +23,7 @@ import Testing
         let (console, printed) = testConsole(terminal: TerminalSize(columns: 80, rows: 4))
         let view = LiveView(console)
         view.draw("1\n2\n3\n4\n5\n")
-        #expect(printed.out.contains("1\n2\n  … 3 more lines: a higher terminal shows them\n"))
+        #expect(printed.out.contains("1\n2\n  … 3 more lines: a taller terminal shows them\n"))
         #expect(!printed.out.contains("4"))
     }
 

@@ -88,7 +88,7 @@ enum StatusSamples {
         var group = prefill(state: "waiting")
         group.why =
             "for node-2: dies 4-5 held by process 4711 (python3), and 1 more (check 1; "
-            + "`glm-agent doctor` tells what to do)"
+            + "`glm-agent doctor` shows what to do)"
         group.gate = [
             GateFinding(
                 .blocks, .holders, node: NodeID("node-2"), dies: [DieID(4), DieID(5)],
@@ -185,7 +185,7 @@ enum StatusSamples {
         status.serving = nil
         for index in status.groups.indices {
             status.groups[index].standing = unknown
-            status.groups[index].why = "it answered 42 s ago, nobody asks now"
+            status.groups[index].why = "it answered 42 s ago, not checked now"
             let node = status.groups[index].ranks[0].node
             status.groups[index].ranks[0] = .init(
                 rank: 0, node: node, state: "unwatched", pid: nil, restarts: 0, since: nil,

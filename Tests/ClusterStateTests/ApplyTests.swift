@@ -92,12 +92,12 @@ import Testing
             reason: "plan of epoch 0"),
         Refusal(
             name: "a launch without a plan", state: ReplicatedState(), action: launch(1),
-            reason: "stands otherwise in the plan"),
+            reason: "is placed differently in the plan"),
         Refusal(
             name: "a launch on other nodes than planned", state: state(),
             action: .launch(
                 Fixture.group("prefill-0", nodes: ["node-9"]), Generation(1), why: ""),
-            reason: "stands otherwise in the plan of epoch 1"),
+            reason: "is placed differently in the plan of epoch 1"),
         Refusal(
             name: "a launch of an old generation", state: state(launch(1), end(1)),
             action: launch(1), reason: "generation 1 after generation 1"),
@@ -310,7 +310,7 @@ import Testing
             ),
             (
                 .start(prefill), state(launch(1), end(1, isTerminal: true)),
-                "prefill-0: start agreed; it was given up, and is tried anew. "
+                "prefill-0: start agreed; it had failed too often, and starts again. "
                     + "Watch: glm-agent status"
             ),
             (

@@ -92,7 +92,7 @@ extension EndToEnd {
                 }
                 let (code, text) = try ask(cluster, ["mixed-0"])
                 #expect(code == 1)
-                #expect(text.contains("node-1 did not tell what it is"), "\(text)")
+                #expect(text.contains("node-1 did not send its inventory"), "\(text)")
             }
         }
     }

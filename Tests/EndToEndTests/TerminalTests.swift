@@ -17,7 +17,7 @@ extension EndToEnd {
                     running: "\(Command.program) status --watch --socket \(socket)")
                 defer { terminal.close() }
                 let small = terminal.screen {
-                    $0.contains("more lines: a higher terminal shows them")
+                    $0.contains("more lines: a taller terminal shows them")
                 }
                 #expect(small.hasPrefix("cluster   end-to-end"), "\(small)")
                 // The addresses are complete, so nothing was written over the last column.

@@ -29,7 +29,7 @@ import Testing
         var cluster = try cluster(version: "0.5.20")
         cluster.settle()
         let told = cluster.simulation.transcript.filter {
-            $0.contains("in the words of SGLang 0.5.20: ")
+            $0.contains("with arguments translated for SGLang 0.5.20: ")
         }
         #expect(told.count >= 4)
         #expect(told.contains { $0.contains("--cuda-graph-bs-decode") })
@@ -38,7 +38,9 @@ import Testing
     @Test func `a version in the profile's own range gets the arguments unchanged`() throws {
         var cluster = try cluster(version: "0.5.12.post1")
         cluster.settle()
-        #expect(!cluster.simulation.transcript.contains { $0.contains("in the words of") })
+        #expect(
+            !cluster.simulation.transcript.contains { $0.contains("with arguments translated for") }
+        )
     }
 
     @Test func `a shard fails with the reason if its version is refused`() throws {
@@ -57,7 +59,7 @@ import Testing
         var cluster = try cluster(version: "0.5.23.dev1+gabc1234")
         cluster.settle()
         let told = cluster.simulation.transcript.filter {
-            $0.contains("in the words of SGLang 0.5.23.dev1+gabc1234: ")
+            $0.contains("with arguments translated for SGLang 0.5.23.dev1+gabc1234: ")
         }
         #expect(told.count >= 4 && told.contains { $0.contains("--attn-dp-size") }, "\(told)")
     }
@@ -92,7 +94,7 @@ import Testing
         cluster.pass(.seconds(3))
         cluster.settle()
         let told = cluster.simulation.transcript.filter {
-            $0.contains("in the words of SGLang 0.5.20: ")
+            $0.contains("with arguments translated for SGLang 0.5.20: ")
         }
         #expect(told.count == 2 && told.allSatisfy { $0.contains("decode-0.g2") }, "\(told)")
     }
@@ -103,12 +105,15 @@ import Testing
             cluster.simulation.hosts[index].sglang = .unknown("gave no answer in 30 s")
         }
         cluster.settle()
-        #expect(!cluster.simulation.transcript.contains { $0.contains("in the words of") })
+        #expect(
+            !cluster.simulation.transcript.contains { $0.contains("with arguments translated for") }
+        )
         for index in cluster.indices { cluster.simulation.hosts[index].sglang = nil }
         try cluster.killShard("decode-0", rank: 0)
         cluster.pass(.seconds(3))
         cluster.settle()
-        #expect(cluster.simulation.transcript.contains { $0.contains("in the words of") })
+        #expect(
+            cluster.simulation.transcript.contains { $0.contains("with arguments translated for") })
     }
 
     @Test func `a shard that is stopped during the version check was never started`() throws {

@@ -72,7 +72,7 @@ import WireProtocol
             let told = try ask(&cluster, next, of: index)
             #expect(told.hasSuffix("{\"n\":\(index)}}"), "\(told)")
         }
-        #expect(try ask(&cluster, next, of: leader).contains("has not told"))
+        #expect(try ask(&cluster, next, of: leader).contains("has not sent its inventory"))
     }
 
     @Test func `the last inventory of an absent node stays available`() throws {
@@ -105,7 +105,7 @@ import WireProtocol
         #expect(told[2].hasSuffix("{\"n\":1}}"), "not before its time")
         cluster.pass(Worker.inventoryPause)
         #expect(try ask(&cluster, other, of: other).hasSuffix("{\"n\":3}}"))
-        #expect(cluster.simulation.transcript.contains { $0.contains("too long to be told") })
+        #expect(cluster.simulation.transcript.contains { $0.contains("too long to be sent") })
     }
 
     @Test func `every status shows a node's note until the node withdraws it`() throws {

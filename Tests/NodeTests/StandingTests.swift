@@ -76,7 +76,7 @@ import Testing
         #expect(status.serving == nil && decode.standing.serving == nil)
         #expect(decode.standing.isStale && decode.standing.ageSeconds ?? 0 >= 10)
         #expect(!decode.why.contains("the engine answers"), "\(decode.why)")
-        #expect(decode.why.contains(" ago, nobody "), "\(decode.why)")
+        #expect(decode.why.contains(" ago, not checked now"), "\(decode.why)")
         let own = try cluster.group("prefill-0", by: last)
         #expect(own.standing.serving == true, "its rank 0 is here, and is asked by its own agent")
     }

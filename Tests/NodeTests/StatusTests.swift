@@ -43,7 +43,7 @@ import WireProtocol
         #expect(
             try cluster.status(0).reasons.first
                 == "no quorum: 2 of 5 voters are here, 3 are needed, missing: \(missing); "
-                + "what runs goes on, and nothing is restarted")
+                + "engines continue to run, and nothing is restarted")
     }
 
     /// All reasons that the nodes report while enough voters are present and there is no leader.
@@ -156,7 +156,7 @@ import WireProtocol
         cluster.pass(.seconds(10))
         let machine = try cluster.machine(0)
         let missing = "1 of 4 voters are here, 3 are needed, missing: node-2, node-3, node-4"
-        #expect(machine.planNotes == ["nobody leads, and the leader plans: \(missing)"])
+        #expect(machine.planNotes == ["only a leader can plan, and there is none: \(missing)"])
         let status = try cluster.status(0)
         #expect(status.profile == nil)
         #expect(status.notes.first?.contains(Shape.onePrefill.rawValue) == true, "\(status.notes)")

@@ -142,7 +142,7 @@ extension Agent {
         }
     }
 
-    // MARK: - What does not end
+    // MARK: - Shards that do not end
 
     /// Reports that a shard cannot end. It is not over, as its processes may hold dies and ports. But its group learns
     /// of the failure now.

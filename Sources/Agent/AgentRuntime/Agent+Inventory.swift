@@ -1,4 +1,4 @@
-// Publishes what this node is. The agent collects the inventory at the start and every hour, and checks the dies every
+// Publishes the inventory. The agent collects the inventory at the start and every hour, and checks the dies every
 // minute. Changes are spread by gossip. Notes about problems that do not prevent serving appear in the status of every
 // agent.
 

@@ -323,7 +323,7 @@ struct ConfigurationReader {
         return AcceptedFinding(check: check, node: node, die: die.map { DieID($0) })
     }
 
-    // MARK: - Small things
+    // MARK: - Helpers
 
     private func name(_ reader: YAMLReader) -> String? {
         let expected = "a name of letters, digits, dots, hyphens and underscores"

@@ -91,7 +91,7 @@ extension ControlServer {
         guard question.follows else {
             throw Rejection(
                 .notFound, "\(question.name) has no log: it was never started",
-                "`glm-agent status` tells what it waits for")
+                "`glm-agent status` shows what it waits for")
         }
         tell("", [FollowedRank(name: question.name, shard: nil, next: 0)], question)
     }
@@ -151,7 +151,8 @@ extension ControlServer {
                     texts[index] = text
                     ranks[index].next = next
                 case .refused(_, let text, _): missing.append("\(name): \(text)")
-                case .accepted, .document, .confirmed: missing.append("\(name): no log was told")
+                case .accepted, .document, .confirmed:
+                    missing.append("\(name): the answer contains no log")
                 }
                 try answered()
             }

@@ -34,7 +34,7 @@ extension ControlServer {
 
     func orderMembers(_ exchange: Exchange) throws {
         let body: MembersBody = try exchange.body(help: "members add")
-        let help = "`glm-agent members add --help` tells more"
+        let help = "`glm-agent members add --help` explains the arguments"
         guard body.node.isSafeName else {
             throw Rejection(
                 .badRequest,

@@ -176,7 +176,7 @@ public final class ControlServer {
         guard let deployment = source.state.deployment else {
             throw Rejection(
                 .notFound, "no deployment is agreed on yet",
-                "`glm-agent status` tells what it waits for")
+                "`glm-agent status` shows what it waits for")
         }
         exchange.answer(deployment)
     }

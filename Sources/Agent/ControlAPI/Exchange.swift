@@ -76,7 +76,7 @@ struct Exchange {
         } catch {
             throw Rejection(
                 .badRequest, "the body is not right: \(error)",
-                "`glm-agent \(help ?? command) --help` tells more")
+                "`glm-agent \(help ?? command) --help` explains the arguments")
         }
     }
 }

@@ -117,7 +117,7 @@ final class ShardLink {
         }
     }
 
-    // MARK: - Looking
+    // MARK: - Polling
 
     /// Examines the shard's directory and the process table.
     func examine() {
@@ -199,7 +199,7 @@ final class ShardLink {
         retryTimer?.arm(after: Self.retry.delay(attempt: attempts, using: &jitter))
     }
 
-    // MARK: - The line to the shim
+    // MARK: - The connection to the shim
 
     private func connect() {
         lines = LineBuffer(limitBytes: ShimServer.lineLimitBytes)

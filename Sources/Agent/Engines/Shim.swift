@@ -220,7 +220,7 @@ final class Shim {
         loop.stop()
     }
 
-    // MARK: - Telling
+    // MARK: - Reporting
 
     private func enter(_ phase: ShimStatus.Phase) {
         status.phase = phase

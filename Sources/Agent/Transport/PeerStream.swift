@@ -145,7 +145,7 @@ final class PeerStream {
         end(.lost(because: "closed by this side"))
     }
 
-    // MARK: - What the connection tells
+    // MARK: - Events of the connection
 
     private func handle(_ event: StreamEvent) {
         switch event {

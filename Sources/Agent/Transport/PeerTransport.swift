@@ -144,7 +144,7 @@ public final class PeerTransport {
         }
     }
 
-    // MARK: - Who comes in
+    // MARK: - Incoming connections
 
     private func accept(_ connection: StreamConnection) {
         if halfOpen.count >= configuration.halfOpenLimit, let oldest = halfOpen.first {

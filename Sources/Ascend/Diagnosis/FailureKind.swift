@@ -1,4 +1,4 @@
-// One kind of failure: what a log line means, and what to do about it. All kinds stand in faults.yaml. Most errors are
+// One kind of failure: what a log line means, and what to do about it. All kinds are in faults.yaml. Most errors are
 // reported by a healthy rank that waits for another one, so each kind has a role.
 
 public struct FailureKind: Hashable, Sendable {

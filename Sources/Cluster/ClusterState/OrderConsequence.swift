@@ -36,12 +36,12 @@ extension ReplicatedState {
             "\(new.node): added; it is sent the log as soon as its agent runs (with `join: true` in its "
                 + "file), and votes once it has it, if fewer than five do. \(Self.watchMembers)"
         case .dismiss(let node):
-            "\(node): removed; it loses its vote, ends what it runs and is told. "
+            "\(node): removed; it loses its vote, stops its engines and is notified. "
                 + Self.watchMembers
         case .seat(let node, mayVote: true):
             "\(node): may vote; it does once it has the log. \(Self.watchMembers)"
         case .seat(let node, mayVote: false):
-            "\(node): learns only from now on. \(Self.watchMembers)"
+            "\(node): is a learner from now on. \(Self.watchMembers)"
         case .plan, .launch, .adopt, .end, .settle, .elected, .joined, .lost, .serves, .amend,
             .enrol,
             .recoverAlone:
@@ -59,7 +59,7 @@ extension ReplicatedState {
         case .seat(let node, mayVote: true) where roster.entry(of: node)?.mayVote == true:
             "\(node) may vote already; nothing changes. \(Self.watchMembers)"
         case .seat(let node, mayVote: false) where roster.entry(of: node)?.mayVote == false:
-            "\(node) only learns already; nothing changes"
+            "\(node) is a learner already; nothing changes"
         default: nil
         }
     }
@@ -118,7 +118,7 @@ extension ReplicatedState {
             return "the whole deployment is stopped, so it waits for: glm-agent start"
         }
         if case .failed = record.phase {
-            return "it was given up, and is tried anew. \(Self.watch)"
+            return "it had failed too often, and starts again. \(Self.watch)"
         }
         if record.phase == .running {
             return record.isStoppedByOperator

@@ -22,7 +22,7 @@ extension ReplicatedState {
                 return "plan of epoch \(plan.epoch) after epoch \(epoch)"
             }
             if let stranger = plan.groups.lazy.compactMap(roster.stranger).first {
-                return "\(stranger) is no node of the cluster any more"
+                return "\(stranger) is not a node of the cluster any more"
             }
             if let refusal = newRankOnCordoned(in: plan) { return refusal }
             epoch = plan.epoch
@@ -77,10 +77,10 @@ extension ReplicatedState {
         stoppedAt: WallTime?
     ) -> String? {
         guard plan?.group(group.name) == group else {
-            return "\(group.name) stands otherwise in the plan of epoch \(epoch)"
+            return "\(group.name) is placed differently in the plan of epoch \(epoch)"
         }
         if let stranger = roster.stranger(in: group) {
-            return "\(stranger) is no node of the cluster any more"
+            return "\(stranger) is not a node of the cluster any more"
         }
         let owner = group.store == nil ? nil : plan?.storeOwner
         let store = owner.map { $0 == group.name ? generation : self.record(of: $0).generation }
@@ -124,7 +124,7 @@ extension ReplicatedState {
         of cluster: ClusterNumber?
     ) -> String? {
         guard launched == nil || plan?.group(group) == launched else {
-            return "\(group) stands otherwise in the plan of epoch \(epoch)"
+            return "\(group) is placed differently in the plan of epoch \(epoch)"
         }
         let store = launched.flatMap { storeGeneration(of: $0, generation) }
         var record = record(of: group)
@@ -226,7 +226,7 @@ extension ReplicatedState {
         groups.put(record, sortedBy: \.name)
         note(
             command, .settled, group: group, generation: generation,
-            text: "\(group) serves steadily; its failures are forgiven")
+            text: "\(group) serves steadily; its failure count is reset")
         return nil
     }
 

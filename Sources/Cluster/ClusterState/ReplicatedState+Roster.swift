@@ -33,7 +33,7 @@ extension ReplicatedState {
                 known.superPod == new.superPod
                 ? "" : known.superPod.map { " in super pod \($0)" } ?? " without a super pod"
             return "\(new.node) is a node of the cluster already, at \(known.address)\(pod); to "
-                + "have it otherwise, remove it first: glm-agent members remove \(new.node)"
+                + "change this, remove it first: glm-agent members remove \(new.node)"
         }
         if let other = roster.nodes.first(where: { $0.address == new.address }) {
             return "\(new.address) is the address of \(other.node), a node of the cluster; "
@@ -56,7 +56,7 @@ extension ReplicatedState {
             return notInRoster(node)
         }
         guard roster.entries[index].mayVote != mayVote else {
-            return mayVote ? "\(node) may vote already" : "\(node) only learns already"
+            return mayVote ? "\(node) may vote already" : "\(node) is a learner already"
         }
         guard mayVote || roster.entries.contains(where: { $0.mayVote && $0.node.node != node })
         else { return "\(node) is the last node that may vote" }
@@ -96,7 +96,7 @@ extension ReplicatedState {
     }
 
     private func notInRoster(_ node: NodeID) -> String {
-        roster.isAgreed ? "\(node) is no node of the cluster" : Self.noRoster
+        roster.isAgreed ? "\(node) is not a node of the cluster" : Self.noRoster
     }
 
     private static let noRoster = "the nodes of the cluster are not agreed on yet"

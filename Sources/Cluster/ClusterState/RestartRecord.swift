@@ -294,7 +294,7 @@ extension Duration {
 // MARK: - JSON
 
 extension RestartRecord: Codable {
-    /// The published form, Protocols/control.md. What follows from the times is told, too.
+    /// The published form, Protocols/control.md. It includes the durations of the parts.
     public func encode(to encoder: any Encoder) throws {
         let seconds = Part.allCases.map { ($0.rawValue, duration(of: $0)?.publishedSeconds) }
         let document: JSONValue = [

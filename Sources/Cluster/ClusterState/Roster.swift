@@ -42,7 +42,7 @@ public struct Roster: Hashable, Sendable {
         }
     }
 
-    /// A removed node. It is told of its removal when it comes back.
+    /// A removed node. It learns of its removal when it comes back.
     public struct Departure: Hashable, Sendable {
         public let node: ConfiguredNode
         /// The serial of its removal.

@@ -38,7 +38,7 @@ public struct MemorySurvey: Sendable {
         clusters.keys.contains { $0 != cluster }
     }
 
-    /// Whether all of them have told what they remember.
+    /// Whether all these nodes have sent their memory.
     public func isComplete(of nodes: [NodeID]) -> Bool {
         nodes.count <= told.count && nodes.allSatisfy { told[$0] != nil }
     }

@@ -138,7 +138,7 @@ extension Raft {
     /// contain this node's promotion (thesis 4.2.2). A candidate that knows this node as a learner does not ask for its
     /// vote.
     private func mayElect(lastIndex: LogIndex, lastTerm: Term, begins: Bool) -> Bool {
-        // This log is from before clusters had numbers. A candidate whose cluster has a number always wins over it.
+        // This log has no cluster number yet. A candidate whose cluster has a number always wins over it.
         if memoryRank != nil, participants.cluster == nil, !begins { return true }
         let (theirs, own) = ((lastTerm, lastIndex), (log.lastTerm, log.lastIndex))
         return isVoter ? theirs >= own : theirs > own

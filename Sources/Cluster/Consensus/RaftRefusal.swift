@@ -49,12 +49,12 @@ extension RaftRefusal: CustomStringConvertible {
         switch self {
         case .notLeader(let leader?): "this node does not lead; \(leader) does: ask there"
         case .notLeader(nil): "no leader is known: ask again once a majority is in contact"
-        case .tooMuchUncommitted: "too much waits for a majority already: try again later"
+        case .tooMuchUncommitted: "too many requests wait for a majority: try again later"
         case .tooLong(let bytes, let limit):
             "the command has \(bytes) bytes, and at most \(limit) fit into a message"
         case .transferring(let node):
             "leadership is being handed over to \(node): try again in a moment"
-        case .newLeader: "the leader has only just taken office: try again in a moment"
+        case .newLeader: "the leader has only just been elected: try again in a moment"
         case .changeUnderWay(let index):
             "the change at log index \(index) is not committed yet, and there is one at a time: "
                 + "try again once it is"
@@ -62,7 +62,7 @@ extension RaftRefusal: CustomStringConvertible {
         case .takesNoPart(let node): "\(node) does not take part"
         case .noLearner(let node): "\(node) is no learner; add it as one first"
         case .noVoter(let node): "\(node) is no voter"
-        case .recordedAlready: "the participants stand in the log already"
+        case .recordedAlready: "the participants are in the log already"
         case .lastVoter(let node):
             "\(node) is the last voter; promote another node first, or nothing could be agreed on"
         case .lagging(let node, let entries):
@@ -74,7 +74,7 @@ extension RaftRefusal: CustomStringConvertible {
         case .remembersAlready(let node): "another disk of \(node) counts still"
         case .nobodyToTransferTo: "there is no other voter to hand leadership to"
         case .transferTimedOut(let node):
-            "\(node) did not take over within an election timeout; this node leads on"
+            "\(node) did not take over within an election timeout; this node remains the leader"
         case .unconfirmed:
             "no majority confirmed in time that this node still leads: ask again"
         }

@@ -29,15 +29,15 @@ extension RaftRejection: CustomStringConvertible {
     public var description: String {
         switch self {
         case .ownName: "it comes in this node's own name"
-        case .implausibleNumber: "its term or index is one that nobody can have counted to"
+        case .implausibleNumber: "its term or index is implausibly high"
         case .inconsistent: "it contradicts itself"
         case .contradictsCommitted(let index):
             "it contradicts the committed entry \(index): a state directory was copied or "
                 + "rolled back"
         case .secondLeader(let term, let first):
             "\(first) leads term \(term) already: a state directory was copied or rolled back"
-        case .answersNothing: "it answers what was never said"
-        case .notFromLeader: "only the leader may say that"
+        case .answersNothing: "it answers a message that was never sent"
+        case .notFromLeader: "only the leader may send it"
         case .tooLong(let bytes): "its snapshot has \(bytes) bytes, more than are taken"
         }
     }

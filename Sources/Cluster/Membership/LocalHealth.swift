@@ -1,4 +1,4 @@
-// The local health score of Lifeguard (§IV-A). A slow node takes healthy members for dead. So signs of its own slowness
+// The local health score of Lifeguard (§IV-A). A slow node declares healthy members dead. So signs of its own slowness
 // lengthen its probe timeouts, and successful probes shorten them again.
 //
 // Unlike in Lifeguard, silence alone is not such a sign. There, an isolated node receives no nack, believes that it is

@@ -43,7 +43,7 @@ extension Swim {
         startProbe(position, isUrgent: true, &turn)
     }
 
-    // MARK: Hearsay
+    // MARK: Reports from other members
 
     mutating func apply(
         _ update: MemberUpdate, by channel: UpdateChannel, _ turn: inout Turn

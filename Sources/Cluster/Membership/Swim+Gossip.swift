@@ -43,7 +43,7 @@ extension Swim {
         greet(sender, &turn)
     }
 
-    /// A member that has left still answers pings, so that nobody takes it for dead. It does nothing else.
+    /// A member that has left still answers pings, so that no node declares it dead. It does nothing else.
     private mutating func answerAfterLeaving(
         _ kind: SwimMessage.Kind, from sender: Int, _ turn: inout Turn
     ) {
@@ -113,7 +113,7 @@ extension Swim {
         send(.pushPull, to: position, &turn)
     }
 
-    /// Tells a member everything, and hears everything. In a large cluster, a node that has done so with another member a
+    /// Exchanges the full state with a member. In a large cluster, a node that has done so with another member a
     /// moment ago only asks whether this one is there: a node that starts meets everybody at once.
     mutating func meet(_ position: Int, _ turn: inout Turn) {
         guard isLarge, let last = lastPushPull, turn.now - last < configuration.probeInterval

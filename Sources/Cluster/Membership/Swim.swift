@@ -236,7 +236,7 @@ public struct Swim: Sendable {
         updateIsolation(&turn)
     }
 
-    // MARK: Small services
+    // MARK: Helpers
 
     /// Adds the peer to `attention` or removes it.
     mutating func refreshAttention(_ position: Int) {

@@ -55,7 +55,7 @@ public struct NodeReport: Hashable, Sendable {
     public var deploymentDigest: UInt64
     /// Sorted by shard.
     public var shards: [ShardReport]
-    /// What an operator should know of it though it keeps nothing from being launched.
+    /// Notes for operators about problems that do not prevent a launch.
     public var notes: [NodeNote]
 
     public init(
@@ -111,7 +111,7 @@ public struct SentInventory: Hashable, Sendable {
     }
 }
 
-/// What the leader makes of the cluster, for every node.
+/// The leader's view of the cluster. Every node receives it.
 public struct LeaderView: Hashable, Sendable {
     /// Sorted by group name.
     public var groups: [GroupSummary]

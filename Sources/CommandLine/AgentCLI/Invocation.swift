@@ -42,7 +42,7 @@ struct Invocation {
 
     /// The error for a mistake on the command line.
     func misuse(_ message: String) -> CommandFailure {
-        let help = "`glm-agent \(arguments.command.name) --help` tells more."
+        let help = "`glm-agent \(arguments.command.name) --help` explains the arguments."
         return CommandFailure(message, whatToDo: help, exitCode: .usage)
     }
 

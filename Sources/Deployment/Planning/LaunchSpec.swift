@@ -15,7 +15,7 @@ public struct EnvironmentVariable: Hashable, Sendable {
     }
 }
 
-/// Variables, which are members of an object in JSON. A name may stand in it twice.
+/// Variables, which are members of an object in JSON. A name may occur twice.
 @propertyWrapper
 public struct VariableMembers: Codable, Hashable, Sendable {
     public var wrappedValue: [EnvironmentVariable]
@@ -88,7 +88,7 @@ public struct LaunchSpec: Codable, Hashable, Sendable {
         self.schedulers = schedulers
     }
 
-    /// Translations are told when something is planned, and not needed to launch it.
+    /// Translations are only shown to people. A launch does not need them.
     enum CodingKeys: CodingKey {
         case node, group, role, rank, unset, source, environment, argv, host, schedulers
     }

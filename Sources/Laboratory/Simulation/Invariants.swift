@@ -314,7 +314,8 @@ struct Invariants {
         launchedGroups[Launch(group: record.name, generation: record.generation)] = record.launched
         let place = launchedAt[Launch(group: record.name, generation: record.generation)]
         if let stranger = rosters.stranger(in: record.launched, launchedAt: place) {
-            broken("\(record.name) is launched with \(stranger), which is no node of the cluster")
+            broken(
+                "\(record.name) is launched with \(stranger), which is not a node of the cluster")
         }
         let isHeard = { [disturbances] in disturbances.isSteady($0, for: .seconds(5), at: now) }
         guard let leader = leaders[newestTerm].flatMap({ indexOfNode[$0] }), isHeard(leader)

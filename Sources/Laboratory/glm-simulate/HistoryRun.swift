@@ -11,9 +11,9 @@ struct HistoryRun {
     private var totals: [String: Int] = [:]
     private var coverage = Coverage()
 
-    /// So many histories are under way at a time, on all cores.
+    /// The number of histories that run at the same time, on all cores.
     private static let width = 16
-    /// A long run says so often how far it is.
+    /// How often a long run reports its progress.
     private static let progressInterval = 500
 
     init(_ options: Options) {

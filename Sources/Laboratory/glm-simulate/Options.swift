@@ -4,7 +4,7 @@ import EventLoop
 import Profiles
 import Simulation
 
-/// A command line that asks for nothing that can be run.
+/// An invalid command line.
 struct Misuse: Error {
     let message: String
 }
@@ -27,10 +27,10 @@ struct Options {
         """
     private static let flags = ["--shrink", "--coverage", "--trace", "--json"]
 
-    /// What each option says; nothing for a flag.
+    /// The value of each option. A flag has no value.
     private var values: [String: String] = [:]
     private(set) var seeds: ClosedRange<UInt64> = 1...1
-    /// nil: half a minute of faults, and what mends them.
+    /// nil: half a minute of faults, followed by their repair.
     private(set) var hours: Int?
 
     init(_ arguments: some Collection<String>) throws(Misuse) {
@@ -60,7 +60,7 @@ struct Options {
     subscript(option: String) -> String? { values[option] }
     func has(_ option: String) -> Bool { values[option] != nil }
 
-    /// The seeds asked for; nil where they are no numbers.
+    /// The requested seeds; nil if they are not numbers.
     private var seedRange: ClosedRange<UInt64>? {
         let ends = (self["--seeds"] ?? "1").split(separator: "..").compactMap { UInt64($0) }
         let first = UInt64(self["--seed"] ?? "1")
@@ -71,7 +71,7 @@ struct Options {
         return first...(first + ends[0] - 1)
     }
 
-    /// What is to be run, in order.
+    /// The scenarios to run, in order.
     var scenarios: AnySequence<SimulationConfiguration> {
         get throws(Misuse) {
             do {
@@ -84,7 +84,7 @@ struct Options {
                     try SimulationConfiguration.scenario(
                         seed: seed, profileName: profile, nodeCount: nodes)
                 }
-                // A profile that is known to one seed is known to all.
+                // Whether a profile exists does not depend on the seed.
                 _ = try scenario(seeds.lowerBound)
                 return AnySequence(seeds.lazy.compactMap { try? scenario($0) })
             } catch {

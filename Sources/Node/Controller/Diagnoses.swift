@@ -59,7 +59,7 @@ extension Controller {
         var blamed = EndCause(
             .failure,
             why:
-                "rank \(lost) on \(node) fell first, as the other ranks say. What was seen: \(cause.why)",
+                "rank \(lost) on \(node) failed first, according to the other ranks. What was seen: \(cause.why)",
             node: node, rank: NodeRank(lost), logTail: cause.logTail)
         blamed.diagnosis = lossDiagnosis(blamed)
         return blamed

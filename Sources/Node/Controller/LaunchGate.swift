@@ -115,7 +115,7 @@ extension Controller {
         let place = first.node.map { "for \($0): " } ?? "because "
         let more = obstacles.count > 1 ? ", and \(obstacles.count - 1) more" : ""
         return "\(place)\(first.text)\(more) (check \(first.check.number); "
-            + "`glm-agent doctor` tells what to do)"
+            + "`glm-agent doctor` shows what to do)"
     }
 
     /// Starts an examination of a group's nodes if a launch is near and the last result is old.

@@ -86,8 +86,9 @@ extension Controller {
         guard let first = unable.first else { return nil }
         return OrderRefusal(
             kind: .unavailable,
-            text: "the agent of \(first) has not told that it understands this: it is of an older "
-                + "version, or has just come; upgrade it, or try again in a moment")
+            text:
+                "the agent of \(first) has not reported that it supports this order: it has an older "
+                + "version, or has just started; upgrade it, or try again in a moment")
     }
 
     /// The next plan if a node is drained, provided that some of its ranks cannot move. Nil if all can move.
@@ -158,7 +159,7 @@ extension Controller {
         guard let told = inventories[node] else {
             return .refused(
                 .unavailable,
-                "\(node) has not told \(local), which leads, what it is",
+                "\(node) has not sent its inventory to the leader \(local)",
                 advice: Advice.missing)
         }
         let inventory = (try? JSONValue(parsing: told.document)) ?? .null

@@ -127,7 +127,7 @@ extension Controller {
 
     private func reasonAgainst(_ node: NodeID) -> String {
         if absentSince(node) != nil { return "is out of reach" }
-        if isUnfit(node) { return "cannot run a rank, as `glm-agent doctor` tells" }
+        if isUnfit(node) { return "cannot run a rank (see `glm-agent doctor`)" }
         return state.cordon(of: node) != nil
             ? "is cordoned" : "has no room, or is of another super pod"
     }

@@ -177,9 +177,9 @@ struct Directory: NodePart, Sendable {
                 actions.append(
                     .log(
                         .warning,
-                        "this node was stopped or is overloaded, it comes \(delay.millisecondsRoundedUp) ms "
-                            + "late; while it does, it takes nobody for dead"))
-            case .inTime: actions.append(.log(.info, "this node is in time again"))
+                        "this node was stopped or is overloaded: it runs \(delay.millisecondsRoundedUp) ms "
+                            + "late; meanwhile it declares no node dead"))
+            case .inTime: actions.append(.log(.info, "this node runs on time again"))
             }
         }
     }
@@ -209,7 +209,7 @@ struct Directory: NodePart, Sendable {
                 .warning,
                 "this node hears less than a majority of the cluster"
                     + (silent.isEmpty ? "" : ", and nothing of \(silent.names)")
-                    + "; its shards go on"
+                    + "; its engines continue to run"
                     + (configuration.isolation.map { " for \($0.wholeSeconds)" } ?? "")))
     }
 

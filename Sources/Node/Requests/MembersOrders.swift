@@ -36,7 +36,7 @@ extension NodeMachine {
     /// and the answer says so.
     private func objection(to order: MembersOrder) -> Objection? {
         guard consensus.role == .leader else {
-            return (.unavailable, "this node leads no more: ask again")
+            return (.unavailable, "this node is no longer the leader: ask again")
         }
         guard controller?.knowsWhatIsAgreed == true, state.roster.isAgreed else {
             let silent = configuration.nodes.map(\.node).filter {
@@ -45,7 +45,7 @@ extension NodeMachine {
             let names = silent.map(\.name).joined(separator: ", ")
             return (
                 .unavailable,
-                "who the nodes are is not agreed on yet"
+                "the nodes of the cluster are not agreed on yet"
                     + (names.isEmpty ? ": try again in a moment" : "; it waits for \(names)")
             )
         }
@@ -77,7 +77,7 @@ extension NodeMachine {
         return (
             .unsafe,
             "\(node) holds rank \(rank) of \(group), which runs: stop that first (glm-agent stop "
-                + "\(group)), or say --force: its generation ends, and the next is launched with "
+                + "\(group)), or use --force: its generation ends, and the next is launched with "
                 + "another node, if there is one"
         )
     }
@@ -93,7 +93,7 @@ extension NodeMachine {
         guard isOthers else {
             return (
                 .unsafe,
-                "no other node may vote: let one first (glm-agent members promote NODE)"
+                "no other node may vote: promote one first (glm-agent members promote NODE)"
             )
         }
         guard consensus.quorum.contains(node) else { return nil }
@@ -125,7 +125,7 @@ extension NodeMachine {
         return (
             .unsafe,
             "\(limit) nodes vote already (\(voters)), and more would not be safer: for \(node) to "
-                + "vote, let another learn (glm-agent members demote NODE)"
+                + "vote, demote another voter (glm-agent members demote NODE)"
         )
     }
 

@@ -93,7 +93,7 @@ extension NodeMachine {
         if consensus.role == .leader, consensus.participants.cluster == nil {
             driveConsensus(.form)
             guard consensus.participants.cluster != nil else {
-                let text = "the cluster begins just now, and takes no order yet"
+                let text = "the cluster is still forming, and accepts no order yet"
                 return tell(origin, .refused(.unavailable, text, advice: Advice.again))
             }
         }

@@ -120,7 +120,7 @@ extension StatusReport {
     private func whyUnknown(_ node: NodeID) -> String? {
         if absentSince(node) != nil { return "the agent of \(node) is out of reach" }
         let isHeard = node == local || view.reports[node] != nil
-        return isHeard ? nil : "no word of the agent of \(node) yet"
+        return isHeard ? nil : "no report from the agent of \(node) yet"
     }
 
     /// For its own shards, this node has newer data than the reports.
@@ -177,13 +177,14 @@ extension StatusReport {
             let answers = own.state == .ready && own.why.isEmpty
             judgement.standing.serving = answers
             judgement.why =
-                answers ? "rank 0 is here and answers; no leader looks" : "rank 0 \(own.why)"
+                answers
+                ? "rank 0 is here and answers; no leader checks the group" : "rank 0 \(own.why)"
         } else if summary.serves == true {
             let why = summary.servesDegraded ? "\(summary.why); " : ""
-            judgement.why = "\(why)it answered \(age) ago, nobody asks now"
+            judgement.why = "\(why)it answered \(age) ago, not checked now"
         } else {
             let why = judgement.why.isEmpty ? "" : "\(judgement.why); "
-            judgement.why = "\(why)seen \(age) ago, nobody looks now"
+            judgement.why = "\(why)seen \(age) ago, not checked now"
         }
     }
 

@@ -89,7 +89,7 @@ extension StatusReport {
             ? directory.notes
             : view.knownReports.filter { $0.deploymentDigest == digest }.flatMap(\.notes)
         for case .deploymentDifference(let difference) in told { return difference }
-        return "in what, its agent has not told yet"
+        return "its agent has not reported the differences yet"
     }
 
     /// The digest of the deployment in a node's file, according to its last report.
@@ -137,8 +137,8 @@ extension StatusReport {
         guard let why = rollout.waits else { return told }
         guard rollout.isHalted else { return "\(told), \(why)" }
         return "the roll-out of \(rollout.profile) has stopped, since \(why); \(names) "
-            + "\(rollout.pending.count == 1 ? "is" : "are") left as before. Put it right and "
-            + "give it again (glm-agent apply FILE), or give the file that was good"
+            + "\(rollout.pending.count == 1 ? "is" : "are") left as before. Correct the file and "
+            + "apply it again (glm-agent apply FILE), or apply the previous file"
     }
 
     // MARK: - Drained nodes

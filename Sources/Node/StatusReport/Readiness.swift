@@ -116,7 +116,7 @@ extension StatusReport {
         guard refusing.isEmpty else {
             return
                 "\(count), but \(refusing.names) \(refusing.count == 1 ? "does" : "do") not elect this "
-                + "node: a leader is heard there, or more is known"
+                + "node: a leader is known there, or the Raft log there is newer"
         }
         return "\(count), and elect a leader, which takes some seconds"
     }
@@ -134,7 +134,7 @@ extension StatusReport {
     /// The effect of the missing quorum on running engines, for `status`.
     private var isolationText: String {
         guard let limit = configuration.isolation, let loss = worker.quorumLoss else {
-            return "what runs goes on, and nothing is restarted"
+            return "engines continue to run, and nothing is restarted"
         }
         if loss.hasStoppedAll {
             return "what ran on \(local) was stopped after \(limit.wholeSeconds) "

@@ -62,13 +62,13 @@ struct StatusReport: NodePart {
     }
 
     var whyUnplanned: String {
-        if let why = whyNoLeader { return "nobody leads, and the leader plans: \(why)" }
+        if let why = whyNoLeader { return "only a leader can plan, and there is none: \(why)" }
         guard view.agreed.isCaughtUp else {
             return "\(local) has not heard yet from the leader what is agreed"
         }
         return state.deployment == nil
             ? "the leader has yet to agree on a deployment with the others"
-            : "the leader is making it"
+            : "the leader is making the plan"
     }
 
     /// Why each rank of the plan is on its node. Nil before the first plan.

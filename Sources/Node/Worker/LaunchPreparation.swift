@@ -115,7 +115,9 @@ extension Worker {
         if let sglang, !spec.translations.isEmpty {
             let told = spec.translations.map(\.summary).joined(separator: "; ")
             actions.append(
-                .log(.info, "\(shard) is launched in the words of SGLang \(sglang): \(told)"))
+                .log(
+                    .info,
+                    "\(shard) is launched with arguments translated for SGLang \(sglang): \(told)"))
         }
         guard deployment.engine == .sglang, spec.routerPython != nil else {
             return actions.append(.launch(shard, spec, deployment.engine))

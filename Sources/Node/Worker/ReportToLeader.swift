@@ -115,7 +115,8 @@ extension Worker {
             actions.append(
                 .log(
                     .warning,
-                    "the inventory of this node is too long to be told the leader (\(bytes) bytes)")
+                    "the inventory of this node is too long to be sent to the leader (\(bytes) bytes)"
+                )
             )
             return
         }

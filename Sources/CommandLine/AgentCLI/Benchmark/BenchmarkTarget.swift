@@ -58,7 +58,7 @@ struct BenchmarkTarget {
         guard status.ready else {
             throw CommandFailure(
                 "the deployment is not ready, so its figures would not be its own: "
-                    + (status.reasons.first ?? "`glm-agent status` tells why"),
+                    + (status.reasons.first ?? "`glm-agent status` shows why"),
                 whatToDo: "Wait until `glm-agent status` ends with 0.", exitCode: .notReady)
         }
         let rank = plan?.servingGroup?.ranks.first

@@ -80,7 +80,7 @@ struct RequestMeter: Sendable {
     /// The result, once the stream has ended.
     /// - Throws: an error if the answer is incomplete.
     func finished() throws -> RequestRecord {
-        guard isDone else { throw CommandFailure("the stream ended before its end was told") }
+        guard isDone else { throw CommandFailure("the stream ended without [DONE]") }
         guard let firstTokenAt else { throw CommandFailure("no token came") }
         guard tokens == request.outputTokens else {
             throw CommandFailure("\(tokens) tokens came of \(request.outputTokens)")

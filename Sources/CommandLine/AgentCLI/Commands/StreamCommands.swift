@@ -14,7 +14,7 @@ func showEvents(_ invocation: Invocation) throws -> ExitCode {
     let lines = LineCutter { line in
         let document = (try? JSONValue(parsing: line)) ?? .null
         last = max(last, (try? Position(json: document).sequence) ?? 0)
-        // A newer agent may tell of what is not known here: that line is shown as it is.
+        // A newer agent may send an unknown kind of event. That line is shown unchanged.
         let event = (try? EventLine(json: document))?.event
         guard let event, !isRaw else { return invocation.console.outRaw(line + "\n") }
         invocation.console.out(view.text(of: event))

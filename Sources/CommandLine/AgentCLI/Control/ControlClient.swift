@@ -176,7 +176,7 @@ struct ControlClient {
         return CommandFailure(
             "no agent answers at \(socket): \(reason)",
             whatToDo: "Start it (`systemctl start glm-agent`, or `glm-agent run`), or name its "
-                + "socket with --socket PATH. `glm-agent check` tells what keeps it from starting.",
+                + "socket with --socket PATH. `glm-agent check` shows what keeps it from starting.",
             exitCode: .noAgent, request: .unanswered)
     }
 

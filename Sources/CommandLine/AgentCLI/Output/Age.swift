@@ -1,4 +1,4 @@
-// Numbers, times and what is absent, as people read them.
+// Formats numbers, times and missing values for people.
 
 import Base
 

@@ -24,7 +24,7 @@ final class LiveView {
         }
         if lines.count > room { lines.removeAll(where: \.isEmpty) }
         if lines.count > room {
-            let note = "  … \(lines.count - room + 1) more lines: a higher terminal shows them"
+            let note = "  … \(lines.count - room + 1) more lines: a taller terminal shows them"
             lines = Array(lines.prefix(room - 1)) + note.wrapped(to: terminal.columns).prefix(1)
         }
         // ECMA-48: move to the first line and clear from there (CPL, ED). If the width of the terminal has changed, the

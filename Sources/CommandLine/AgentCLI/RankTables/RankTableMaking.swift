@@ -45,7 +45,7 @@ extension RankTable {
     ) throws -> Server {
         guard let document = answer?.inventory else {
             let why = answer.map { $0.error ?? "it does not say why" } ?? "it is not configured"
-            throw CommandFailure("\(rank.node) did not tell what it is: \(why); start its agent")
+            throw CommandFailure("\(rank.node) did not send its inventory: \(why); start its agent")
         }
         let inventory = try NodeInventory(json: document)
         guard let dies = inventory.dies.value else {

@@ -54,7 +54,7 @@ struct PlannedWorlds {
 }
 
 extension PlanAnswer {
-    /// The group whose address clients are given; nil where nothing serves.
+    /// The group to which clients connect; nil if there is none.
     var servingGroup: Group? {
         groups.first { $0.role == .router } ?? groups.first { $0.role == .mixed }
     }

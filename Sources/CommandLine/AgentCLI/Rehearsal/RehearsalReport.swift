@@ -16,7 +16,7 @@ struct RehearsalReport: Encodable {
         didSet { ok = failure == nil }
     }
     var status: ClusterStatus?
-    /// The last lines of the logs that tell most of a failure; for people alone.
+    /// The last lines of the logs that explain a failure best. Only the text output has them.
     var logs: [(source: String, lines: [String])] = []
 
     enum CodingKeys: CodingKey {

@@ -34,7 +34,7 @@ struct DoctorView {
     /// The checks examine nodes. Only the logs explain why a group has failed, so these lines refer to `glm-agent why`.
     private var failedGroups: [String] {
         diagnosis.failedGroups.map {
-            "\($0) has failed: `glm-agent why \($0)` tells what of, and what to do"
+            "\($0) has failed: `glm-agent why \($0)` shows the cause and what to do"
         }
     }
 

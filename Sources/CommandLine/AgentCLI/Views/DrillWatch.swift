@@ -177,7 +177,7 @@ struct DrillWatch {
     func givenUp(after limit: Duration) -> DrillReport {
         let why =
             trouble
-            ?? "not whole again after \(limit.nanoseconds / 1_000_000_000) s; `glm-agent status` tells why"
+            ?? "not recovered after \(limit.nanoseconds / 1_000_000_000) s; `glm-agent status` shows why"
         return report(passed: false, why: why)
     }
 
@@ -209,14 +209,14 @@ struct DrillWatch {
             lines = parts.map { "  \($0.name.padded(to: 8)) \($0.time ?? "not known")" }
             lines += [
                 "  total    \(total.map(Self.text) ?? "not known")",
-                "from the blow to its detection: "
+                "from the fault to its detection: "
                     + "\(shard.strikeToDetectSeconds.map(Self.text) ?? "not known"), "
                     + "by the clocks of two nodes",
                 "cause: \(record?.kind.rawValue ?? "none"): \(record?.why ?? "")",
-                "the struck rank was \(shard.namedRight ? "" : "not ")named as the first",
+                "the target rank was \(shard.namedRight ? "" : "not ")named as the first",
             ]
         } else if let seconds = report.agent?.seconds {
-            let missing = seconds.detect == nil ? "was never away for the others" : "not yet"
+            let missing = seconds.detect == nil ? "was never missed by the others" : "not yet"
             lines = [
                 "  detect   \(seconds.detect.map(Self.text) ?? "not noticed")",
                 "  back     \(seconds.back.map(Self.text) ?? missing)",

@@ -30,7 +30,7 @@ extension StatusView {
         return roles.map { role in
             let isRouter = role == "router"
             guard serving == false else {
-                return "no word of \(isRouter ? "the router" : "a \(role) group")"
+                return "no data on \(isRouter ? "the router" : "a \(role) group")"
             }
             return isRouter ? "the router does not answer" : "no \(role) group answers"
         }.joined(separator: ", ")

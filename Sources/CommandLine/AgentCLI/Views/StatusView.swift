@@ -134,7 +134,7 @@ struct StatusView {
 
     private func past(of group: ClusterStatus.Group) -> [String] {
         if isBrief, group.state == "ready" { return [] }
-        // An operator knows of an own order, so only `why` shows it.
+        // Operators know their own orders, so only `why` shows it.
         let unordered = group.lastRestart?.kind == .byOperator ? nil : group.lastRestart
         let restart = screen.text(of: unordered, after: group.lastFailure)
         return lastFailure(of: group) + [restart, repairText(of: group)].compactMap { $0 }

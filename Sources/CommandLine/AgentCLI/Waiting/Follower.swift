@@ -51,7 +51,7 @@ struct Follower {
         self.patience = patience
     }
 
-    // MARK: - Looking
+    // MARK: - Polling
 
     /// Handles the result of a poll.
     /// - Returns: the new pending items, for output without a terminal.
@@ -94,7 +94,7 @@ struct Follower {
                 + "use --timeout.")
     }
 
-    // MARK: - Telling
+    // MARK: - Reporting
 
     /// A pending item for output without a terminal. The line is not updated, so it has a time and not an age.
     func logLine(of pending: Pending) -> String {

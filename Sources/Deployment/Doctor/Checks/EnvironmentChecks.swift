@@ -74,7 +74,7 @@ extension Checker {
             report(
                 .error, node,
                 "HCCL_CONNECT_TIMEOUT=\(connect) is not within 120 to 7200 s",
-                remedy: "give a number within")
+                remedy: "give a number in this range")
         }
     }
 

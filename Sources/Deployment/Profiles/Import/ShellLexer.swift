@@ -1,5 +1,5 @@
 // Splits a listing into shell commands and their words. It knows the part of the shell language that published recipes
-// use. Text that is no shell at all becomes commands that nobody knows, so a page can be read with its prose.
+// use. Text that is no shell at all becomes unknown commands, so a page can be read with its prose.
 
 struct ShellCommand {
     /// The line on the page where the command begins.
