@@ -28,7 +28,8 @@ let whole =
 let oneBatch = strict + inDebugBuilds(["-driver-batch-count", "1", "-no-emit-module-separately"])
 
 /// The pure cores are optimized in debug builds too, because the tests simulate hundreds of clusters.
-let optimized = whole + inDebugBuilds(["-O"])
+/// `-Osize` compiles faster than `-O`.
+let optimized = whole + inDebugBuilds(["-Osize"])
 
 /// The path of a target. A target without a room has its own folder.
 func path(_ name: String, in room: String?) -> String {

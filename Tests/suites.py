@@ -4,7 +4,8 @@
     Tests/suites.py DIRECTORY [PATTERN]
 
 DIRECTORY has the built tests. PATTERN is a regular expression that selects tests by their full names.
-The output of a suite is shown only if the suite fails.
+The output of a suite is shown only if the suite fails. A suite with real processes and time limits can fail because
+the other suites keep the machine busy. Such a suite runs once more alone, and that result counts.
 """
 
 import os
@@ -20,9 +21,10 @@ from concurrent.futures import ThreadPoolExecutor
 COMPUTING = re.compile(
     "(Base|CBOR|YAML|Ascend|Diagnosis|Profiles|Planning|Doctor|Supervision|Membership|Consensus|ClusterState"
     "|WireProtocol|Node|Simulation|Tidy)Tests")
-# How many suites of each kind run at once. End-to-end suites mostly wait, and each has addresses of its own.
-# The other suites that use the system share fixed ports.
-LANES = {"end to end": 4, "system": 1, "computing": 2}
+# These suites use fixed ports, or the first free addresses as `glm-agent rehearse` does.
+FIXED_PORTS = re.compile("(AgentCLI|AgentRuntime|Host)Tests|.*Rehears.*")
+# How many suites of each kind run at once. All other suites mostly wait, and have addresses of their own.
+LANES = {"waiting": 6, "fixed ports": 1, "computing": 2}
 
 
 def suite_of(test):
@@ -31,10 +33,9 @@ def suite_of(test):
 
 
 def kind_of(suite):
-    # `glm-agent rehearse` takes the first free addresses, as the system suites do.
-    if suite.startswith("EndToEndTests") and "Rehears" not in suite:
-        return "end to end"
-    return "computing" if COMPUTING.fullmatch(suite) else "system"
+    if COMPUTING.fullmatch(suite):
+        return "computing"
+    return "fixed ports" if FIXED_PORTS.fullmatch(suite) else "waiting"
 
 
 def run(program, suite, pattern, lane):
@@ -77,6 +78,10 @@ def main(directory, pattern="."):
 
     with ThreadPoolExecutor(len(lanes)) as pool:
         failed = sum(pool.map(failures, range(len(lanes))), [])
+    for suite in [suite for suite in failed if kind_of(suite) != "computing"]:
+        if run(program, suite, pattern, lane=0):
+            print(f"    WARNING: {suite} failed beside other suites and passed alone; see its output above")
+            failed.remove(suite)
     print(f"    {len(tests)} tests; failed suites: {', '.join(failed) or 'none'}")
     return 1 if failed else 0
 

@@ -28,7 +28,9 @@ import Testing
     }
 
     @Test(arguments: [("[B", "2\n3\n"), ("[6~\u{1B}[6~", "4\n5\n"), ("[A", "1\n2\n")])
-    func `keys scroll a high text up to its ends, and the next text keeps the position`(keys: String, shown: String) {
+    func `keys scroll a high text up to its ends, and the next text keeps the position`(
+        keys: String, shown: String
+    ) {
         let (console, printed) = testConsole(terminal: TerminalSize(columns: 80, rows: 4))
         let view = LiveView(console)
         view.draw("a\nb\nc\nd\ne\n")

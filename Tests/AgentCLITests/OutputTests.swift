@@ -105,6 +105,10 @@ import Testing
         #expect(WallTime(text: text) == nil)
     }
 
+    @Test func `a time with a huge year is refused and does not overflow`() {
+        #expect(WallTime(text: "9999999999999-01-01T00:00:00.000Z") == nil)
+    }
+
     @Test(arguments: [
         (-5, "0 s"), (0, "0 s"), (59, "59 s"), (60, "1 min"), (119, "1 min"), (120, "2 min"),
         (7199, "119 min"), (7200, "2 h"),

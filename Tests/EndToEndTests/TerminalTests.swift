@@ -6,7 +6,9 @@ import Testing
 
 extension EndToEnd {
     @Suite struct TerminalTests {
-        @Test func `the watched status fits the terminal, scrolls, and adapts when its size changes`() throws
+        @Test
+        func `the watched status fits the terminal, scrolls, and adapts when its size changes`()
+            throws
         {
             try TestCluster.run { cluster in
                 let ready = try cluster.waitUntilReady()

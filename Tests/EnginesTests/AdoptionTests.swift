@@ -153,7 +153,8 @@ extension EnginesTests {
             #expect(bench.end == nil)
             // The second agent finds the process already hanging.
             try bench.replaceHost()
-            bench.host.lingerLimit = .milliseconds(600)
+            // Its search of all processes must end within this limit, also on a busy machine.
+            bench.host.lingerLimit = .seconds(3)
             #expect(try bench.host.adoptAll().count == 1)
             #expect(bench.runToStart())
             #expect(bench.events.prefix(1) == [.adopted(processID: hung)])

@@ -57,7 +57,7 @@ enum Fault: CaseIterable {
 }
 
 @Suite struct BoundTests {
-    static let seeds = UInt64(1)...5
+    static let seeds = UInt64(1)...(isNightly ? 5 : 2)
 
     /// Node 0 has the fault. For a partition, the seed determines how many other nodes are cut off with it.
     private struct Incident {

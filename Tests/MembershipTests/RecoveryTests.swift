@@ -150,7 +150,7 @@ import Testing
         #expect(network.all(others, see: .alive, of: [0]), "seed \(seed)")
     }
 
-    @Test(arguments: [21, 22, 23] as [UInt64])
+    @Test(arguments: UInt64(21)...(isNightly ? 23 : 21))
     func `half an hour with five percent message loss makes no node dead`(seed: UInt64) {
         let network = SimulatedNetwork(nodeCount: 6, seed: seed)
         network.loss = 0.05

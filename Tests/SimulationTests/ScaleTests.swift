@@ -1,6 +1,4 @@
-// Tests clusters with many nodes. This command prints the table in Protocols/simulation.md:
-//
-//     GLM_TEST_SCALE=16,32,64,100,300,1000 swift test --filter ScaleTests
+// Tests clusters with many nodes. `Tests/run scale` prints the table in Protocols/simulation.md.
 
 import Base
 import ClusterState
@@ -54,12 +52,13 @@ import Testing
     }
 
     @Test(.enabled(if: getenv("GLM_TEST_SCALE") != nil))
-    func `the cost of a node is printed`() throws {
+    func `a node costs about the same processor time in every size`() throws {
         let sizes = getenv("GLM_TEST_SCALE").map { String(cString: $0) } ?? ""
         print(
             "| nodes | formation: processor time | per node and second: processor time | steps | bytes |"
         )
         print("|---|---|---|---|---|")
+        var times: [Double] = []
         for size in sizes.split(separator: ",").compactMap({ Int($0) }) {
             var trial = try ScaleTrial(nodeCount: size)
             let start = clock()
@@ -67,12 +66,14 @@ import Testing
             #expect(isFormed, "\(trial.simulation.missing.prefix(2000))")
             _ = trial.pass(.seconds(5))
             let formed = clock()
-            let seconds = size > 300 ? 10 : 30
+            let seconds = 30
             let cost = trial.pass(.seconds(seconds))
             let microseconds = Double(clock() - formed) / Double(size * seconds)
+            times.append(microseconds)
             print(
                 "| \(size) | \((formed - start) / 1000) ms | \(Int(microseconds.rounded())) µs "
                     + "| \(Int(cost.steps.rounded())) | \(Int(cost.bytes.rounded())) |")
         }
+        #expect(times.allSatisfy { $0 < 2 * times[0] })
     }
 }

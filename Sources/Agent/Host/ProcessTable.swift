@@ -29,14 +29,18 @@ public struct ProcessEntry: Hashable, Sendable {
     /// the kernel, the process still holds everything, although the kernel shows it as ended.
     public var isOver: Bool { hasEnded && threadCount <= 1 }
 
+    /// The longest name in /proc/PID/stat. Only kernel threads have more than 15 bytes.
+    private static let nameLimitBytes = 64
+
     /// nil if there is no such process.
     public init?(processID: Int32) {
         // The name is in parentheses and may contain any characters, including parentheses.
-        guard let text = ProcFile.text("/proc/\(processID)/stat"),
-            let open = text.firstIndex(of: "("), let close = text.lastIndex(of: ")")
+        guard let text = ProcFile.bytes("/proc/\(processID)/stat"),
+            let open = text.firstIndex(of: UInt8(ascii: "(")),
+            let close = text.prefix(open + Self.nameLimitBytes + 2).lastIndex(of: UInt8(ascii: ")"))
         else { return nil }
         // `fields[0]` is the state, which is field 3 in the manual.
-        let fields = text[text.index(after: close)...].split(separator: " ")
+        let fields = text[text.index(after: close)...].fields(separatedBy: UInt8(ascii: " "))
         guard fields.count > 19, let parent = Int32(fields[1]), let session = Int32(fields[3]),
             let startTicks = UInt64(fields[19]), let user = UInt64(fields[11]),
             let system = UInt64(fields[12]), let threads = Int(fields[17])
@@ -45,15 +49,15 @@ public struct ProcessEntry: Hashable, Sendable {
             processID: processID, startTicks: startTicks, boot: ProcessIdentity.currentBoot)
         self.parent = parent
         self.session = session
-        state = String(fields[0])
+        state = fields[0]
         threadCount = threads
         ticksUsed = user &+ system
-        name = String(text[text.index(after: open)..<close])
+        name = String(decoding: text[open + 1..<close], as: UTF8.self)
     }
 
     /// The initial environment, as `NAME=VALUE`. Empty if the program has overwritten it with a title (setproctitle).
     public var environment: [String] {
-        words(in: "environ").filter { $0.contains("=") }
+        words(in: "environ").filter { strchr($0, Int32(UInt8(ascii: "="))) != nil }
     }
 
     /// The pids of its children; nil if the kernel does not provide them. The list may miss a child that starts or ends
@@ -77,8 +81,7 @@ public struct ProcessEntry: Hashable, Sendable {
     public var arguments: [String] { words(in: "cmdline") }
 
     private func words(in file: String) -> [String] {
-        (ProcFile.bytes("/proc/\(processID)/\(file)") ?? []).split(separator: 0)
-            .map { String(decoding: $0, as: UTF8.self) }
+        (ProcFile.bytes("/proc/\(processID)/\(file)") ?? [])[...].fields(separatedBy: 0)
     }
 
     /// The command line as printable text, shortened to fit into a message.

@@ -108,7 +108,8 @@ extension SwimConfiguration {
         pushPullInterval * max(1, memberCount / everyoneChecksLimit)
     }
 
+    /// An urgent update must reach all members of its first round.
     func retransmitLimit(memberCount: Int) -> Int {
-        retransmitFactor * Self.doublings(of: memberCount)
+        max(retransmitFactor * Self.doublings(of: memberCount), min(memberCount, urgentFanOut))
     }
 }

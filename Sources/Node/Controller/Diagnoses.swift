@@ -74,8 +74,11 @@ extension Controller {
 
     /// Amends the diagnosis of the newest generation if more was found after its end. This needs the findings of all
     /// members, because a missing node may be the cause.
-    mutating func amendDiagnosis(of record: GroupRecord) -> Command.Action? {
-        guard record.phase != .running, let failure = record.lastFailure,
+    mutating func amendDiagnosis(of record: GroupRecord, isLastChance: Bool = false) -> Command
+        .Action?
+    {
+        guard !underway.contains(.group(record.name)), record.phase != .running,
+            let failure = record.lastFailure,
             failure.generation == record.generation,
             members.allSatisfy({ findings[$0.node] != nil }),
             let found = diagnosis(of: record), found.says(moreThan: failure.cause.diagnosis)
@@ -88,7 +91,7 @@ extension Controller {
         guard amendment.count < Amendment.limit else { return nil }
         // Wait a moment, because more findings may follow.
         let due = amendment.due ?? now + Amendment.delay
-        let isDue = due <= now
+        let isDue = isLastChance || due <= now
         amendment.due = isDue ? nil : due
         amendment.count += isDue ? 1 : 0
         amendments[record.name] = amendment

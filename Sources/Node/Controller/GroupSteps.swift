@@ -49,6 +49,8 @@ extension Controller {
         let name = record.name
         switch decision.proposal {
         case .launch(let why):
+            // The nodes discard their findings at the next launch.
+            if let amendment = amendDiagnosis(of: record, isLastChance: true) { return amendment }
             // An engine is launched with the number of its cluster. That number survives even if the record of the
             // launch is lost.
             guard let group = state.plan?.group(name), view.participants.cluster != nil else {

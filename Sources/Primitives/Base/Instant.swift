@@ -124,7 +124,9 @@ extension WallTime {
     /// Reads `2026-11-24T19:05:28.120Z`, the format of ``description``. Returns nil for any other format.
     public init?(text: String) {
         let numbers = text.split { !$0.isASCII || !$0.isNumber }.compactMap { Int64($0) }
-        guard text.hasSuffix("Z"), numbers.count == 7, (1...12).contains(numbers[1]) else {
+        guard text.hasSuffix("Z"), numbers.count == 7, numbers.allSatisfy({ $0 <= 9999 }),
+            (1...12).contains(numbers[1])
+        else {
             return nil
         }
         // Counts the days since 0000-03-01. A year that starts in March has its leap day at the end.
