@@ -25,7 +25,7 @@ let whole =
     ])
 
 /// Tests compile in one batch for the same reason.
-let oneBatch = strict + inDebugBuilds(["-driver-batch-count", "1", "-no-emit-module-separately"])
+let oneBatch = strict + inDebugBuilds(["-driver-batch-count", "1"])
 
 /// The pure cores are optimized in debug builds too, because the tests simulate hundreds of clusters.
 /// `-Osize` compiles faster than `-O`.

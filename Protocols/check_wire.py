@@ -5,6 +5,7 @@ diagnostic notation as it says, and must fit its rule of wire.cddl. Then the che
 fail: vectors are changed in ways that no reader may accept, and every change must be noticed."""
 
 import json
+import os
 import pathlib
 import re
 import sys
@@ -13,8 +14,8 @@ import cbor2
 from cddl_verifier import Validator
 
 HERE = pathlib.Path(__file__).parent
-# Of each vector, spread over its length: the validator takes milliseconds for each.
-CHANGES = 16
+# The number of changes that are tried on each vector. The validator takes milliseconds for each.
+CHANGES = 16 if "GLM_TEST_NIGHTLY" in os.environ else 3
 GRAMMAR = (HERE / "wire.cddl").read_text()
 
 
