@@ -5,7 +5,8 @@
 
 DIRECTORY has the built tests. PATTERN is a regular expression that selects tests by their full names.
 The output of a suite is shown only if the suite fails. A suite with real processes and time limits can fail because
-the other suites keep the machine busy. Such a suite runs once more alone, and that result counts.
+the other suites keep the machine busy. Such a suite runs once more alone, and that result counts,
+except after a crash and at night.
 """
 
 import os
@@ -22,9 +23,9 @@ COMPUTING = re.compile(
     "(Base|CBOR|YAML|Ascend|Diagnosis|Profiles|Planning|Doctor|Supervision|Membership|Consensus|ClusterState"
     "|WireProtocol|Node|Simulation|Tidy)Tests")
 # These suites use fixed ports, or the first free addresses as `glm-agent rehearse` does.
-FIXED_PORTS = re.compile("(AgentCLI|AgentRuntime|Host)Tests|.*Rehears.*")
+FIXED_PORTS = re.compile("(AgentCLI|AgentRuntime)Tests|.*Rehears.*")
 # How many suites of each kind run at once. All other suites mostly wait, and have addresses of their own.
-LANES = {"waiting": 6, "fixed ports": 1, "computing": 2}
+LANES = {"waiting": 6, "fixed ports": 1, "computing": 4}
 
 
 def suite_of(test):
@@ -39,7 +40,7 @@ def kind_of(suite):
 
 
 def run(program, suite, pattern, lane):
-    """Runs one suite. Returns whether it passed."""
+    """Runs one suite. Returns its exit code, which is negative after a crash."""
     command = [*program, "--no-parallel", "--filter", rf"^(?=.*(?:{pattern})){re.escape(suite)}[./]"]
     if kind_of(suite) == "computing":
         command = ["nice", "-n", "19", *command]
@@ -56,7 +57,7 @@ def run(program, suite, pattern, lane):
         print(f"    passed {times}  {suite}", flush=True)
     else:
         print(f"{''.join(lines)}    FAILED {times}  {suite}\n    repeat it: Tests/run only {suite}", flush=True)
-    return status == 0
+    return os.waitstatus_to_exitcode(status)
 
 
 def main(directory, pattern="."):
@@ -66,20 +67,21 @@ def main(directory, pattern="."):
     if not tests:
         sys.exit(f"no test matches {pattern}")
     waiting = {kind: queue.SimpleQueue() for kind in LANES}
-    # The largest suites begin first, so that all lanes end at about the same time.
-    for suite in sorted(set(tests), key=lambda suite: (-tests.count(suite), suite)):
+    # The longest suites begin first, so that all lanes end at about the same time.
+    for suite in sorted(set(tests), key=lambda suite: (suite != "SimulationTests", -tests.count(suite), suite)):
         waiting[kind_of(suite)].put(suite)
     lanes = [kind for kind, count in LANES.items() for _ in range(count)]
     for kind in lanes:
         waiting[kind].put(None)
 
-    def failures(lane):
-        return [suite for suite in iter(waiting[lanes[lane]].get, None) if not run(program, suite, pattern, lane)]
+    def results(lane):
+        return [(suite, run(program, suite, pattern, lane)) for suite in iter(waiting[lanes[lane]].get, None)]
 
     with ThreadPoolExecutor(len(lanes)) as pool:
-        failed = sum(pool.map(failures, range(len(lanes))), [])
-    for suite in [suite for suite in failed if kind_of(suite) != "computing"]:
-        if run(program, suite, pattern, lane=0):
+        codes = dict(sum(pool.map(results, range(len(lanes))), []))
+    failed = [suite for suite, code in codes.items() if code != 0]
+    for suite in [suite for suite in failed if codes[suite] > 0 and kind_of(suite) != "computing"]:
+        if "GLM_TEST_NIGHTLY" not in os.environ and run(program, suite, pattern, lane=0) == 0:
             print(f"    WARNING: {suite} failed beside other suites and passed alone; see its output above")
             failed.remove(suite)
     print(f"    {len(tests)} tests; failed suites: {', '.join(failed) or 'none'}")

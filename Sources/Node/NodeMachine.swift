@@ -434,7 +434,7 @@ public struct NodeMachine: Sendable {
         actions.append(
             .log(
                 .warning,
-                "\(reasons.joined(separator: ", and ")): this node remembers the most, and the cluster goes on with "
-                    + "that"))
+                "\(reasons.joined(separator: ", and ")): this node remembers the most, and the cluster continues with "
+                    + "its log"))
     }
 }

@@ -118,7 +118,7 @@ import Testing
             detectedAt: StatusSamples.start, readyAt: hasServed ? StatusSamples.start : nil)
         let text = text(of: why(state, failure, restart: restart))
         #expect(text.contains("What failed first") == isReason, "\(text)")
-        #expect(text.contains("is over, and not the reason. Generation 3") != isReason, "\(text)")
+        #expect(text.contains("Generation 3 ended") == isReason, "\(text)")
     }
 
     @Test func `without a plan the output has no table and no epoch`() {

@@ -70,4 +70,15 @@ import Testing
         clocks.answered(node, 2, clock: WallTime(millisecondsSinceEpoch: .max), at: instant(1))
         #expect(clocks.ahead(of: node, at: instant(1)) != nil)
     }
+
+    @Test func `the first answer after a clock was set replaces all older answers`() {
+        var clocks = ClockComparison()
+        let (node, wall) = (NodeID("other"), WallTime(millisecondsSinceEpoch: 0))
+        clocks.asked(node, 1, at: .zero, wall: wall)
+        clocks.answered(node, 1, clock: wall, at: .zero)
+        let later = Instant.zero + .milliseconds(50)
+        clocks.asked(node, 2, at: .zero, wall: wall)
+        clocks.answered(node, 2, clock: wall + .seconds(60), at: later)
+        #expect(clocks.ahead(of: node, at: later)?.earliest ?? 0 > 59_000_000)
+    }
 }

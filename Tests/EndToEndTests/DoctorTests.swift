@@ -107,8 +107,14 @@ extension EndToEnd {
                 #expect(found?["node"] == "node-4", "\(found?.compact ?? "")")
                 let remedy = try #require(found?["remedy"]?.stringValue)
                 let command = try #require(remedy.split(separator: ": ").last)
+                try cluster.wait(for: "the advice in the status") {
+                    $0.json.compact.contains(command)
+                }
                 #expect(system(String(command)) == 0, "\(remedy)")
                 for shim in shims { shim.identity.send(signal: SIGCONT) }
+                try cluster.wait(for: "the advice to disappear", within: .seconds(10)) {
+                    !$0.json.compact.contains(command)
+                }
                 try cluster.wait(for: "the next generation to serve") {
                     $0.isReady && ($0.group("decode-0")?.generation ?? 0) > 1
                 }

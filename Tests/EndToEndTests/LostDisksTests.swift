@@ -113,6 +113,22 @@ extension EndToEnd {
             }
         }
 
+        @Test
+        func `the status says why two of three voters elect no leader after one has lost its disk`()
+            throws
+        {
+            try TestCluster.run(ClusterSettings(topology: .mixed, spares: 1)) { cluster in
+                try cluster.waitUntilReady()
+                try cluster.end(cluster.nodes[1], signal: SIGKILL)
+                try loseDisks(of: [cluster.nodes[2]], cluster)
+                try cluster.wait(for: "the reason") {
+                    $0.reasons.contains {
+                        $0.contains(/2 of 3 voters are here.*wait for node-2.*newer orders/)
+                    }
+                }
+            }
+        }
+
         /// Kills the agents, removes all their files and starts them again.
         private func loseDisks(of nodes: [TestNode], _ cluster: TestCluster) throws {
             for node in nodes { try cluster.end(node, signal: SIGKILL) }

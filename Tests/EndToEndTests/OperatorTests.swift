@@ -55,7 +55,7 @@ extension EndToEnd {
                 #expect(
                     restart.output.hasPrefix(
                         "decode-0: restart agreed; generation 2 ends, generation 3 follows; "))
-                #expect(restart.output.contains(/, for \d/), "\(restart.output)")
+                #expect(restart.output.matches(of: /, for \d/).count >= 2, "\(restart.output)")
                 #expect(restart.output.hasSuffix("done: decode-0 serves\n"), "\(restart.output)")
                 let after = try cluster.waitUntilReady()
                 #expect(after.group("decode-0")?.generation == 3)
@@ -66,6 +66,12 @@ extension EndToEnd {
                 #expect(
                     unknown.output.contains("did you mean \"prefill-0\"? There are: "),
                     "\(unknown.output)")
+                for (kind, name) in [
+                    ("group", "decode-0"), ("node", "node-4"), ("shard", "decode-0/1"),
+                ] {
+                    let names = try cluster.ask(cluster.nodes[0], ["names", kind]).output
+                    #expect(names.contains(name + "\n"), "the shell completes \(names)")
+                }
                 let plan = try cluster.ask(cluster.nodes[3], ["plan"])
                 let why = "decode-0 rank 0: \(cluster.nodes[2].name), the next in the configured"
                 #expect(plan.output.contains(why), "\(plan.output)")

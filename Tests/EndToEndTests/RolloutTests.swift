@@ -28,6 +28,9 @@ extension EndToEnd {
                 let file = try changedFile(cluster)
                 let shown = try cluster.ask(cluster.nodes[1], ["plan", "--diff", file])
                 #expect(shown.code == 0, "\(shown.output)")
+                #expect(
+                    shown.output.contains(/(?s)would restart.*prefill-0 goes on/),
+                    "the summary comes first")
                 for part in [
                     "prefill-0 goes on: every byte", "decode-0 restarts (generation 2)",
                     "rank 0 on node-3", "+ GLM_TEST_MARK=7",
@@ -61,6 +64,7 @@ extension EndToEnd {
                 let calm = try cluster.status(cluster.nodes[1])
                 #expect(calm.launches == after.launches)
                 #expect(calm.notes.contains { $0.contains("that an operator has replaced") })
+                #expect(calm.notes.contains { $0.contains("GLM_TEST_MARK") }, "\(calm.notes)")
                 let again = try cluster.ask(cluster.nodes[1], ["plan", "--diff", file])
                 #expect(again.output.contains("nothing that runs would restart"))
 
@@ -95,6 +99,12 @@ extension EndToEnd {
                 #expect(refused.code == 2, "\(refused.output)")
                 #expect(refused.output.contains("--mem-fraction-static"), "\(refused.output)")
                 #expect(try cluster.status(cluster.nodes[2]).launches == before.launches)
+                let engine = try cluster.begin([
+                    "rehearsal-engine", "python3", "-m", "sglang.launch_server", "--model-path",
+                    "/m", "--tp-sise", "2",
+                ])
+                #expect(try engine.exitCode() == 2)
+                #expect(engine.errorOutput.contains("unrecognized arguments: --tp-sise"))
 
                 let broken = text.replacing(
                     "  environment:\n",

@@ -8,7 +8,7 @@ import Testing
 extension EndToEnd {
     @Suite struct StateRemovalTests {
         @Test func `groups restart and orders work after every node has lost its files`() throws {
-            try TestCluster.run { cluster in
+            try TestCluster.run(ClusterSettings(spares: 1)) { cluster in
                 let before = try cluster.waitUntilReady()
                 let (first, last) = (cluster.nodes[0], cluster.nodes[3])
                 for node in cluster.nodes { try cluster.removeState(of: node) }
@@ -42,6 +42,10 @@ extension EndToEnd {
                 try cluster.wait(for: "the socket", within: .seconds(5)) {
                     Files.exists(first.socket)
                 }
+                let log = try cluster.ask(first, ["logs", "prefill-0/0"])
+                #expect(log.code == 0, "\(log.output)")
+                let drain = try cluster.ask(first, ["drain", last.name])
+                #expect(drain.code == 0, "\(drain.output)")
                 let stop = try cluster.ask(first, ["stop", "--yes"])
                 #expect(stop.code == 0, "\(stop.output)")
                 #expect(cluster.nodes.allSatisfy { cluster.shards(on: $0).isEmpty })

@@ -35,12 +35,31 @@ extension EndToEnd {
                 }
             }
         }
+
+        @Test func `status and members fit 80 columns, and stop asks before it acts`() throws {
+            try TestCluster.run { cluster in
+                try cluster.waitUntilReady()
+                let commands = ["status", "members", "stop", "stop"].map {
+                    "\(Command.program) \($0) --socket \(cluster.nodes[0].socket); "
+                }
+                let terminal = Terminal(columns: 80, rows: 200, running: commands.joined() + "cat")
+                defer { terminal.close() }
+                let asked = terminal.screen { $0.contains("Type yes to do it:") }
+                #expect(asked.split(separator: "\n").allSatisfy { $0.count <= 80 }, "\(asked)")
+                #expect(asked.contains(/in\s+flight.\s+The\s+last\s+load\s+took/), "\(asked)")
+                terminal.press("no Enter")
+                _ = terminal.screen { $0.contains(/(?s)nothing was done.*Type yes/) }
+                #expect(try cluster.status(cluster.nodes[0]).json["wanted"] == "running")
+                terminal.press("yes Enter")
+                try cluster.wait(for: "the stop") { $0.json["wanted"] == "stopped" }
+            }
+        }
     }
 }
 
 /// A program that runs in a terminal of a given size.
 private struct Terminal {
-    private let name = "glm-agent-test-\(getpid())"
+    private let name = "glm-agent-test-\(getpid())-\(UInt32.random(in: 0..<1_000_000))"
 
     init(columns: Int, rows: Int, running command: String) {
         tmux("new-session -d -x \(columns) -y \(rows) '\(command)'")
@@ -52,14 +71,15 @@ private struct Terminal {
         tmux("resize-window -x \(columns) -y \(rows)")
     }
 
-    /// The screen as soon as it meets the condition, or after five seconds.
+    /// The screen as soon as it meets the condition, or after fifteen seconds. Lines that the terminal had to wrap
+    /// are joined again.
     func screen(when isWanted: (String) -> Bool) -> String {
-        for _ in 0..<50 {
-            let text = tmux("capture-pane -p")
+        for _ in 0..<150 {
+            let text = tmux("capture-pane -p -J")
             if isWanted(text) { return text }
             usleep(100_000)
         }
-        let text = tmux("capture-pane -p")
+        let text = tmux("capture-pane -p -J")
         Issue.record("the terminal shows something else; Tests/run installs tmux:\n\(text)")
         return text
     }

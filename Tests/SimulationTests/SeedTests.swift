@@ -1,5 +1,5 @@
-// Tests simulations with many different seeds on all processor cores. Tests/run starts hundreds more with the release
-// build. A failure prints the command that repeats it.
+// Tests simulations with many different seeds on all processor cores. `Tests/run nightly` runs 10,000.
+// A failure prints the command that repeats it.
 
 import Planning
 import Testing

@@ -24,6 +24,7 @@ final class Agent {
     var failed: [(node: NodeID, reason: PeerCloseReason)] = []
     var frames: [(payload: [UInt8], from: NodeID)] = []
     var lines: [String] = []
+    var contested: [NodeID] = []
     var transport: PeerTransport?
     /// Called during the event.
     var onOpened: (NodeID) -> Void = { _ in }
@@ -58,6 +59,7 @@ final class Agent {
         case .frame(let payload, let node):
             #expect(isOpen(node), "\(self.node): a frame from \(node), which is not open")
             frames.append((payload, node))
+        case .contested(let node): contested.append(node)
         case .log(_, let line): lines.append(line)
         }
     }

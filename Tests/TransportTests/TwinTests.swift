@@ -22,7 +22,6 @@ extension TransportTests {
             let twin = Agent(b.node, at: three[2].endpoint)
             try a.start(loop, peers: [b]) {
                 $0.checksPeerHost = false
-                $0.twinLimit = .seconds(60)
             }
             try b.start(loop, peers: [a]) {
                 $0.machine = 1
@@ -56,6 +55,7 @@ extension TransportTests {
             #expect(scene.twin.opened.isEmpty)
             #expect(scene.a.opened.count == 1 && scene.a.closed.isEmpty && scene.b.closed.isEmpty)
             #expect(scene.a.lines.contains { $0.contains("two agents run as b") })
+            #expect(scene.a.contested.first == scene.b.node)
             #expect(scene.a.transport?.twins == [scene.b.node])
         }
 

@@ -11,7 +11,7 @@ import Storage
 
 extension Agent {
     /// How often the agent checks its files at most. An idle node has a tick every two seconds.
-    private static let keepInterval = Duration.seconds(3)
+    private static let keepInterval = Duration.milliseconds(1500)
     /// How long a problem that is over stays in `status`.
     private static let diskNoteLasts = Duration.seconds(300)
     /// The shortest time between two log lines about slow writes.

@@ -356,6 +356,7 @@ public final class Agent: ControlSource {
         case .dialFailed(let node, .twin(let reason)):
             give(.streamLost(node))
             refused(asTwinBy: node, reason)
+        case .contested(let node): give(.streamLost(node))
         case .closed(let node, let reason), .dialFailed(let node, let reason):
             give(reason.isAgentGone ? .agentGone(node) : .streamLost(node))
         case .log(let level, let text): log(level == .warning ? .warning : .info, text)

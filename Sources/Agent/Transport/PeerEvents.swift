@@ -48,6 +48,9 @@ public enum PeerEvent: Sendable {
     case closed(NodeID, PeerCloseReason)
     /// A dial failed while there was no stream. The transport dials again by itself.
     case dialFailed(NodeID, PeerCloseReason)
+    /// A second agent has connected with this peer's name. Send the peer something: if its machine was restarted, that
+    /// ends the old stream.
+    case contested(NodeID)
     case log(LogLevel, String)
 }
 
@@ -66,8 +69,6 @@ public struct TransportConfiguration: Sendable {
     public var machine: UInt64 = 0
     /// When this agent was started. Of two agents with the same name, the earlier one stays.
     public var startedAt = WallTime(millisecondsSinceEpoch: 0)
-    /// An agent certainly runs if its stream received data within this time.
-    public var twinLimit = Duration.milliseconds(1500)
     /// Whether a peer must connect from the host that `peers` lists for it.
     public var checksPeerHost = true
     public var frameLimitBytes = 4 << 20

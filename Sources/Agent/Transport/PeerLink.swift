@@ -161,7 +161,7 @@ final class PeerLink {
             if isSuccessor { unreported = nil } else { report() }
             return use(stream, answer: answer, silently: isSuccessor)
         }
-        if hello.isTwin(of: held), current.isHeard(within: local.configuration.twinLimit) {
+        if hello.isTwin(of: held) {
             meetTwin(stream, hello, answer: answer, of: current, held)
         } else if held.instance != hello.instance {
             replace(current, because: .agentGone(because: "the agent was restarted"))
@@ -182,7 +182,7 @@ final class PeerLink {
         }
     }
 
-    /// Two agents with this name certainly run. The one that was started earlier stays.
+    /// Two agents with this name are connected. The one that was started earlier stays.
     private func meetTwin(
         _ stream: PeerStream, _ hello: Hello, answer: Hello?, of current: PeerStream, _ held: Hello
     ) {

@@ -130,9 +130,6 @@ final class PeerStream {
         close()
     }
 
-    /// Whether the peer has sent anything within that time.
-    func isHeard(within limit: Duration) -> Bool { loop.now - lastHeard < limit }
-
     /// Closes the stream with a close message, so that the peer does not believe that this agent is gone.
     func close() {
         onEvent = nil

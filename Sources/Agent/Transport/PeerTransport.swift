@@ -141,6 +141,7 @@ public final class PeerTransport {
         case .twin(let text):
             twinsSeen[node] = loop.now
             log(.warning, text, about: "twin of \(node)")
+            onEvent(.contested(node))
         }
     }
 

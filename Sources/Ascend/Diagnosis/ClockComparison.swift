@@ -59,6 +59,11 @@ public struct ClockComparison: Hashable, Sendable {
         let ahead = microseconds(clock).subtractingClamped(microseconds(question.wall))
         let span = TimeSpan(
             earliest: ahead.subtractingClamped(trip + 1000), latest: ahead.addingClamped(1000))
+        // An older answer that contradicts this one shows that one of the clocks was set since.
+        samples[node]?.removeAll { sample in
+            let old = sample.span(at: now)
+            return old.latest < span.earliest || span.latest < old.earliest
+        }
         samples[node, default: []].append(Sample(ahead: span, at: now))
         samples[node] = samples[node]?.suffix(Self.kept)
     }

@@ -60,8 +60,8 @@ extension RaftRefusal: CustomStringConvertible {
                 + "try again once it is"
         case .takesPartAlready(let node): "\(node) takes part already"
         case .takesNoPart(let node): "\(node) does not take part"
-        case .noLearner(let node): "\(node) is no learner; add it as one first"
-        case .noVoter(let node): "\(node) is no voter"
+        case .noLearner(let node): "\(node) is not a learner; add it as one first"
+        case .noVoter(let node): "\(node) is not a voter"
         case .recordedAlready: "the participants are in the log already"
         case .lastVoter(let node):
             "\(node) is the last voter; promote another node first, or nothing could be agreed on"

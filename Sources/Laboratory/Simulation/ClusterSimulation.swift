@@ -236,6 +236,7 @@ public struct ClusterSimulation {
             guard hosts[index].life == life, let due = armed[index], due <= now else { return }
             armed[index] = nil
             give(.tick, to: index)
+            checkRest(index)
         case .flushed(let index, let life, let token):
             guard hosts[index].life == life, hosts[index].isAgentUp else { return }
             hosts[index].flush(upTo: token)
@@ -311,6 +312,14 @@ public struct ClusterSimulation {
         if writes > 0, hosts[index].isDiskFull { return failAtWrite(index, writes: writes) }
         if writes > 0, hosts[index].fallsAtWrite { fallAtWrite(index) }
         if voteStormEnd > now { fallAfterVote(index, actions) }
+    }
+
+    /// A tick must clear the deadlines that are due. Otherwise a real agent keeps a processor busy.
+    private mutating func checkRest(_ index: Int) {
+        let isOverdue = armed[index].map { $0 <= now } ?? false
+        hosts[index].overdueTicks = isOverdue ? hosts[index].overdueTicks + 1 : 0
+        guard hosts[index].overdueTicks > 100 else { return }
+        invariants.broken("\(nodes[index].node) asks for one tick after the other without a pause")
     }
 
     private mutating func arm(_ index: Int, _ deadline: Instant?) {

@@ -76,6 +76,8 @@ struct SimulatedHost {
     var speaksOtherVersion = false
     /// The newest kind of command that its agent can read.
     var reads = Command.newest
+    /// The number of consecutive ticks after which the next tick was due at once.
+    var overdueTicks = 0
     /// The error of its clock.
     var clockOffset = Duration.zero
     /// Inputs that arrived while the agent was paused.

@@ -14,7 +14,11 @@ extension Controller {
         let planned = state.plan?.groups.map(\.name) ?? []
         let orphaned = state.groups.filter { $0.phase == .running }.map(\.name)
             .filter { !planned.contains($0) }
-        for name in (planned + orphaned + forgottenGroups).uniqued { reconcileGroup(name) }
+        let names = (planned + orphaned + forgottenGroups).uniqued
+        for name in names { reconcileGroup(name) }
+        // Nothing would clear the deadlines of a group that is no longer planned.
+        machines = machines.filter { names.contains($0.key) }
+        amendments = amendments.filter { names.contains($0.key) }
         conditions = conditions.filter { planned.contains($0.key) }
         gates = gates.filter { planned.contains($0.key) }
     }

@@ -32,7 +32,7 @@ extension Directory {
         for listed in configuration.nodes {
             guard let known = state.roster.entry(of: listed.node)?.node else {
                 differences.append(
-                    "names \(listed.node) (\(listed.address)), which is none of its nodes")
+                    "names \(listed.node) (\(listed.address)), which is not a node of the cluster")
                 continue
             }
             if known.address != listed.address {

@@ -71,7 +71,7 @@ extension Directory {
         supersededSince = since
         guard now - since >= patience else { return }
         reasonToBeginAnew =
-            "this node remembers another cluster than \(node), and that one goes on"
+            "this node remembers another cluster than \(node), and that one continues"
     }
 
     var memoryDeadline: Instant? {

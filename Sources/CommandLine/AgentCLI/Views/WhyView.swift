@@ -43,12 +43,10 @@ struct WhyView {
         guard let failure = answer.lastFailure else {
             return ["", "No generation of it has failed, as far as is remembered."]
         }
+        guard isPresent else { return [] }
         let head =
             "Generation \(failure.generation) ended \(screen.age(of: failure.time)) ago: "
             + failure.why.printable
-        guard isPresent else {
-            return ["", "Its last failure is over, and not the reason. \(head)"]
-        }
         guard let told = failure.diagnosis else {
             return ["", head, "No log says more."] + lastLines(of: failure)
         }

@@ -32,7 +32,7 @@ struct Follower {
     private let settling: Duration
     private let patience: Duration
     private var look = GoalState()
-    /// When each pending item was first seen in its current state.
+    /// Since when each group, rank or node is pending.
     private var firstSeen: [String: WallTime] = [:]
     /// Since when nothing is pending.
     private var reachedSince: Instant?
@@ -59,8 +59,7 @@ struct Follower {
         self.look = look
         firstSeen = [:]
         for pending in look.pending {
-            let name = pending.withoutNumbers
-            firstSeen[name] = known[name] ?? pending.since ?? wall
+            firstSeen[pending.subject] = known[pending.subject] ?? wall
         }
         reachedSince = look.pending.isEmpty ? reachedSince ?? now : nil
         lastingSince = lasting.isEmpty ? nil : lastingSince ?? now
@@ -97,7 +96,7 @@ struct Follower {
     /// All pending items with their ages.
     func lines(at wall: WallTime) -> [String] {
         look.pending.map { pending in
-            let since = firstSeen[pending.withoutNumbers] ?? wall
+            let since = pending.since ?? firstSeen[pending.subject] ?? wall
             let progress = pending.progress.isEmpty ? "" : " (\(pending.progress))"
             return "  \(pending.subject): \(pending.state)\(progress), "
                 + "for \(shortDuration(wall - since))"

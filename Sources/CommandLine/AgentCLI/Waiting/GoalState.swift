@@ -30,7 +30,7 @@ struct Pending: Hashable {
     let subject: String
     /// Its current state.
     let state: String
-    /// How far it is; empty if unknown. Only a terminal shows it.
+    /// How far it is; empty if unknown.
     var progress = ""
     /// Since when it is in this state, if the cluster knows.
     var since: WallTime?
@@ -50,7 +50,4 @@ struct Pending: Hashable {
             }
         }
     }
-
-    /// Identifies the state without its numbers, such as the pids of processes that are still ending.
-    var withoutNumbers: String { "\(subject): \(state.filter { !$0.isNumber })" }
 }
