@@ -243,7 +243,7 @@ import WireProtocol
         #expect(
             answer["explanation"] == [
                 "no new plan", "mixed-0 rank 0: a keeps it",
-                "mixed-0 rank 1: c takes it from b, which was out of reach or could not run a rank",
+                "mixed-0 rank 1: c takes it from b, which was drained, out of reach or unfit",
                 "mixed-0 rank 1 waits for c, which is gone, or for a spare",
                 "b has no rank: when this was planned it was out of reach, or could not run one",
                 "d is a spare: every rank has a node",

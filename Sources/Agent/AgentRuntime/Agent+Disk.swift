@@ -67,7 +67,7 @@ extension Agent {
     func directoryWasRestored() {
         let text =
             "\(store.directory) was removed or replaced while the agent was running. The agent has restored it, "
-            + "and nothing is lost. Find out what removes it"
+            + "and the agreed state is complete. Find out what removes it"
         note(.disk, [text])
         forgetDiskNoteLater()
     }

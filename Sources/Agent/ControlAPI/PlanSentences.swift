@@ -34,7 +34,7 @@ extension PlanExplanation.Loss {
     fileprivate var text: String {
         switch self {
         case .notConfigured: "which is not configured any more"
-        case .unusable: "which was out of reach or could not run a rank"
+        case .unusable: "which was drained, out of reach or unfit"
         case .drained: "which is drained"
         case .noRoom: "which has no room for it any more"
         case .notMoved: "to which it had not moved yet"

@@ -74,7 +74,7 @@ func showLogs(_ invocation: Invocation) throws -> ExitCode {
     cutter.finish()
     guard isEmpty else { return .success }
     throw CommandFailure(
-        "\(shard) has written nothing\(since == nil ? "" : " since then")\n  `glm-agent status` shows "
+        "\(shard) has written nothing\(since == nil ? "" : " since then"), or its log was removed\n  `glm-agent status` shows "
             + "its state, `glm-agent events` shows what happened to it.")
 }
 

@@ -11,7 +11,10 @@ struct DifferenceView {
     var screen = Screen()
 
     var text: String {
-        var lines = ["from \(answer.from ?? "nothing") to \(answer.profile)", ""] + summary
+        var lines = summary
+        if answer.from != answer.profile {
+            lines.append("the profile changes from \(answer.from ?? "none") to \(answer.profile)")
+        }
         for group in answer.groups { lines += [""] + describe(group) }
         return lines.text
     }
@@ -73,7 +76,7 @@ struct DifferenceView {
                     "would restart with \(owner), whose transfer store they share: \(list(with))")
             } else if restarting.contains(owner), restarting.count > 1 {
                 lines.append(
-                    "\(owner) has the transfer store: whoever shares it restarts with it, at once")
+                    "exception: the groups that use the transfer store of \(owner) restart together with it")
             }
         }
         let staying = answer.groups.filter { $0.change != .ends }.map(\.group)

@@ -49,15 +49,19 @@ struct ServingGoal: Goal {
         default: break
         }
         let ranks = group.ranks.filter { $0.state != "ready" }
-        let places = ranks.map(\.node).joined(separator: ", ")
+        // After a drain the plan already names the new node, on which nothing stops.
+        let busy = group.state == "stopping" ? ranks.filter { $0.pid != nil } : ranks
+        let places = busy.map(\.node).joined(separator: ", ")
+        // The progress and the times of the ranks describe their start.
+        let starting = group.state == "starting" ? ranks : []
         return Pending(
             subject: name,
             state: "generation \(group.generation) \(group.state)"
                 + (places.isEmpty ? "" : " on \(places)") + (why.isEmpty ? "" : ": \(why)"),
-            progress: ranks.compactMap { rank in
+            progress: starting.compactMap { rank in
                 rank.progress.map { "\(rank.node): \($0.text)" }
             }.joined(separator: ", "),
-            since: ranks.compactMap(\.since).max(),
+            since: starting.compactMap(\.since).max(),
             obstacle: group.standing.needsOperator
                 ? .lasting("\(name) waits \(why)\n  `glm-agent doctor` shows what to do.")
                 : missingNode(of: group, status))
