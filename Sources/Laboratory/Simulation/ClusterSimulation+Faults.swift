@@ -131,6 +131,7 @@ extension ClusterSimulation {
     mutating func pause(_ index: Int, for lasts: Duration) {
         note("\(nodes[index].node) sleeps for \(lasts)")
         hosts[index].pausedUntil = max(hosts[index].pausedUntil, now + lasts)
+        invariants.paused(nodes[index].node, until: hosts[index].pausedUntil)
         queue.schedule(.repair(.wakeUp(index)), at: hosts[index].pausedUntil)
     }
 

@@ -11,6 +11,8 @@ import WireProtocol
 
 /// What must survive the loss of disks.
 struct MemoryWatch {
+    /// The nodes of the cluster when the disks were lost, by index.
+    let members: [Int]
     /// The engines that served when the disks were lost, and their hosts.
     let serving: [ShardID: Int]
     let orders: Orders
@@ -48,10 +50,10 @@ extension ClusterSimulation {
         var chance = SeededGenerator(seed: configuration.seed ^ 0xF0_26E7)
         giveOrder(using: &chance)
         guard let state = newestMachine?.state else { return }
-        memoryWatch = MemoryWatch(
-            serving: servingEngines(state), orders: MemoryWatch.Orders(state),
-            cluster: newestMachine?.consensus.participants.cluster)
         let members = memberIndices
+        memoryWatch = MemoryWatch(
+            members: members, serving: servingEngines(state), orders: MemoryWatch.Orders(state),
+            cluster: newestMachine?.consensus.participants.cluster)
         let lossRate: Double = [0.3, 0.6, 1].randomElement(using: &chance) ?? 1
         let lateRate: Double = [0, 0, 0.3].randomElement(using: &chance) ?? 0
         for index in members where chance.chance(0.8) {

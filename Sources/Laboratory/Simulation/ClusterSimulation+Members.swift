@@ -8,10 +8,13 @@ import Node
 import WireProtocol
 
 extension ClusterSimulation {
-    /// The machine with the most applied entries.
+    /// The machine with the most applied entries. After the loss of disks, a node that was removed earlier does not
+    /// count: its log may be longer than that of the new cluster.
     var newestMachine: NodeMachine? {
         // Compares indices, because copying a machine is expensive.
-        let running = machines.indices.filter { machines[$0] != nil }
+        let running = (memoryWatch?.members ?? Array(machines.indices)).filter {
+            machines[$0] != nil
+        }
         let applied = running.map { machines[$0]?.appliedIndex ?? .zero }
         return zip(running, applied).max { $0.1 < $1.1 }.flatMap { machines[$0.0] }
     }

@@ -37,6 +37,13 @@ extension Invariants {
         if case .propose(.apply) = request { oneFileIsEnough = true }
     }
 
+    /// A paused agent cannot answer. The time limit of its open requests counts from the end of the pause.
+    mutating func paused(_ node: NodeID, until end: Instant) {
+        for (id, question) in questions where question.node == node {
+            questions[id]?.askedAt = end
+        }
+    }
+
     /// Each request must get one answer, and the answer must belong to it.
     mutating func answered(_ id: RequestID, _ answer: PeerAnswer) {
         guard let question = questions.removeValue(forKey: id) else {

@@ -75,7 +75,7 @@ struct Invariants {
 
     struct Question {
         let node: NodeID
-        let askedAt: Instant
+        var askedAt: Instant
         let request: OperatorRequest
         /// The highest committed log index at the time of the request.
         let after: LogIndex

@@ -60,7 +60,9 @@ final class LiveView {
         scrolled = min(max(0, scrolled), hidden)
         var lines = Array(lines.dropFirst(scrolled).dropLast(hidden - scrolled))
         if hidden > 0 {
-            let note = "  … \(hidden) more lines: scroll with the arrow keys" + (scrolled > 0 ? " (\(scrolled) above)" : "")
+            let note =
+                "  … \(hidden) more lines: scroll with the arrow keys"
+                + (scrolled > 0 ? " (\(scrolled) above)" : "")
             lines += note.wrapped(to: terminal.columns).prefix(1)
         }
         // ECMA-48: move to the first line and clear from there (CPL, ED). If the width of the terminal has changed, the

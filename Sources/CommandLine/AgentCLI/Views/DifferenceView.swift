@@ -76,7 +76,8 @@ struct DifferenceView {
                     "would restart with \(owner), whose transfer store they share: \(list(with))")
             } else if restarting.contains(owner), restarting.count > 1 {
                 lines.append(
-                    "exception: the groups that use the transfer store of \(owner) restart together with it")
+                    "exception: the groups that use the transfer store of \(owner) restart together with it"
+                )
             }
         }
         let staying = answer.groups.filter { $0.change != .ends }.map(\.group)
