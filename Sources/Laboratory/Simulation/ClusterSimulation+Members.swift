@@ -102,7 +102,7 @@ extension ClusterSimulation {
         for index in 0..<configuration.nodeCount where !members.contains(index) { addNode(index) }
     }
 
-    /// Whether the cluster has all its original nodes and no change of nodes or voters is in progress.
+    /// Whether the cluster has all its original nodes and no change of nodes, voters or disks is in progress.
     var isRosterSettled: Bool {
         guard let machine = newestMachine, machine.state.roster.isAgreed else { return true }
         let roster = machine.state.roster
@@ -110,6 +110,7 @@ extension ClusterSimulation {
         return (0..<configuration.nodeCount).allSatisfy { roster.contains(nodes[$0].node) }
             && Set(participants.all) == Set(roster.nodes.map(\.node))
             && participants == machine.consensus.agreedParticipants
+            && machine.consensus.onProbation.isEmpty
             && participants.voters.count
                 == min(NodeConfiguration.voterLimit, roster.entries.count(where: \.mayVote))
     }
