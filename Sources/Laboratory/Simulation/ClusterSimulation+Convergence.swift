@@ -17,6 +17,9 @@ extension ClusterSimulation {
         }
         let launches = counters["launches"]
         advance(to: now + configuration.calmEnd)
+        // The leader may begin to replace a voter just before it learns of that voter's return. The voter is then on
+        // probation for ten seconds.
+        advance(upTo: .seconds(12)) { $0.isRosterSettled }
         invariants.checkEnd(self)
         if let untold { invariants.broken(untold) }
         if counters["launches"] != launches || !hasConverged {
