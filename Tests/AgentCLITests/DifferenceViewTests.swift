@@ -7,18 +7,18 @@ import Testing
 @testable import AgentCLI
 
 @Suite struct DifferenceViewTests {
-    /// The lines after the first one for groups with these changes.
+    /// The first paragraph for groups with these changes.
     private func summary(_ changes: [(String, String)]) throws -> [String] {
         let groups = changes.map {
             ["group": $0.json, "change": $1.json, "ranks": []] as JSONValue
         }
         let answer: JSONValue = [
-            "profile": "b", "from": "a", "groups": .array(groups), "restart_with_the_store": [],
+            "profile": "b", "from": "b", "groups": .array(groups), "restart_with_the_store": [],
         ]
         let text = DifferenceView(answer: try DeploymentDifference(json: answer))
             .text
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
-        return lines.split(whereSeparator: \.isEmpty).dropFirst().first.map { Array($0) } ?? []
+        return lines.split(whereSeparator: \.isEmpty).first.map { Array($0) } ?? []
     }
 
     @Test func `if the only group of a role restarts, the service is interrupted`() throws {

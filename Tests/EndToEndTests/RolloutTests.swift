@@ -104,7 +104,7 @@ extension EndToEnd {
                     "/m", "--tp-sise", "2",
                 ])
                 #expect(try engine.exitCode() == 2)
-                #expect(engine.errorOutput.contains("unrecognized arguments: --tp-sise"))
+                #expect(engine.output.contains("unrecognized arguments: --tp-sise"))
 
                 let broken = text.replacing(
                     "  environment:\n",

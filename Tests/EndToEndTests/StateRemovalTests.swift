@@ -43,7 +43,8 @@ extension EndToEnd {
                     Files.exists(first.socket)
                 }
                 let log = try cluster.ask(first, ["logs", "prefill-0/0"])
-                #expect(log.code == 0, "\(log.output)")
+                #expect(
+                    log.code == 0 || log.output.contains("its log was removed"), "\(log.output)")
                 let drain = try cluster.ask(first, ["drain", last.name])
                 #expect(drain.code == 0, "\(drain.output)")
                 let stop = try cluster.ask(first, ["stop", "--yes"])

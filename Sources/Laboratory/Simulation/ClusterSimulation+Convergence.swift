@@ -53,10 +53,12 @@ extension ClusterSimulation {
         else { return false }
         var running = 0
         for group in plan.groups {
-            let generation = newest.state.record(of: group.name).generation
+            let record = newest.state.record(of: group.name)
+            // The router follows a moved worker at once, but it is also restarted for it later.
+            guard record.launched == group else { return false }
             for (rank, planned) in group.ranks.enumerated() {
                 let shard = ShardID(
-                    group: group.name, generation: generation, rank: NodeRank(rank))
+                    group: group.name, generation: record.generation, rank: NodeRank(rank))
                 guard let index = indexOfNode[planned.node],
                     let engine = hosts[index].engines[shard], !engine.isWedged,
                     Set(engine.workers) == Set(group.workers.map { "http://\($0.http)" })
