@@ -10,10 +10,12 @@ import Supervision
 extension ClusterSimulation {
     /// After all repairs, the cluster must converge in time and then stay stable.
     mutating func findTogether() {
-        let converged = advance(upTo: configuration.convergenceLimit) { $0.hasConverged }
+        // Random launch obstacles continue after the repairs, and each delays a launch by up to ten seconds.
+        let limit = configuration.convergenceLimit * (configuration.obstacleChance > 0 ? 2 : 1)
+        let converged = advance(upTo: limit) { $0.hasConverged }
         if !converged {
             invariants.broken(
-                "not converged \(configuration.convergenceLimit) after the last fault: \(missing)")
+                "not converged \(limit) after the last fault: \(missing)")
         }
         let launches = counters["launches"]
         advance(to: now + configuration.calmEnd)
