@@ -1,6 +1,6 @@
 // The published bytes in Protocols/vectors/wire. After adding samples, write the files with
 //
-//     UPDATE_GOLDEN=1 swift test --filter WireProtocolTests
+//     UPDATE_GOLDEN=1 Tests/run only WireProtocolTests
 //
 // and review the difference. Existing bytes must not change.
 
