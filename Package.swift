@@ -17,7 +17,7 @@ func inDebugBuilds(_ flags: [String]) -> [SwiftSetting] {
 }
 
 /// One compiler process for a whole target needs half the processor time of one for each batch of files.
-/// The macros of Swift Testing do not compile in this mode.
+/// The macros of Swift Testing sometimes fail to compile in this mode.
 let whole =
     strict
     + inDebugBuilds([
@@ -28,7 +28,6 @@ let whole =
 let oneBatch = strict + inDebugBuilds(["-driver-batch-count", "1"])
 
 /// The pure cores are optimized in debug builds too, because the tests simulate hundreds of clusters.
-/// `-Osize` compiles faster than `-O`.
 let optimized = whole + inDebugBuilds(["-Osize"])
 
 /// The path of a target. A target without a room has its own folder.

@@ -16,7 +16,7 @@ extension EndToEnd {
                 let waiting = try cluster.wait(for: "waiting") {
                     $0.group("decode-0")?.state == "waiting"
                 }
-                #expect(!waiting.isReady)
+                #expect(try cluster.ask(cluster.nodes[0], ["status"]).code == 3)
                 let why = waiting.group("decode-0")?.why ?? ""
                 #expect(why.contains("node-4") && why.contains("rank 1"), "\(why)")
                 #expect(waiting.reasons.contains { $0.contains("node-4") }, "\(waiting.reasons)")

@@ -38,7 +38,7 @@ extension EndToEnd {
                     $0.groups.allSatisfy { $0.state == "stopped" }
                 }
                 #expect(stopped.json["wanted"] == "stopped")
-                #expect(!stopped.isReady)
+                #expect(try cluster.ask(cluster.nodes[0], ["status"]).code == 3)
                 #expect(stopped.reasons == ["the deployment is stopped by the operator"])
 
                 let start = try cluster.ask(cluster.nodes[2], ["start"])

@@ -28,9 +28,7 @@ extension EndToEnd {
                 let file = try changedFile(cluster)
                 let shown = try cluster.ask(cluster.nodes[1], ["plan", "--diff", file])
                 #expect(shown.code == 0, "\(shown.output)")
-                #expect(
-                    shown.output.contains(/(?s)would restart.*prefill-0 goes on/),
-                    "the summary comes first")
+                #expect(shown.output.hasPrefix("would restart"), "\(shown.output)")
                 for part in [
                     "prefill-0 goes on: every byte", "decode-0 restarts (generation 2)",
                     "rank 0 on node-3", "+ GLM_TEST_MARK=7",

@@ -45,6 +45,8 @@ extension EndToEnd {
                 let terminal = Terminal(columns: 80, rows: 200, running: commands.joined() + "cat")
                 defer { terminal.close() }
                 let asked = terminal.screen { $0.contains("Type yes to do it:") }
+                let rows = asked.split(separator: "\n").filter { $0.contains(/node-4 .* alive/) }
+                #expect(rows.count >= 2, "status and members must both list the node: \(asked)")
                 #expect(asked.split(separator: "\n").allSatisfy { $0.count <= 80 }, "\(asked)")
                 #expect(asked.contains(/in\s+flight.\s+The\s+last\s+load\s+took/), "\(asked)")
                 terminal.press("no Enter")

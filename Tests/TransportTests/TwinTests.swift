@@ -15,7 +15,9 @@ extension TransportTests {
         }
 
         /// Starts the second agent after `a` and `b` are connected.
-        private func scene(machine: UInt64, startedAt: Int64) throws -> Scene {
+        private func scene(machine: UInt64, startedAt: Int64, silence: Duration = .zero) throws
+            -> Scene
+        {
             let loop = try Loop()
             let three = try agents(3, on: loop)
             let (a, b) = (three[0], three[1])
@@ -29,6 +31,7 @@ extension TransportTests {
             }
             try #require(
                 loop.run(within: patience) { a.isConnected(to: b) && b.isConnected(to: a) })
+            _ = loop.run(within: silence) { false }
             try twin.start(loop, peers: [a]) {
                 $0.machine = machine
                 $0.startedAt = WallTime(millisecondsSinceEpoch: startedAt)
@@ -49,7 +52,8 @@ extension TransportTests {
         @Test func `the second agent of a node is refused, and the first one stays connected`()
             throws
         {
-            let scene = try scene(machine: 2, startedAt: 2000)
+            // Streams between followers are silent for seconds. That must not look like a restart.
+            let scene = try scene(machine: 2, startedAt: 2000, silence: .seconds(2))
             #expect(scene.loop.run(within: patience) { scene.twin.failed.count >= 3 })
             #expect(isToldTwin(scene.twin))
             #expect(scene.twin.opened.isEmpty)

@@ -25,8 +25,7 @@ public struct Record<Value: JSONInlined>: Codable {
     public static func read(_ path: String) throws(RecordError) -> Value {
         do {
             let document = try JSONValue(parsing: Files.read(path, limitBytes: 16 << 20))
-            let content = JSONValue.object((document.objectValue ?? []).dropLast())
-            guard content.sealed == document else {
+            guard document.isIntact else {
                 throw JSONMismatch("the checksum of what was written")
             }
             return try Record(json: document).value

@@ -10,10 +10,10 @@ extension JSONValue {
         return .object(members + [Member(Self.sealName, .string(Self.seal(of: members)))])
     }
 
-    /// Whether the object has a checksum that matches.
+    /// Whether the last member is the checksum of all others.
     public var isIntact: Bool {
-        guard case .object(let members) = self, let seal = self[Self.sealName] else { return false }
-        return seal == .string(Self.seal(of: members.filter { $0.name != Self.sealName }))
+        guard case .object(let members) = self else { return false }
+        return JSONValue.object(members.dropLast()).sealed == self
     }
 
     private static func seal(of members: [Member]) -> String {

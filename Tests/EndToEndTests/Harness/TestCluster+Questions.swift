@@ -29,9 +29,8 @@ extension TestCluster {
     private func polledStatus(_ node: TestNode) throws -> Status? {
         var request = HTTPClientRequest(.get, "http://agent/v1/status", timeout: .seconds(5))
         request.unixSocketPath = node.socket
-        guard let response = try? HTTPClient.sendAndWait(request), response.status == .ok else {
-            return nil
-        }
+        guard let response = try? HTTPClient.sendAndWait(request) else { return nil }
+        try check(response.status == .ok, "status of \(node.name): \(response.bodyText)")
         return try validStatus(JSONValue(parsing: response.body))
     }
 

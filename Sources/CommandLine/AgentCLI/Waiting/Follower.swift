@@ -87,7 +87,7 @@ struct Follower {
         let missing = look.pending.map { "\($0.subject): \($0.state)" }.joined(separator: "; ")
         return .late(
             "not done within \(shortDuration(limit)); still missing: \(missing)\n"
-                + "  The cluster continues its work. `glm-agent status` shows the progress. To wait longer, "
+                + "  An accepted order remains in force. `glm-agent status` shows the progress. To wait longer, "
                 + "use --timeout.")
     }
 
