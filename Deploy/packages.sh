@@ -1,11 +1,15 @@
 # shellcheck shell=bash
-# Debian packages, installed only where one is missing. Sourced by Deploy/try and Tests/run.
+# Debian packages, installed only where one is missing. Sourced by Deploy/try, Deploy/package and Tests/run.
 
 # What building and running glm-agent needs.
 # shellcheck disable=SC2034  # for whoever sources this
 build_packages=(
     libuv1-dev libcbor-dev libyaml-dev libmicrohttpd-dev libssl-dev libcurl4-openssl-dev pkg-config
 )
+
+# Debian's names of the architectures.
+# shellcheck disable=SC2034  # for whoever sources this
+declare -A debian_name=([x86_64]=amd64 [aarch64]=arm64)
 
 say() { printf '==> %s\n' "$*"; }
 
@@ -39,6 +43,10 @@ need_packages() {
     "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
         apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
 }
+
+# debian_mirror LABEL prints the address from which this machine's apt gets "Debian" or "Debian-Security".
+# shellcheck disable=SC2016  # apt expands this
+debian_mirror() { apt-get indextargets --format '$(REPO_URI)' "Label: $1" | sed -n 1p; }
 
 # need_swift checks that a Swift toolchain of 6.3 or newer is on the PATH.
 need_swift() {

@@ -38,7 +38,7 @@ int csystem_pidfd_send_signal(int pidfd, int signal_number) {
 }
 
 void csystem_close_from(int first) {
-    if (syscall(SYS_close_range, (unsigned)first, ~0U, 0U) == 0) {
+    if (syscall(__NR_close_range, (unsigned)first, ~0U, 0U) == 0) {
         return;
     }
     // Before Linux 5.9.
