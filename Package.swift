@@ -90,7 +90,7 @@ let ascend =
 let deployment =
     module(
         "Profiles", in: "Deployment", ["Base", "YAML"],
-        resources: [.embedInCode("Published"), .embedInCode("Parsers")], settings: optimized)
+        resources: [.embedInCode("Published"), .embedInCode("Parsers"), .embedInCode("Dialects/sglang.yaml")], settings: optimized)
     + module(
         "Planning", in: "Deployment", ["Base", "Ascend", "Profiles"], testExclude: ["Published"],
         settings: optimized)

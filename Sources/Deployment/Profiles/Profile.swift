@@ -68,6 +68,8 @@ public struct Publication: Hashable, Sendable {
     /// The published time per output token: `50ms`.
     public let tpot: String
     public let configuration: String
+    /// The date of the page, as exactly as it is known: `2026-12-19` or `2026-06`.
+    public let date: String?
 }
 
 public struct RoleProfile: Hashable, Sendable {
@@ -141,6 +143,8 @@ public struct RouterProfile: Hashable, Sendable {
     public var metricsPort: Int
     /// The arguments of the router. An argument with a worker placeholder is repeated for every worker of that role.
     public var arguments: [Argument] = []
+    /// What was changed because the profile is written for another router.
+    public internal(set) var translations: [Translation] = []
 }
 
 public struct BenchmarkProfile: Hashable, Sendable {

@@ -57,12 +57,14 @@ extension YAMLReader {
 
     private func readPublication() -> Publication? {
         let names = ["heading", "category", "deploy_mode", "dataset", "tpot", "configuration"]
-        guard fields(names)?.required("tpot")?.duration() != nil, let texts = texts(names) else {
-            return nil
-        }
+        let fields = fields(names + ["date"])
+        let texts = names.compactMap { fields?.required($0)?.string() }
+        guard texts.count == names.count else { return nil }
+        let hasFraction = texts[4].wholeMatch(of: /\d+\.\d+ms/) != nil
+        guard hasFraction || fields?["tpot"]?.duration() != nil else { return nil }
         return Publication(
             heading: texts[0], category: texts[1], deployMode: texts[2], dataset: texts[3],
-            tpot: texts[4], configuration: texts[5])
+            tpot: texts[4], configuration: texts[5], date: fields?["date"]?.string())
     }
 
     /// The values of a map whose fields are all required texts.

@@ -1,10 +1,9 @@
 // Translates a profile for another version of SGLang:
 //  - A version older than the profile's `sglang` range is refused, because there are no translations to older versions.
-//  - For all other versions, every rule of the table up to that version applies. No rule applies to a published profile
-//    within its range, so its command stays unchanged.
-//  - For a version newer than the newest one in the table, the rules of the newest one apply, with a warning. An
-//    operator can check the result against an installed SGLang with Tests/Preflight. This is more useful than refusing
-//    every new release.
+//  - A version within that range gets the profile as it is written.
+//  - For all other versions, the rules of sglang.yaml up to that version apply.
+//  - A version that is newer than all known parsers also causes a warning. This is more useful than refusing every new
+//    release.
 // If there is no translation for an argument or its value, the whole translation is refused, because an engine must not
 // start with other settings than requested.
 
@@ -28,19 +27,19 @@ public struct Translation: JSONInlined, Hashable, Sendable {
 /// Why a profile cannot be translated for a version.
 public enum DialectRefusal: Error, Hashable, Sendable, CustomStringConvertible {
     case tooOld(profile: String, range: VersionRange, version: Version)
-    case noTranslation(flag: String, version: Version, why: String)
-    case unknownValue(flag: String, value: String, version: Version, known: [String])
+    case noTranslation(flag: String, program: String, why: String)
+    case unknownValue(flag: String, value: String, program: String, known: [String])
 
     public var description: String {
         switch self {
         case .tooOld(let profile, let range, let version):
             "\(profile) is for SGLang \(range), but \(version) is older, and glm-agent cannot "
                 + "translate to older versions; install a newer SGLang, or write a profile for this one"
-        case .noTranslation(let flag, let version, let why):
-            "SGLang \(version) has no replacement for \(flag): \(why); "
+        case .noTranslation(let flag, let program, let why):
+            "\(program) has no replacement for \(flag): \(why); "
                 + "remove it from the profile, or install an older SGLang"
-        case .unknownValue(let flag, let value, let version, let known):
-            "\(flag) \(value) cannot be translated for SGLang \(version): "
+        case .unknownValue(let flag, let value, let program, let known):
+            "\(flag) \(value) cannot be translated for \(program): "
                 + "the possible values are \(known.joined(separator: ", "))"
         }
     }
@@ -52,11 +51,42 @@ public struct TranslatedRole: Hashable, Sendable {
     public var arguments: [Argument] = []
     /// First those of the environment, then those of the command.
     public var translations: [Translation] = []
+
+    /// Applies the rules of several versions, of which the oldest comes first. The newest rule for an argument counts.
+    /// The versions after that rule translate its result again.
+    func translated(by versions: [[DialectRule]], for program: String) throws(DialectRefusal) -> Self {
+        var translations: [Translation] = []
+        func translate(_ old: Argument, from first: Int) throws(DialectRefusal) -> [Argument] {
+            for index in versions.indices.dropFirst(first).reversed() {
+                let rule = versions[index].first { $0.applies(to: old, among: arguments) }
+                guard let rule else { continue }
+                let words = try rule.words(for: old, in: program)
+                let text = words.isEmpty ? nil : words.joined(separator: " ")
+                translations.append(
+                    Translation(flag: old.flag, action: rule.action, replacement: text, why: rule.why))
+                guard let name = words.first else { return [] }
+                let isVariable = !name.hasPrefix("--")
+                let new = isVariable ? [Argument(name, Array(words[1...]))] : Argument.list(words)
+                var result: [Argument] = []
+                for argument in new { result += try translate(argument, from: index + 1) }
+                return result
+            }
+            return [old]
+        }
+        var result = TranslatedRole()
+        for variable in environment {
+            result.environment += try translate(Argument(variable.name, [variable.value]), from: 0)
+                .map { NamedValue($0.flag, $0.text) }
+        }
+        for argument in arguments { result.arguments += try translate(argument, from: 0) }
+        result.translations = translations
+        return result
+    }
 }
 
 extension Version {
-    /// The newest SGLang whose parser was compared with the translation table.
-    public static let newestDialect = Version(known: DialectTable.newestRead)
+    /// The newest SGLang whose parser was compared with the rules.
+    public static let newestDialect = CommandGrammar.engines[CommandGrammar.engines.count - 1].version
 }
 
 extension Profile {
@@ -67,42 +97,42 @@ extension Profile {
 
     /// The environment and arguments of a role for that version of SGLang.
     public func translated(
-        _ role: RoleProfile, for version: Version
+        _ role: RoleProfile, for version: Version, by table: SGLang = .known
     ) throws(DialectRefusal) -> TranslatedRole {
         if let range = sglang, range.isAbove(version) {
             throw .tooOld(profile: name, range: range, version: version)
         }
-        let written = untranslated(role)
-        let rules = DialectTable.rules.filter { from, rule in
-            version >= from && rule.companion.map { written.arguments.named([$0]) != nil } ?? true
-        }.map { $0.rule }
-        var translations: [Translation] = []
-        func translate(_ old: Argument) throws(DialectRefusal) -> [Argument] {
-            guard let rule = rules.first(where: { $0.names.contains(old.flag) }) else {
-                return [old]
-            }
-            let words = try rule.words(for: old, in: version)
-            let text = words.isEmpty ? nil : words.joined(separator: " ")
-            translations.append(
-                Translation(flag: old.flag, action: rule.action, replacement: text, why: rule.why))
-            return Argument.list(words)
-        }
-        var result = TranslatedRole()
-        // A rule can remove a variable, but cannot replace it.
-        for variable in written.environment
-        where try !translate(Argument(variable.name, [variable.value])).isEmpty {
-            result.environment.append(variable)
-        }
-        for argument in written.arguments { result.arguments += try translate(argument) }
-        result.translations = translations
-        return result
+        let rules = releases(upTo: version, in: table).map(\.rules)
+        return try untranslated(role).translated(by: rules, for: "SGLang \(version)")
+    }
+
+    /// This profile with the router that comes with a version of SGLang.
+    public func withRouter(of version: Version) throws(DialectRefusal) -> Profile {
+        let name = releases(upTo: version, in: .known).compactMap(\.router).last
+        guard let router = SGLang.known.routers.first(where: { $0.name == name }) else { return self }
+        return try withRouter(router.command)
+    }
+
+    /// This profile with the benchmark module of a version of SGLang. A benchmark that is not SGLang's stays.
+    public func withBenchmark(of version: Version, by table: SGLang = .known) -> Profile {
+        guard let module = releases(upTo: version, in: table).compactMap(\.benchmark).last,
+            let place = benchmark?.command.firstIndex(where: table.benchmarks.contains)
+        else { return self }
+        var profile = self
+        profile.benchmark?.command[place] = module
+        return profile
+    }
+
+    /// The versions whose changes apply to this profile.
+    private func releases(upTo version: Version, in table: SGLang) -> [SGLang.Release] {
+        sglang?.contains(version) == true ? [] : table.releases.filter { $0.version <= version }
     }
 
     /// A warning if the translation for that version may be incomplete. Nil if it is reliable.
     public func dialectWarning(for version: Version) -> String? {
         if let range = sglang, range.contains(version) { return nil }
         guard version > .newestDialect else { return nil }
-        return "SGLang \(version) is newer than \(Version.newestDialect), the newest version that "
-            + "glm-agent knows: the arguments are those of \(Version.newestDialect)"
+        return "SGLang \(version) is newer than \(Version.newestDialect), the newest version whose "
+            + "parser glm-agent knows: the translation may be incomplete"
     }
 }

@@ -1,9 +1,10 @@
 // SGLang renames and removes arguments between versions. A profile uses the arguments of the version in its
-// publication. A rule describes what happened to one argument. The rules are in DialectTable.swift. They come from the
-// parsers of 0.5.12.post1, 0.5.14 and 0.5.19 to 0.5.23 and cover every argument of 0.5.12.post1.
+// publication. A rule describes what happened to one argument. The rules are in sglang.yaml.
+
+import YAML
 
 /// What happened to an argument or variable.
-public enum DialectAction: String, Codable, Hashable, Sendable {
+public enum DialectAction: String, Codable, CaseIterable, Hashable, Sendable {
     /// The name was removed. It had no effect that is needed.
     case removed
     /// Another name has the same meaning.
@@ -20,40 +21,55 @@ struct DialectRule {
     /// The names of the argument, or the environment variable.
     let names: [String]
     let action: DialectAction
-    /// The words of the new arguments. `*` stands for the value. Empty if the argument is omitted.
+    /// The words of the new arguments. `*` stands for the value, and `=` for the old name. Empty if the argument is omitted.
     let replacement: [String]
     /// The new value for every old value that can be translated. Nil if the values stay the same.
-    let values: [String: String]?
+    let values: [String: [String]]?
     /// The rule applies only if this other argument is present.
     let companion: String?
-    /// What SGLang changed, and the source of this information.
+    /// The rule applies only to these values. Nil if it applies to all.
+    let condition: [String]?
+    /// What SGLang changed.
     let why: String
 
-    static let aliasRemoved = "0.5.20 removed the deprecated alias"
+    /// Reads the rules of a version or of a router.
+    static func list(_ reader: YAMLReader?, of program: String) -> [DialectRule] {
+        let actions = DialectAction.allCases.map(\.rawValue)
+        return (reader?.list(of: "changes") ?? []).compactMap { row in
+            guard let fields = row.fields(actions + ["to", "values", "with", "if", "why"]),
+                let action = DialectAction.allCases.first(where: { fields[$0.rawValue] != nil })
+            else {
+                row.report("expected one of the fields \(actions.joined(separator: ", "))")
+                return nil
+            }
+            let replacement = [.removed, .refused].contains(action) ? nil : fields.required("to")
+            let values = fields["values"]?.entries(of: "values")
+            return DialectRule(
+                names: fields[action.rawValue]?.words ?? [], action: action,
+                replacement: replacement?.words ?? [],
+                values: values?.reduce(into: [:]) { $0[$1.name] = $1.value.words },
+                companion: fields["with"]?.string(), condition: fields["if"]?.words,
+                why: fields["why"]?.string() ?? "\(program) does not accept it")
+        }
+    }
 
-    init(
-        _ names: String, _ action: DialectAction, to replacement: String = "",
-        values: [String: String]? = nil, with companion: String? = nil, _ why: String = aliasRemoved
-    ) {
-        self.names = names.words
-        self.action = action
-        self.replacement = replacement.words
-        self.values = values
-        self.companion = companion
-        self.why = why
+    func applies(to argument: Argument, among others: [Argument]) -> Bool {
+        guard names.contains(argument.flag) else { return false }
+        if let companion, others.named([companion]) == nil { return false }
+        return condition?.contains(argument.text) ?? true
     }
 
     /// The words that replace an argument.
-    func words(for argument: Argument, in version: Version) throws(DialectRefusal) -> [String] {
+    func words(for argument: Argument, in program: String) throws(DialectRefusal) -> [String] {
         if action == .refused {
-            throw .noTranslation(flag: argument.flag, version: version, why: why)
+            throw .noTranslation(flag: argument.flag, program: program, why: why)
         }
         if let values, values[argument.text] == nil {
             throw .unknownValue(
-                flag: argument.flag, value: argument.text, version: version,
+                flag: argument.flag, value: argument.text, program: program,
                 known: values.keys.sorted())
         }
-        let new = values?[argument.text].map { [$0] } ?? argument.values
-        return replacement.flatMap { $0 == "*" ? new : [$0] }
+        let signs = ["*": values?[argument.text] ?? argument.values, "=": [argument.flag]]
+        return replacement.flatMap { signs[$0] ?? [$0] }
     }
 }

@@ -5,12 +5,15 @@ import Base
 struct FoundCommand {
     enum Program { case engine, router, benchmark }
 
-    private static let programs: [String: Program] = [
-        "sglang.launch_server": .engine, "sglang serve": .engine,
-        "sglang_router.launch_router": .router, "sgl-router": .router, "sglang-router": .router,
-        "smg": .router,
-        "sglang.bench_serving": .benchmark, "sglang.benchmark.serving": .benchmark,
-    ]
+    private static let programs: [String: Program] = {
+        var programs: [String: Program] = [
+            "sglang.launch_server": .engine, "sglang serve": .engine, "sglang-router": .router,
+            "smg": .router,
+        ]
+        for router in SGLang.known.routers { programs[router.name] = .router }
+        for module in SGLang.known.benchmarks { programs[module] = .benchmark }
+        return programs
+    }()
 
     let program: Program
     /// The line on the page.

@@ -81,8 +81,13 @@ extension Profile {
             conditions.append(">\(oldest.version)")
         }
         let removed = flags.filter { newest.refusal(of: $0) != nil }
-        let rules = DialectTable.rules.filter { $0.rule.names.contains(where: removed.contains) }
-        if let end = rules.map(\.from).min() { conditions.append("<\(end)") }
+        let end = SGLang.known.releases.first { $0.rules.flatMap(\.names).contains(where: removed.contains) }
+        if let end {
+            conditions.append("<\(end.version)")
+        } else if !conditions.isEmpty {
+            // A range without an end would prevent the translation for all future versions.
+            conditions.append("<=\(newest.version)")
+        }
         return VersionRange(conditions.joined(separator: " "))
     }
 

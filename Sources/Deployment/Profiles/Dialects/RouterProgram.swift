@@ -1,0 +1,101 @@
+// SGLang has had several router programs. A profile is written for one of them. If a node has only another one, the
+// arguments are translated with the rules in sglang.yaml.
+
+import YAML
+
+/// One router program.
+public struct RouterProgram: Sendable {
+    /// Arguments that a translated command gets unless it has them already.
+    private struct Default {
+        let arguments: [Argument]
+        /// The command must have these arguments.
+        let required: [Argument]
+        /// The command must have none of these flags.
+        let excluded: [String]
+    }
+
+    /// The name of the Python module or of the executable.
+    public let name: String
+    public let isModule: Bool
+    /// Whether only a restart can change its workers.
+    public let hasFixedWorkers: Bool
+    private let rules: [DialectRule]
+    private let defaults: [Default]
+    /// The warning for each argument with its value.
+    fileprivate let warnings: [NamedValue]
+
+    init(_ name: String, _ reader: YAMLReader) {
+        let fields = reader.fields([
+            "is_module", "has_fixed_workers", "changes", "defaults", "warnings",
+        ])
+        self.name = name
+        isModule = fields?["is_module"]?.boolean() ?? false
+        hasFixedWorkers = fields?["has_fixed_workers"]?.boolean() ?? false
+        rules = DialectRule.list(fields?["changes"], of: name)
+        defaults = (fields?["defaults"]?.list(of: "defaults") ?? []).map {
+            let fields = $0.fields(["add", "with", "without"])
+            return Default(
+                arguments: Argument.list(fields?.required("add")?.words ?? []),
+                required: Argument.list(fields?["with"]?.words ?? []),
+                excluded: fields?["without"]?.words ?? [])
+        }
+        warnings = (fields?["warnings"]?.entries(of: "warnings") ?? []).map {
+            NamedValue($0.name, $0.value.string() ?? "")
+        }
+    }
+
+    /// The router that a command starts. Nil for any other command.
+    public init?(command: [String]) {
+        let router = SGLang.known.routers.first {
+            $0.isModule
+                ? command.dropFirst().starts(with: ["-m", $0.name])
+                : command.first?.split(separator: "/").last == $0.name[...]
+        }
+        guard let router else { return nil }
+        self = router
+    }
+
+    /// The command that starts the router if it is on the `PATH`.
+    public var command: [String] { isModule ? ["python3", "-m", name] : [name] }
+
+    /// Translates the arguments of another router.
+    fileprivate func translate(_ written: [Argument]) throws(DialectRefusal) -> TranslatedRole {
+        var result = try TranslatedRole(arguments: written).translated(by: [rules], for: name)
+        for row in defaults
+        where row.required.allSatisfy(result.arguments.contains)
+            && result.arguments.named(row.excluded) == nil
+        {
+            let missing = row.arguments.filter { result.arguments.named([$0.flag]) == nil }
+            result.arguments += missing
+        }
+        return result
+    }
+}
+
+extension Profile {
+    /// The name of the model in requests. It may contain placeholders.
+    public var servedModel: String {
+        let arguments = roles.first.map(arguments(of:)) ?? []
+        return arguments.value(["--served-model-name"]) ?? arguments.value(Flag.model) ?? "{model}"
+    }
+
+    /// This profile with the router that `command` starts. A router that glm-agent does not know is never replaced.
+    public func withRouter(_ command: [String]) throws(DialectRefusal) -> Profile {
+        guard let router, let old = RouterProgram(command: router.command),
+            let new = RouterProgram(command: command), old.name != new.name
+        else { return self }
+        let translated = try new.translate(router.arguments)
+        var profile = self
+        profile.router?.command = command
+        profile.router?.arguments = translated.arguments
+        profile.router?.translations = translated.translations
+        profile.deviations.removeAll { $0.place.hasPrefix("router ") }
+        return profile
+    }
+
+    /// What an operator must know about the router with these arguments.
+    public var routerWarnings: [String] {
+        guard let router, let program = RouterProgram(command: router.command) else { return [] }
+        return router.arguments.compactMap { program.warnings["\($0.flag) \($0.text)"] }
+    }
+}

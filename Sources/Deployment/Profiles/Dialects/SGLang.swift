@@ -1,0 +1,127 @@
+// Reads sglang.yaml, which has the differences between the versions of SGLang. Arguments are translated for the
+// installed version. Endpoints and metrics are looked up under all their names, because an agent does not know the
+// version of an engine that it has adopted or that runs on another node.
+
+import YAML
+
+/// What glm-agent knows about the versions of SGLang.
+public struct SGLang: Sendable {
+    /// What one version changed.
+    struct Release: Sendable {
+        let version: Version
+        let rules: [DialectRule]
+        /// The name of a new router.
+        let router: String?
+        /// The name of a new benchmark module.
+        let benchmark: String?
+    }
+
+    /// The oldest comes first.
+    let releases: [Release]
+    public let routers: [RouterProgram]
+    private let endpoints: [Endpoint: [String]]
+    private let metrics: [Metric: [String]]
+
+    /// The benchmark modules of all versions.
+    var benchmarks: [String] { releases.compactMap(\.benchmark) }
+
+    /// The file that is built into the program.
+    public static let known: SGLang = {
+        do {
+            return try SGLang(builtInText)
+        } catch {
+            fatalError("the built-in sglang.yaml is invalid: \(error)")
+        }
+    }()
+
+    static let builtInText = String(decoding: PackageResources.sglang_yaml, as: UTF8.self)
+
+    init(_ text: String) throws(ConfigurationError) {
+        let log = DiagnosticLog()
+        let document = YAMLReader(try YAMLNode(parsing: text, file: "sglang.yaml"), log: log)
+        let fields = document.fields(["endpoints", "metrics", "versions", "routers"])
+        endpoints = fields?.required("endpoints")?.names() ?? [:]
+        metrics = fields?.required("metrics")?.names() ?? [:]
+        routers = (fields?.required("routers")?.entries(of: "routers") ?? []).map(RouterProgram.init)
+        let routerNames = routers.map(\.name)
+        let versions = fields?.required("versions")?.entries(of: "versions") ?? []
+        let releases = versions.map { name, reader in
+            let fields = reader.fields(["changes", "router", "benchmark"])
+            return Release(
+                version: Version(known: name),
+                rules: DialectRule.list(fields?["changes"], of: "SGLang \(name)"),
+                router: fields?["router"]?.choice(of: routerNames),
+                benchmark: fields?["benchmark"]?.string())
+        }
+        self.releases = try log.result(releases.sorted { $0.version < $1.version })
+    }
+}
+
+// MARK: - Endpoints and metrics
+
+extension SGLang {
+    /// An HTTP endpoint of an engine or a router.
+    public enum Endpoint: String, CaseIterable, Sendable {
+        case readiness, liveness, bootstrap, load, metrics
+        case routerReadiness = "router_readiness"
+        case routerLiveness = "router_liveness"
+        case routerWorkers = "router_workers"
+
+        /// The paths to try, in this order. There is at least one.
+        public var paths: [String] { SGLang.known.endpoints[self] ?? [] }
+    }
+
+    /// A Prometheus metric of an engine or a router.
+    public enum Metric: String, CaseIterable, Sendable {
+        case runningRequests = "running_requests"
+        case queuedRequests = "queued_requests"
+        case promptTokens = "prompt_tokens"
+        case generatedTokens = "generated_tokens"
+        case prefillBootstrapQueue = "prefill_bootstrap_queue"
+        case prefillInflightQueue = "prefill_inflight_queue"
+        case decodePreallocQueue = "decode_prealloc_queue"
+        case decodeTransferQueue = "decode_transfer_queue"
+        case routerWorkerHealth = "router_worker_health"
+
+        /// Its names in all versions. Some exporters write `_` instead of `:`.
+        public var names: [String] {
+            (SGLang.known.metrics[self] ?? []).flatMap { [$0, $0.replacing(":", with: "_")] }
+        }
+
+        /// Its series in the answer of the metrics endpoint.
+        public func samples(in text: String) -> [Sample] {
+            let lines = text.split(separator: "\n")
+            let byName = names.map { name in lines.compactMap { Sample($0, named: name) } }
+            return byName.first { !$0.isEmpty } ?? []
+        }
+    }
+
+    /// One series of a metric.
+    public struct Sample: Hashable, Sendable {
+        public private(set) var labels: [String: String] = [:]
+        public let value: Double
+
+        /// Reads `name{label="text"} 1`. Nil for a line of another metric.
+        fileprivate init?(_ line: Substring, named name: String) {
+            guard line.hasPrefix(name),
+                let parts = line.dropFirst(name.count).prefixMatch(of: /(\{.*\})? +(\S+)/),
+                let value = Double(parts.2)
+            else { return nil }
+            self.value = value
+            for label in (parts.1 ?? "").matches(of: /(\w+)="([^"]*)"/) {
+                labels[String(label.1)] = String(label.2)
+            }
+        }
+    }
+}
+
+extension YAMLReader {
+    /// The words of a text.
+    var words: [String] { string()?.words ?? [] }
+
+    /// Reads a map that has a list of words for every case.
+    fileprivate func names<Key: CaseIterable & Hashable & RawRepresentable<String>>() -> [Key: [String]] {
+        let fields = fields(Key.allCases.map(\.rawValue))
+        return Key.allCases.reduce(into: [:]) { $0[$1] = fields?.required($1.rawValue)?.words }
+    }
+}

@@ -1,0 +1,184 @@
+# What differs between the versions of SGLang. Tests/Preflight/README.md describes the format, and how to add a version.
+
+# The paths of each endpoint in all versions. glm-agent asks the next path if one answers with 404.
+endpoints:
+  readiness: /health
+  liveness: /health_generate
+  bootstrap: /route?prefill_dp_rank=-1&prefill_cp_rank=-1&target_tp_rank=-1&target_pp_rank=-1
+  load: /get_load /v1/loads
+  metrics: /metrics
+  router_readiness: /readyz /readiness
+  router_liveness: /healthz /liveness
+  router_workers: /workers
+
+# The names of each metric in all versions. The first name that occurs counts.
+# Sources: 0.5.23 observability/metrics_collector.py, and sgl-router/monitoring/README.md.
+metrics:
+  running_requests: sglang:num_running_reqs
+  queued_requests: sglang:num_queue_reqs
+  prompt_tokens: sglang:prompt_tokens_total
+  generated_tokens: sglang:generation_tokens_total
+  prefill_bootstrap_queue: sglang:num_prefill_bootstrap_queue_reqs sglang:num_prefill_prealloc_queue_reqs
+  prefill_inflight_queue: sglang:num_prefill_inflight_queue_reqs
+  decode_prealloc_queue: sglang:num_decode_prealloc_queue_reqs
+  decode_transfer_queue: sglang:num_decode_transfer_queue_reqs
+  router_worker_health: sgl_router_worker_health
+
+# The oldest version comes first. Sources: the parsers of 0.5.12.post1, 0.5.14 and 0.5.19 to 0.5.23. Values are converted
+# as in SGLang's own aliases (0.5.19 server_args.py and arg_groups/parallel_hook.py).
+versions:
+  0.5.9:
+    benchmark: sglang.bench_serving
+  0.5.13:
+    changes:
+      - {removed: --enable-piecewise-cuda-graph, why: a deprecated argument without effect in 0.5.12; 0.5.14 does not know it}
+      - {refused: --record-nolora-graph --no-record-nolora-graph, why: 0.5.14 does not know it and has nothing like it}
+      - {removed: --hybrid-kvcache-ratio, why: a deprecated argument without effect in 0.5.12; 0.5.14 does not know it}
+      - {refused: --enable-nan-detection, why: "0.5.14 does not know it, and 0.5.23 has no variable for it either"}
+      - {refused: --custom-sigquit-handler, why: 0.5.14 does not know it and has nothing like it}
+      - {refused: --debug-tensor-dump-inject, why: 0.5.14 does not know it and has nothing like it}
+  0.5.19:
+    changes:
+      - renamed: --enable-deepep-waterfill
+        to: --enable-waterfill *
+        why: "0.5.19 knows only the new name, because it is for other backends too"
+      - {refused: --torchao-config}
+  0.5.20:
+    changes:
+      - {removed: --prefill-round-robin-balance, why: a deprecated argument without effect since before 0.5.12; 0.5.20 removed it}
+      - {renamed: --enable-nsa-prefill-context-parallel, with: --nsa-prefill-cp-mode, to: --enable-prefill-cp}
+      - changed: --enable-nsa-prefill-context-parallel
+        to: --enable-prefill-cp --cp-strategy interleave
+        why: "the layout has no default any more: the old default, round-robin-split, is now interleave"
+      - changed: --nsa-prefill-cp-mode
+        to: --cp-strategy *
+        values: {in-seq-split: zigzag, round-robin-split: interleave}
+        why: "in-seq-split is zigzag, round-robin-split is interleave"
+      - ambiguous: --cuda-graph-bs
+        to: --cuda-graph-bs-decode *
+        why: the parser reads it as a short form of --cuda-graph-bs-decode or --cuda-graph-bs-prefill; it always meant decode
+      - ambiguous: --cuda-graph-max-bs
+        to: --cuda-graph-max-bs-decode *
+        why: the parser reads it as a short form of --cuda-graph-max-bs-decode or --cuda-graph-max-bs-prefill; it always meant decode
+      - changed: --disable-cuda-graph
+        to: --cuda-graph-backend-decode disabled --cuda-graph-backend-prefill disabled
+        why: "deprecated; 0.5.23 still accepts it, and sets these two arguments instead"
+      - ambiguous: --moe-dense-tp
+        to: --moe-dense-tp-size *
+        why: "a short form of an argument: it works only while no other argument begins with it"
+      - {changed: --disable-piecewise-cuda-graph, to: --cuda-graph-backend-prefill disabled}
+      - {changed: --enable-breakable-cuda-graph, to: --cuda-graph-backend-prefill breakable}
+      - {refused: --enforce-piecewise-cuda-graph, why: "0.5.20 removed it, and 0.5.23 has no piecewise graphs any more"}
+      - {renamed: --piecewise-cuda-graph-tokens, to: --cuda-graph-bs-prefill *}
+      - {renamed: --piecewise-cuda-graph-max-tokens, to: --cuda-graph-max-bs-prefill *}
+      - {refused: --piecewise-cuda-graph-compiler, why: "0.5.20 removed it, and 0.5.23 has no piecewise graphs any more"}
+      - {renamed: --enable-prefill-context-parallel, with: --prefill-cp-mode, to: --enable-prefill-cp}
+      - changed: --enable-prefill-context-parallel
+        to: --enable-prefill-cp --cp-strategy zigzag
+        why: "the layout has no default any more: the old default, in-seq-split, is now zigzag"
+      - {changed: --prefill-cp-mode, to: --cp-strategy *, values: {in-seq-split: zigzag}, why: in-seq-split is zigzag}
+      - {renamed: --nsa-prefill-backend, to: --dsa-prefill-backend *}
+      - {renamed: --nsa-decode-backend, to: --dsa-decode-backend *}
+      - {renamed: --mamba-scheduler-strategy, to: --mamba-radix-cache-strategy *}
+      - {removed: --collect-tokens-histogram, why: "a deprecated argument without effect: --enable-metrics has replaced it"}
+      - {renamed: --speculative-dflash-draft-window-size, to: --speculative-draft-window-size *}
+      - {renamed: --stream-output, to: --incremental-streaming-output *}
+      - {refused: --enable-expert-distribution-metrics, why: deprecated by 0.5.19 and removed by 0.5.20}
+      - removed: SGLANG_ENABLE_SPEC_V2
+        values: {"1": "", "true": "", "True": ""}
+        why: "on by default since 0.5.12, and later versions cannot turn it off; up to 0.5.20, they warn about the variable; since 0.5.21, they ignore it"
+  0.5.21:
+    changes:
+      - {refused: --elastic-ep-rejoin, why: 0.5.21 removed it; ranks join in another way}
+      - {refused: --keep-mm-feature-on-device}
+  0.5.22:
+    changes:
+      - changed: --dp-size --data-parallel-size --dp
+        with: --enable-dp-attention
+        to: --attn-dp-size *
+        why: "since 0.5.22, --attn-dp-size is the number of attention groups, and --dp-size that of replicas"
+      - removed: --enable-dp-attention
+        why: "deprecated by 0.5.22, which replaces it and --dp-size by --attn-dp-size; according to its source, it will be removed after 2026-12-31"
+  0.5.23:
+    changes:
+      - {refused: --speculative-skip-dp-mlp-sync}
+  # 1.0 with its development builds. It has no wheel yet, so its own parser has not checked these rules.
+  # Source: REMOVED_FLAGS and REMOVED_CHOICES at commit c4af57ff93f3, as SGLang's tests list them.
+  1.0.dev0:
+    router: sgl-router
+    benchmark: sglang.benchmark.serving
+    changes:
+      - {changed: --disable-cuda-graph, to: --disable-decode-cuda-graph --disable-prefill-cuda-graph}
+      - changed: --dp-size --data-parallel-size --dp
+        with: --enable-dp-attention
+        to: --attn-dp-size *
+        why: in 1.0, --dp-size always counts replicas of the model
+      - {removed: --enable-dp-attention, why: --attn-dp-size has replaced it}
+      - {changed: --monokernel-backend, if: amd, to: --enable-amd-monokernel}
+      - {changed: --monokernel-backend, if: msa, to: --enable-nvidia-megakernel}
+      - {changed: --enable-flashinfer-allreduce-fusion, to: --flashinfer-allreduce-fusion-backend auto}
+      - {changed: --disable-fast-image-processor, to: --image-processor-backend pil}
+      - {removed: --disable-outlines-disk-cache --show-time-cost --triton-attention-reduce-in-fp32, why: it had no effect}
+      - changed: --attention-backend --prefill-attention-backend --decode-attention-backend --speculative-draft-attention-backend
+        if: compressed nsa tokenspeed_mla
+        to: = *
+        values: {compressed: dsv4, nsa: dsa, tokenspeed_mla: cutedsl_mla --kv-cache-dtype fp8_e4m3}
+      - {changed: --moe-a2a-backend --speculative-moe-a2a-backend, if: flashinfer, to: = flashinfer_nvlink_one_sided}
+      - {changed: --tool-call-parser, if: qwen25 glm45, to: = *, values: {qwen25: qwen, glm45: glm}}
+
+# The router programs. `changes` and `defaults` apply only to a profile that is written for another router.
+# Source: sgl-router/MIGRATION.md at commit 0e1877bff160. No real sgl-router has checked these rules.
+routers:
+  sglang_router.launch_router:
+    is_module: true
+    changes:
+      - {removed: --worker-urls, why: --prefill and --decode name the workers}
+      - {removed: --model-id --no-tokenizer --chat-routing --stale-request-timeout-secs, why: only sgl-router needs it}
+      - {renamed: --retry-max-attempts, to: --retry-max-retries *}
+      - {renamed: --cb-threshold, to: --cb-failure-threshold *}
+      - {renamed: --cb-cool-down-secs, to: --cb-timeout-duration-secs *}
+    defaults:
+      - add: --pd-disaggregation --prefill {prefill_url} {bootstrap_port} --decode {decode_url}
+      - add: --host {router_host} --port {router_port} --policy round_robin
+  sgl-router:
+    has_fixed_workers: true
+    changes:
+      - {removed: --pd-disaggregation --prefill --decode, why: sgl-router asks each worker of --worker-urls for its role}
+      - {removed: --policy, with: --prefill-policy, why: the policy of sgl-router chooses only the prefill worker}
+      - {refused: --policy --prefill-policy, if: manual bucket prefix_hash consistent_hashing, why: it lacks this policy}
+      - {renamed: --prefill-policy, to: --policy *}
+      - {removed: --decode-policy, why: sgl-router chooses the decode worker by power_of_two}
+      - {removed: --model-path, with: --tokenizer-path}
+      - {renamed: --model-path, to: --tokenizer-path *}
+      - changed: --request-timeout-secs
+        to: = * --stale-request-timeout-secs *
+        why: sgl-router has a second limit for the whole request
+      - {renamed: --retry-max-retries, to: --retry-max-attempts *}
+      - {changed: --disable-retries, to: --retry-max-attempts 1}
+      - {renamed: --cb-failure-threshold, to: --cb-threshold *}
+      - {renamed: --cb-timeout-duration-secs, to: --cb-cool-down-secs *}
+      - {changed: --json-log, to: --log-format json}
+      - {removed: --prometheus-port --prometheus-host, why: sgl-router has its metrics on its main port}
+      - removed: >-
+          --worker-startup-timeout-secs --worker-startup-check-interval --disable-health-check --health-check-endpoint
+          --health-check-interval-secs --health-check-timeout-secs --health-failure-threshold --health-success-threshold
+        why: sgl-router makes no health checks
+      - removed: >-
+          --mini-lb --log-dir --cache-threshold --balance-abs-threshold --balance-rel-threshold --eviction-interval-secs
+          --max-tree-size --cb-success-threshold --cb-window-duration-secs --retry-backoff-multiplier --retry-jitter-factor
+      - refused: --api-key --tls-cert-path --tls-key-path --max-concurrent-requests --queue-size --rate-limit-tokens-per-second
+        why: a proxy in front of sgl-router must provide authentication, TLS and rate limits
+    defaults:
+      - add: --model-id {served_model} --worker-urls {prefill_url} {decode_url} --host {router_host} --port {router_port}
+      # This is the default policy of the older router.
+      - add: --policy cache_aware
+      # Without one of these two, sgl-router tries to download a tokenizer.
+      - {add: "--tokenizer-path {model}", with: --policy cache_aware}
+      - {add: --no-tokenizer, without: --tokenizer-path}
+      # By default, sgl-router waits 300 s for the first token, ends a request after 600 s and never retries.
+      - add: --request-timeout-secs 1800 --stale-request-timeout-secs 1800 --retry-max-attempts 3
+    warnings:
+      --policy cache_aware: >-
+        sgl-router must restart when its list of workers changes. With the policy cache_aware, it then forgets which worker
+        holds which prefix, so prompts are computed again and first tokens come later. This policy also needs
+        --kv-events-config on the engines
