@@ -83,7 +83,7 @@ let primitives =
 let ascend =
     module("Ascend", in: "Ascend", ["Base", "COpenSSL"], testExclude: ["Fixtures"])
     + module(
-        "Diagnosis", in: "Ascend", ["Base", "YAML"], resources: [.embedInCode("faults.yaml")],
+        "Diagnosis", in: "Ascend", ["Base", "YAML"], resources: [.embedInCode("faults.yaml"), .embedInCode("loading.yaml")],
         settings: optimized)
 
 // Profiles, planning, checks and supervision.

@@ -75,8 +75,19 @@ public enum OperatorRequest: Hashable, Sendable {
 /// Whether the published router is installed on a node.
 public enum RouterFinding: Hashable, Sendable {
     case installed, missing
+    /// Only another router is installed. This command starts it.
+    case other([String])
     /// The check failed for this reason.
     case unknown(String)
+}
+
+extension RouterFinding {
+    /// Reads the answer of the router's Python: the name of a module, or the path of an executable.
+    public init(found name: String, by python: String, wanted: RouterProgram) {
+        let command = name.contains("/") ? [name] : [python, "-m", name]
+        let found = RouterProgram(command: command) ?? wanted
+        self = found.name == wanted.name ? .installed : .other(command)
+    }
 }
 
 /// The SGLang version that is installed on a node.

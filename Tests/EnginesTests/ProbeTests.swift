@@ -4,6 +4,7 @@ import Base
 import EventLoop
 import Glibc
 import HTTP
+import Profiles
 import Supervision
 import Testing
 
@@ -45,7 +46,7 @@ extension EnginesTests {
             let asked =
                 (request?.path ?? "") + (query.isEmpty ? "" : "?")
                 + query.joined(separator: "&")
-            #expect(asked == question.path)
+            #expect(asked == question.endpoint.paths.first)
         }
 
         @Test func `a probe distinguishes an engine that starts, an error and a missing answer`()

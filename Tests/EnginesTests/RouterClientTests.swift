@@ -13,7 +13,7 @@ extension EnginesTests {
 
         @Test func `a prefill worker is added with its bootstrap port`() throws {
             let worker = RouterWorker(url: "http://a:8000", role: .prefill, bootstrapPort: 8998)
-            let request = RouterClient.request(.add(worker), to: router)
+            let request = try #require(RouterClient.request(.add(worker), to: router))
             #expect(request.method == .post && request.url == "http://127.0.0.1:6688/workers")
             let body = try JSONValue(parsing: request.body)
             #expect(body["url"]?.stringValue == "http://a:8000")
@@ -24,15 +24,15 @@ extension EnginesTests {
         @Test(arguments: [(Role.decode, "decode"), (.mixed, "regular")])
         func `other workers are added with their type only`(role: Role, kind: String) throws {
             let worker = RouterWorker(url: "http://a:8001", role: role, bootstrapPort: nil)
-            let body = try JSONValue(parsing: RouterClient.request(.add(worker), to: router).body)
+            let body = try JSONValue(parsing: RouterClient.request(.add(worker), to: router)?.body ?? [])
             #expect(body["worker_type"]?.stringValue == kind)
             #expect(body["bootstrap_port"] == nil)
         }
 
         @Test func `a worker is removed by its identity`() {
             let request = RouterClient.request(.remove(identity: "7", url: "http://a"), to: router)
-            #expect(request.method == .delete)
-            #expect(request.url == "http://127.0.0.1:6688/workers/7")
+            #expect(request?.method == .delete)
+            #expect(request?.url == "http://127.0.0.1:6688/workers/7")
         }
 
         @Test func `the list of workers is parsed, and an invalid list is an error`() {

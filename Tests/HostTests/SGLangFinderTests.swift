@@ -40,7 +40,8 @@ import Testing
         let loop = try Loop()
         let finder = SGLangFinder(loop, environment: ["PATH": "/usr/bin:/bin"])
         var answer: Result<Bool, SGLangFinder.Failure>?
-        finder.findRouter(python: python, source: [], within: limit) { answer = $0 }
+        let routers = [("sglang_router.launch_router", true), ("sgl-router", false)]
+finder.findRouter(among: routers, python: python, source: [], within: limit) { answer = $0.map { $0 != nil } }
         #expect(loop.run(within: .seconds(30)) { answer != nil })
         return answer
     }

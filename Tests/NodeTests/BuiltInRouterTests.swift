@@ -79,6 +79,15 @@ import Testing
         #expect(ready?.generation == Generation(2) && ready?.text.contains("built-in") == false)
     }
 
+    @Test func `a serving worker that sgl-router has not registered is named`() throws {
+        var (cluster, node, shard) = try searching()
+        cluster.simulation.give(.routerFound(shard, .other(["/bin/sgl-router"])), to: node)
+        cluster.settle()
+        #expect(tells(cluster, "arguments translated for /bin/sgl-router"))
+        cluster.simulation.give(.routerAnswered(shard, .fixed(admits: [:])), to: node)
+        #expect(tells(cluster, "router: decode-0 serves at"), "\(cluster.story)")
+    }
+
     @Test func `an installed router is launched without a note`() throws {
         var cluster = try cluster(.installed)
         cluster.settle()

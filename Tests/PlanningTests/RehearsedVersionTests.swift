@@ -17,9 +17,10 @@ import Testing
 
     @Test func `published profiles are rehearsed with a version that accepts them`() throws {
         for profile in ProfileCatalog.published {
-            #expect(try versions(profile) == ["0.5.12.post1"])
+            let grammar = CommandGrammar.engines[ProfileCatalog.firstPage.contains(profile.name) ? 0 : 1]
+#expect(try versions(profile) == [grammar.version.description])
             for argument in profile.roles.flatMap(profile.arguments(of:)) {
-                #expect(CommandGrammar.engines[0].refusal(of: argument.flag) == nil)
+                #expect(grammar.refusal(of: argument.flag) == nil)
             }
         }
     }

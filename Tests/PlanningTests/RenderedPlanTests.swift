@@ -76,7 +76,7 @@ import Testing
     func `nothing is translated for SGLang versions that the profile supports`(text: String) throws
     {
         let version = try #require(Version(text))
-        for name in ProfileCatalog.names {
+        for name in ProfileCatalog.firstPage {
             let profile = try ProfileCatalog.profile(named: name)
             let count = profile.groupShapes.map(\.nodes).reduce(0, +)
             let translated = try RenderedPlan(

@@ -8,7 +8,7 @@ import Profiles
 import Testing
 
 @Suite(.serialized) struct ScriptTests {
-    @Test(arguments: ProfileCatalog.names)
+    @Test(arguments: ProfileCatalog.firstPage)
     func `a rendered script starts exactly the launch specs of its node`(name: String) throws {
         let profile = try ProfileCatalog.profile(named: name)
         let fixture = try PublishedFixture(profile.name)

@@ -100,23 +100,56 @@ import Testing
         #expect(throws: DialectRefusal.self) { try translated(own, "0.5.23") }
     }
 
-    /// These arguments exist in SGLang 0.5.12.post1 but not in 0.5.23.
     @Test(arguments: [
-        "--collect-tokens-histogram", "--cuda-graph-bs", "--cuda-graph-max-bs",
-        "--custom-sigquit-handler", "--debug-tensor-dump-inject", "--disable-piecewise-cuda-graph",
-        "--elastic-ep-rejoin", "--enable-breakable-cuda-graph", "--enable-deepep-waterfill",
-        "--enable-expert-distribution-metrics", "--enable-nan-detection",
-        "--enable-nsa-prefill-context-parallel", "--enable-piecewise-cuda-graph",
-        "--enable-prefill-context-parallel", "--enforce-piecewise-cuda-graph",
-        "--hybrid-kvcache-ratio", "--keep-mm-feature-on-device", "--mamba-scheduler-strategy",
-        "--no-record-nolora-graph", "--nsa-decode-backend", "--nsa-prefill-backend",
-        "--nsa-prefill-cp-mode", "--piecewise-cuda-graph-compiler",
-        "--piecewise-cuda-graph-max-tokens", "--piecewise-cuda-graph-tokens", "--prefill-cp-mode",
-        "--prefill-round-robin-balance", "--record-nolora-graph",
-        "--speculative-dflash-draft-window-size", "--speculative-skip-dp-mlp-sync",
-        "--stream-output", "--torchao-config",
+        ("{--disable-cuda-graph: true}", "--disable-decode-cuda-graph --disable-prefill-cuda-graph"),
+        ("{--enable-dp-attention: true, --dp-size: 1}", "--attn-dp-size 1"),
+        ("{--tool-call-parser: glm45}", "--tool-call-parser glm"),
+        ("{--tool-call-parser: glm47}", "--tool-call-parser glm47"),
+        ("{--decode-attention-backend: nsa}", "--decode-attention-backend dsa"),
     ])
-    func `the translation table has a row for every removed argument`(flag: String) {
-        #expect(DialectTable.rules.contains { $0.rule.names.contains(flag) })
+    func `an old argument is translated for SGLang 1.0 and its development builds`(old: String, new: String) throws {
+        for version in ["1.0.0.dev7+gabc", "1.0.0"] { #expect(try words(old, version) == new) }
+    }
+
+    @Test func `a version within the range of a profile is not translated`() throws {
+        let own = try profile("{--disable-cuda-graph: true}", sglang: ">=0.5.14 <0.5.24")
+        #expect(try translated(own, "0.5.23").translations == [])
+    }
+
+    @Test func `a new version needs only new data`() throws {
+        let release = """
+
+            versions:
+              2.0:
+                benchmark: sglang.measure
+                changes:
+                  - {renamed: --cuda-graph-bs-decode, to: --graph-sizes *}
+                  - {renamed: STREAMS_PER_DEVICE, to: STREAMS *}
+            """
+        let table = try SGLang(SGLang.builtInText.replacing("\nversions:", with: release))
+        let old = try ProfileCatalog.profile(named: ProfileCatalog.names[0])
+        let version = Version(known: "2.0")
+        let new = try old.translated(old.roles[1], for: version, by: table)
+        #expect(new.arguments.contains(Argument("--graph-sizes", ["1", "2", "3"])))
+        #expect(new.environment["STREAMS"] == "32" && new.environment["STREAMS_PER_DEVICE"] == nil)
+        #expect(old.withBenchmark(of: version, by: table).benchmark?.command.last == "sglang.measure")
+    }
+
+    @Test func `every argument that the newest parser has lost has a rule`() {
+        let names = CommandGrammar.engines.map { Set($0.arguments.flatMap(\.names)) }
+        let lost = Set(names.joined()).subtracting(names.last ?? [])
+        #expect(!lost.isEmpty)
+        #expect(lost.subtracting(SGLang.known.releases.flatMap(\.rules).flatMap(\.names)) == [])
+    }
+
+    @Test func `a metric is read with its labels, and longer names are ignored`() {
+        let text = """
+            # TYPE sgl_router_worker_health gauge
+            sgl_router_worker_health{model="a b",worker_url="http://a:1"} 0
+            sgl_router_worker_health_total 7
+            sgl_router_worker_health 1.0 1700000000
+            """
+        let samples = SGLang.Metric.routerWorkerHealth.samples(in: text)
+        #expect(samples.map(\.value) == [0, 1] && samples[0].labels["worker_url"] == "http://a:1")
     }
 }

@@ -65,18 +65,20 @@ extension Agent {
         return (Dictionary(base.map { ($0.name, $0.value) }, uniquingKeysWith: { $1 }), [])
     }
 
-    /// Finds out whether the router package is installed, in the environment of the router's launch.
+    /// Finds out which router is installed, in the environment of the router's launch.
     func findRouter(_ shard: ShardID, _ spec: LaunchSpec) {
-        guard let python = spec.routerPython else {
+        guard let python = spec.routerPython, let own = RouterProgram(command: spec.argv) else {
             fatalError("\(shard) is asked for its router, and is started by \(spec.argv)")
         }
+        let others = SGLang.known.routers.filter { $0.name != own.name }.map { ($0.name, $0.isModule) }
+        let routers = [(own.isModule ? own.name : spec.argv[0], own.isModule)] + others
         SGLangFinder(loop, environment: environment).findRouter(
-            python: python, source: spec.source, within: Self.sglangLimit
+            among: routers, python: python, source: spec.source, within: Self.sglangLimit
         ) { [weak self] answer in
             let finding: RouterFinding =
                 switch answer {
-                case .success(true): .installed
-                case .success(false): .missing
+                case .success(let name?): RouterFinding(found: name, by: python, wanted: own)
+                case .success(nil): .missing
                 case .failure(let failure): .unknown("\(failure)")
                 }
             self?.give(.routerFound(shard, finding))

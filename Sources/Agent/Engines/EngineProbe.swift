@@ -5,6 +5,7 @@
 public import Base
 import EventLoop
 public import HTTP
+import Profiles
 public import Supervision
 
 /// What a probe asks.
@@ -23,27 +24,24 @@ public enum ProbeQuestion: Hashable, Sendable, CaseIterable {
     /// Whether the router answers at all.
     case routerLiveness
 
-    var path: String {
+    var endpoint: SGLang.Endpoint {
         switch self {
-        case .readiness: "/health"
-        case .liveness: "/health_generate"
-        case .bootstrap:
-            "/route?prefill_dp_rank=-1&prefill_cp_rank=-1&target_tp_rank=-1&target_pp_rank=-1"
-        case .router, .routerWorkers: "/readiness"
-        case .routerLiveness: "/liveness"
+        case .readiness: .readiness
+        case .liveness: .liveness
+        case .bootstrap: .bootstrap
+        case .router, .routerWorkers: .routerReadiness
+        case .routerLiveness: .routerLiveness
         }
     }
 }
 
 /// Probes engines over HTTP.
 public final class EngineProbe {
-    private let client: HTTPClient
-    private let timeLimit: Duration
+    private let client: EndpointClient
 
     /// `timeLimit` is the timeout of one probe.
     public init(_ client: HTTPClient, timeLimit: Duration) {
-        self.client = client
-        self.timeLimit = timeLimit
+        self.client = EndpointClient(client, timeLimit: timeLimit)
     }
 
     /// Sends one probe.
@@ -51,8 +49,7 @@ public final class EngineProbe {
         _ question: ProbeQuestion, _ endpoint: Endpoint,
         completion: @escaping (ProbeResult) -> Void
     ) {
-        let url = "http://\(endpoint)\(question.path)"
-        client.send(HTTPClientRequest(.get, url, timeout: timeLimit)) { result in
+        client.get(question.endpoint.paths, of: endpoint) { result in
             completion(Self.answer(result, to: question))
         }
     }

@@ -1,8 +1,10 @@
 // The router's interface for its list of workers: `/workers` of sglang-router 0.3. The router queues additions and
-// removals, so "accepted" does not mean success. Only the next list shows the result.
+// removals, so "accepted" does not mean success. Only the next list shows the result. sgl-router lacks this
+// interface. Its metrics list its workers.
 
 public import Base
 public import HTTP
+import Profiles
 public import Supervision
 
 private struct NewWorker: Codable {
@@ -16,23 +18,31 @@ private struct NewWorker: Codable {
 /// Manages the workers of routers over HTTP.
 public final class RouterClient {
     private let client: HTTPClient
+    private let lists: EndpointClient
     private static let timeLimit = Duration.seconds(5)
 
     public init(_ client: HTTPClient) {
         self.client = client
+        lists = EndpointClient(client, timeLimit: Self.timeLimit)
     }
 
     /// Makes one call and reports its result.
     public func send(
         _ call: RouterCall, to router: Endpoint, completion: @escaping (RouterAnswer) -> Void
     ) {
-        client.send(Self.request(call, to: router)) { completion(Self.answer($0, to: call)) }
+        if let request = Self.request(call, to: router) {
+            client.send(request) { completion(Self.answer($0, to: call)) }
+        } else {
+            let paths = SGLang.Endpoint.routerWorkers.paths + SGLang.Endpoint.metrics.paths
+            lists.get(paths, of: router) { completion(Self.answer($0, to: call)) }
+        }
     }
 
-    static func request(_ call: RouterCall, to router: Endpoint) -> HTTPClientRequest {
-        let workers = "http://\(router)/workers"
+    /// The request for a change of the list. Nil if the call changes nothing.
+    static func request(_ call: RouterCall, to router: Endpoint) -> HTTPClientRequest? {
+        let workers = "http://\(router)\(SGLang.Endpoint.routerWorkers.paths[0])"
         switch call {
-        case .list: return HTTPClientRequest(.get, workers, timeout: timeLimit)
+        case .list: return nil
         case .remove(let identity, _):
             return HTTPClientRequest(.delete, "\(workers)/\(identity)", timeout: timeLimit)
         case .add(let worker):
@@ -56,6 +66,11 @@ public final class RouterClient {
             return .failed("HTTP \(response.status): \(response.bodyText.prefix(200))")
         }
         guard call == .list else { return .done }
+        var admits: [String: Bool] = [:]
+        for sample in SGLang.Metric.routerWorkerHealth.samples(in: response.bodyText) {
+            if let url = sample.labels["worker_url"] { admits[url] = sample.value != 0 }
+        }
+        if !admits.isEmpty { return .fixed(admits: admits) }
         guard let list = (try? JSONValue(parsing: response.body))?["workers"]?.arrayValue else {
             return .failed("its list of workers cannot be read: \(response.bodyText.prefix(200))")
         }

@@ -2,6 +2,8 @@
 // slow loading from a hang, but progress can. SGLang logs every step: the ranks connect, the weight files are read, the
 // memory is allocated, the graphs are captured for each batch size, and the warm-up runs.
 
+import YAML
+
 /// The progress at one moment.
 public struct LoadingProgress: Hashable, Sendable {
     /// The phases in the order in which an engine goes through them.
@@ -92,25 +94,18 @@ public struct LoadingReader: Hashable, Sendable {
         /// The index of the matching text. It distinguishes the start of a phase from its end.
         let mark: Int
 
-        /// Log texts of SGLang 0.5 and the phase that each one shows.
-        private static let marks = PatternSet<LoadingProgress.Phase>([
-            "Init torch distributed begin": .meeting,
-            "Init torch distributed ends": .weights,
-            "Load weight begin": .weights,
-            "Loading safetensors checkpoint shards": .weights,
-            "Loading pt checkpoint shards": .weights,
-            "Loading np_cache checkpoint shards": .weights,
-            "Multi-thread loading": .weights,
-            "Load weight end": .memory,
-            "KV Cache is allocated": .memory,
-            "Memory pool end": .memory,
-            "graph begin": .graphs,
-            "Capturing batches": .graphs,
-            "graph end": .graphs,
-            "Uvicorn running on": .warmup,
-            "disaggregation warmup": .warmup,
-            "The server is fired up and ready to roll!": .ready,
-        ])
+        /// The log texts of loading.yaml and the phase that each one shows.
+        private static let marks: PatternSet<LoadingProgress.Phase> = {
+            let text = String(decoding: PackageResources.loading_yaml, as: UTF8.self)
+            let document = try? YAMLNode(parsing: text, file: "loading.yaml")
+            return PatternSet(
+                LoadingProgress.Phase.allCases.flatMap { phase in
+                    guard let texts = document?[phase.rawValue]?.elements else {
+                        fatalError("the built-in loading.yaml has no valid list for \(phase)")
+                    }
+                    return texts.compactMap(\.scalarText).map { ($0, phase) }
+                })
+        }()
 
         init?(_ line: LogLine) {
             guard let found = Self.marks.first(in: line.text) else { return nil }

@@ -69,6 +69,8 @@ public struct LaunchSpec: Codable, Hashable, Sendable {
     public internal(set) var translations: [Translation] = []
     /// The scheduler processes that the shard must have. Nil if it has none, for example a router.
     public internal(set) var schedulers: SchedulerLayout?
+    /// The name of a router's model. Another name is another launch, because a translated command contains it.
+    var servedModel: String?
 
     public init(
         node: NodeID, group: GroupName, role: Role, rank: NodeRank,
@@ -110,10 +112,9 @@ public struct LaunchSpec: Codable, Hashable, Sendable {
         environment.append(EnvironmentVariable(name, known[0].version.description))
     }
 
-    /// The Python interpreter of a router that is started as published. Nil for any other command.
+    /// The Python interpreter to ask which router is installed. Nil if the command starts no known router.
     public var routerPython: String? {
-        let module = argv.dropFirst().prefix(2)
-        return role == .router && Array(module) == ["-m", "sglang_router.launch_router"]
-            ? argv.first : nil
+        guard role == .router, let router = RouterProgram(command: argv) else { return nil }
+        return router.isModule ? argv.first : "python3"
     }
 }

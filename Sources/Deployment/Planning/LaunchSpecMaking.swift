@@ -50,7 +50,12 @@ extension LaunchSpec {
         values["address"] = group.ranks[rank.value].address
         if role == .router, let router = profile.router {
             (unset, source) = ([], [])
+            let name = Template(profile.servedModel)
+            let isKnown = name.placeholders.allSatisfy(values.keys.contains)
+            servedModel = isKnown ? name.expanded(values) : name.text
+            values["served_model"] = servedModel
             argv = router.command + router.words(values, group.workers)
+            translations = router.translations
         } else if role == .store, let store = profile.store {
             environment = [EnvironmentVariable("ASCEND_MF_STORE_URL", "tcp://\(group.http)")]
             argv = store.command

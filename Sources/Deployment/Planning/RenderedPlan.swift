@@ -35,6 +35,8 @@ public struct RenderedPlan: Hashable, Sendable {
         profile: Profile, modelPath: String, plan: Plan, sglang: Version? = nil,
         interface: (NodeID) -> String
     ) throws(DialectRefusal) {
+        var profile = profile
+        if let sglang { profile = try profile.withRouter(of: sglang).withBenchmark(of: sglang) }
         var specs: [LaunchSpec] = []
         for group in plan.groups {
             specs += try group.ranks.indices.map { rank throws(DialectRefusal) in
@@ -43,7 +45,7 @@ public struct RenderedPlan: Hashable, Sendable {
                     interface: interface(group.ranks[rank].node), sglang: sglang)
             }
         }
-        warnings = [sglang.flatMap(profile.dialectWarning)].compactMap { $0 } + profile.portWarnings
+        warnings = [sglang.flatMap(profile.dialectWarning)].compactMap { $0 } + profile.portWarnings + profile.routerWarnings
         let translations = specs.flatMap { spec in
             spec.translations.map { RoleTranslation(role: spec.role, translation: $0) }
         }

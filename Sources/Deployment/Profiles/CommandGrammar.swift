@@ -13,10 +13,17 @@ public struct CommandGrammar: Sendable {
     public let version: Version
     let arguments: [Argument]
 
-    /// Parses lines such as `--dtype = one text auto,half`.
-    init(_ version: String, _ bytes: [UInt8]) {
-        self.version = Version(known: version)
-        arguments = String(decoding: bytes, as: UTF8.self).split(separator: "\n").map { line in
+    /// Parses a file with one section for each version. A section begins with a line such as `# 0.5.23`.
+    private static func sections(_ bytes: [UInt8]) -> [CommandGrammar] {
+        bytes.split(separator: UInt8(ascii: "#")).map {
+            CommandGrammar(String(decoding: $0.dropFirst(), as: UTF8.self).split(separator: "\n"))
+        }
+    }
+
+    /// Parses a version, and then lines such as `--dtype = one text auto,half`.
+    private init(_ lines: [Substring]) {
+        version = Version(known: String(lines[0]))
+        arguments = lines.dropFirst().map { line in
             let words = line.split(separator: " ").map(String.init)
             let names = Array(words.prefix { $0 != "=" })
             // The words after `=` are the number of values, their type and the allowed values.
@@ -26,11 +33,8 @@ public struct CommandGrammar: Sendable {
     }
 
     /// The parsers of SGLang, the oldest first.
-    public static let engines = [
-        CommandGrammar("0.5.12.post1", PackageResources.sglang_0_5_12_post1_txt),
-        CommandGrammar("0.5.23", PackageResources.sglang_0_5_23_txt),
-    ]
-    public static let router = CommandGrammar("0.3.2", PackageResources.sglang_router_0_3_2_txt)
+    public static let engines = sections(PackageResources.sglang_txt)
+    public static let routers = sections(PackageResources.router_txt)
 
     /// The error message of the parser for a name. Nil if the parser accepts the name. Like Python's argparse, the
     /// parser also accepts the beginning of a name if it is unique.

@@ -18,7 +18,7 @@ public enum KnownEnvironment {
 struct KnownNames {
     var environment = AscendVariable.names + moreEnvironment
     var engineFlags = CommandGrammar.engines.flatMap(\.arguments).flatMap(\.names)
-    var routerFlags = CommandGrammar.router.arguments.flatMap(\.names)
+    var routerFlags = CommandGrammar.routers.flatMap(\.arguments).flatMap(\.names)
     var benchmarkFlags = moreBenchmarkFlags
     /// The allowed values of flags that accept only certain values.
     var values: [String: [String]] = [:]
@@ -26,7 +26,7 @@ struct KnownNames {
     static let current = KnownNames()
 
     private init() {
-        let arguments = (CommandGrammar.engines + [.router]).flatMap(\.arguments)
+        let arguments = (CommandGrammar.engines + CommandGrammar.routers).flatMap(\.arguments)
         for argument in arguments where !argument.values.isEmpty {
             for name in argument.names { values[name, default: []] += argument.values }
         }
@@ -86,15 +86,14 @@ private let moreEnvironment = """
     SGLANG_DIAG_BYPASS_HEALTH_GENERATE SGLANG_UVICORN_WORKER_HEALTHCHECK_TIMEOUT
     SGLANG_DISAGGREGATION_BOOTSTRAP_TIMEOUT SGLANG_DISAGGREGATION_WAITING_TIMEOUT
     SGLANG_DISAGGREGATION_HEARTBEAT_INTERVAL SGLANG_DISAGGREGATION_HEARTBEAT_MAX_FAILURE
-    SGLANG_NPU_USE_MLAPO SGLANG_USE_FIA_NZ SGLANG_NPU_USE_MULTI_STREAM
+    SGLANG_NPU_USE_MLAPO SGLANG_USE_FIA_NZ
     SGLANG_NPU_DISABLE_ACL_FORMAT_WEIGHT SGLANG_DEEPEP_NUM_MAX_DISPATCH_TOKENS_PER_RANK
     DEEPEP_NORMAL_LONG_SEQ_PER_ROUND_TOKENS DEEPEP_NORMAL_LONG_SEQ_ROUND
     DEEPEP_NORMAL_COMBINE_ENABLE_LONG_SEQ MOE_ENABLE_TOPK_NEG_ONE TASK_QUEUE_ENABLE
     INF_NAN_MODE_ENABLE STREAMS_PER_DEVICE PYTORCH_NPU_ALLOC_CONF ENABLE_MOE_NZ
     ENABLE_PROFILING SGLANG_PREFILL_DELAYER_MAX_DELAY_PASSES
     SGLANG_SCHEDULER_DECREASE_PREFILL_IDLE SGLANG_SCHEDULER_SKIP_ALL_GATHER
-    SGLANG_ZBAL_LOCAL_MEM_SIZE SGLANG_ZBAL_BOOTSTRAP_URL ZBAL_NPU_ALLOC_CONF SGLANG_HOST_IP
-    HOST_IP LD_LIBRARY_PATH PATH
+    SGLANG_HOST_IP HOST_IP LD_LIBRARY_PATH PATH
     """.words
 
 private let moreBenchmarkFlags = """

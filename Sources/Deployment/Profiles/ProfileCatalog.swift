@@ -1,16 +1,19 @@
-// The nine published deployments. Their profile files are built into the binary.
+// The published deployments. Their profile files are built into the binary.
 
 import YAML
 
 /// The built-in profiles.
 public enum ProfileCatalog {
-    /// The names in the order of the publication: low latency, then high throughput.
+    /// The names page by page, the oldest page first. On each page, low latency comes before high throughput.
     public static let names = deployments.map { text in
         guard let name = (try? YAMLNode(parsing: text, file: ""))?["profile"]?.scalarText else {
             fatalError("a built-in profile has no name")
         }
         return name
     }
+
+    /// The nine deployments of the first page. They include every published topology.
+    public static let firstPage = Array(names.prefix(9))
 
     /// Base files with the common parts of the published profiles. They are not deployments themselves.
     public static let baseNames = bases.map(\.key)
@@ -25,10 +28,17 @@ public enum ProfileCatalog {
         PackageResources.glm_5_1_w4a8_1p1d_48p_in65k_out1k5_prefix100_33ms_yaml,
         PackageResources.glm_5_1_w4a8_2p1d_48p_in128k_out1k_prefix90_50ms_yaml,
         PackageResources.glm_5_1_w4a8_4p1d_48p_in64k_out1k_prefix90_50ms_yaml,
+        PackageResources.glm_5_1_w4a8_1p1d_32p_in65k_out1k5_prefix90_25ms_2026_12_yaml,
+        PackageResources.glm_5_1_w4a8_16p_in3k5_out1k5_50ms_2026_12_yaml,
+        PackageResources.glm_5_1_w4a8_1p1d_32p_in128k_out1k_56_4ms_2026_12_yaml,
+        PackageResources.glm_5_1_w4a8_1p1d_32p_in16k_out1k_50ms_2026_12_yaml,
+        PackageResources.glm_5_1_w4a8_1p1d_32p_in64k_out1k_55_2ms_2026_12_yaml,
+        PackageResources.glm_5_1_w4a8_1p1d_32p_in64k_out1k_50ms_2026_12_yaml,
     ].map { (bytes: [UInt8]) in String(decoding: bytes, as: UTF8.self) }
 
     private static let bases: KeyValuePairs<String, [UInt8]> = [
         "glm-5.1-w4a8": PackageResources.glm_5_1_w4a8_yaml,
+        "glm-5.1-w4a8-2026-12": PackageResources.glm_5_1_w4a8_2026_12_yaml,
         "glm-5.1-w4a8-pd": PackageResources.glm_5_1_w4a8_pd_yaml,
         "glm-5.1-w4a8-pd-nextn": PackageResources.glm_5_1_w4a8_pd_nextn_yaml,
         "glm-5.1-w4a8-pd-pipeline": PackageResources.glm_5_1_w4a8_pd_pipeline_yaml,

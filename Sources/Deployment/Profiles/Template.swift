@@ -46,7 +46,7 @@ enum Placeholder {
     ]
     static let router = [
         "model", "address", "router_host", "router_port", "prefill_url", "decode_url",
-        "bootstrap_port",
+        "bootstrap_port", "served_model",
     ]
     static let benchmark = ["model", "service_host", "service_port"]
     static let all = engine + router + benchmark

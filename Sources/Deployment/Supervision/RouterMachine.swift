@@ -1,7 +1,7 @@
 // Keeps the worker list of a router up to date. A router checks its workers itself, by default only once a minute, and
 // sends requests to a dead worker until then. So the agent on its node removes a group whose generation ended and adds
 // it again when it serves. The router forgets its list when it restarts, so the agent reads the list before each
-// change.
+// change. The list of sgl-router cannot be changed, so the agent only reads it.
 
 public import Base
 
@@ -32,6 +32,8 @@ public enum RouterCall: Hashable, Sendable {
 public enum RouterAnswer: Hashable, Sendable {
     /// The ID and URL of all workers in the router's list, whoever added them.
     case listed([Listed])
+    /// The workers of a router that cannot change them: for each URL, whether its circuit breaker admits requests.
+    case fixed(admits: [String: Bool])
     /// The router accepted the request and processes it in the background. The next list shows the result.
     case done
     case failed(String)
@@ -62,6 +64,8 @@ public struct RouterMachine: Hashable, Sendable {
 
     /// How often to read the list if nothing has changed.
     static let interval = Duration.seconds(30)
+    /// How often to read the circuit breakers. An open breaker admits a request again after 30 s.
+    static let breakerInterval = Duration.seconds(5)
     /// How long a new worker may take to appear in the list.
     static let additionLimit = Duration.seconds(10)
     /// The delay after a change or a failure.
@@ -93,6 +97,9 @@ public struct RouterMachine: Hashable, Sendable {
         switch answer {
         case .done, .failed:
             nextDeadline = now + Self.soon
+            return nil
+        case .fixed:
+            nextDeadline = now + Self.breakerInterval
             return nil
         case .listed(let listed): return next(after: listed, at: now)
         }

@@ -10,7 +10,7 @@ extension SimulationConfiguration {
     private static let shapes = ["3p1d": 3, "5p1d": 5]
     private static let shapesBase = "glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms"
 
-    static let profileNames = ProfileCatalog.names + shapes.keys.sorted()
+    static let profileNames = ProfileCatalog.firstPage + shapes.keys.sorted()
 
     /// The scenario of a seed. A given profile or size replaces the drawn one. Unless `asPublished` is set, one in five
     /// scenarios with a transfer store runs it as a separate process, and three in ten use the real engine.

@@ -107,12 +107,14 @@ extension Worker {
     private mutating func launch(
         _ shard: ShardID, of group: PlannedGroup, _ profile: Profile, _ deployment: Deployment
     ) throws {
+        let isBuiltInRouter = group.role == .router && deployment.engine == .rehearsal
+        let profile = isBuiltInRouter ? try profile.withRouter(Self.builtInRouterCommand) : profile
         var spec = try LaunchSpec.make(
             profile: profile, modelPath: deployment.modelPath, group: group, rank: shard.rank,
             interface: configuration.interface,
             sglang: deployment.engine == .sglang ? sglang : nil)
         if deployment.engine == .rehearsal { spec.selectRehearsedVersion(of: profile) }
-        if let sglang, !spec.translations.isEmpty {
+        if let sglang, group.role.isEngine, !spec.translations.isEmpty {
             let told = spec.translations.map(\.summary).joined(separator: "; ")
             actions.append(
                 .log(
@@ -128,23 +130,42 @@ extension Worker {
 
     // MARK: - The installed router
 
-    /// Launches the router. The package sglang-router may be missing on a node with a complete engine. The built-in
-    /// router then serves instead, but only if Python clearly reports that the package is missing.
+    /// The built-in router accepts the arguments of this router.
+    private static let builtInRouterCommand = ["python3", "-m", "sglang_router.launch_router"]
+
+    /// Launches the router of the profile, or else another installed one. The built-in router serves only if Python
+    /// clearly reports that none is installed.
     mutating func routerFound(_ shard: ShardID, _ finding: RouterFinding) {
         guard case .router(let spec) = launchQuestions[shard] else { return }
         launchQuestions[shard] = nil
         switch finding {
         case .installed: actions.append(.launch(shard, spec, .sglang))
+        case .other(let command): launchRouter(shard, command, .sglang)
         case .missing:
             runsBuiltIn(shard)
-            actions.append(.launch(shard, spec, .rehearsal))
+            launchRouter(shard, Self.builtInRouterCommand, .rehearsal)
         case .unknown(let why):
             actions.append(
                 .log(
                     .warning,
-                    "router: whether sglang_router is installed could not be found out, so it is "
+                    "router: which router is installed could not be found out, so it is "
                         + "launched as published: \(why)"))
             actions.append(.launch(shard, spec, .sglang))
+        }
+    }
+
+    private mutating func launchRouter(_ shard: ShardID, _ command: [String], _ engine: EngineKind) {
+        prepare(shard) { worker, group, profile, deployment in
+            let spec = LaunchSpec.make(
+                profile: try profile.withRouter(command), modelPath: deployment.modelPath,
+                group: group, rank: shard.rank, interface: worker.configuration.interface)
+            if !spec.translations.isEmpty {
+                let changes = spec.translations.map(\.summary).joined(separator: "; ")
+                let program = command.joined(separator: " ")
+                worker.actions.append(
+                    .log(.info, "\(shard) is launched with arguments translated for \(program): \(changes)"))
+            }
+            worker.actions.append(.launch(shard, spec, engine))
         }
     }
 

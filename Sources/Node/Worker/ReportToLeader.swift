@@ -129,6 +129,7 @@ extension Worker {
     /// The notes about this node for operators.
     var notes: [NodeNote] {
         var notes = (agentNotes + unwatchedNotes + formerClusterNotes).map { NodeNote.text($0) }
+        notes += (router?.notes ?? []).map { .text($0) }
         if let shard = builtInRouter, shards[shard]?.isGone == false,
             state.deployment?.engine == .sglang,
             state.record(of: shard.group).launchedSerial == state.deploymentSerial

@@ -3,6 +3,7 @@
 import Base
 import ClusterState
 import Planning
+import Profiles
 import Supervision
 import WireProtocol
 
@@ -11,6 +12,8 @@ struct RunningRouter: Sendable {
     let shard: ShardID
     let http: Endpoint
     var machine: RouterMachine
+    /// What operators should know about a router with fixed workers.
+    var notes: [String] = []
 }
 
 extension Worker {
@@ -63,5 +66,36 @@ extension Worker {
         if let call = router?.machine.answered(answer, at: now) {
             actions.append(.callRouter(shard, http, call))
         }
+        var notes: [String] = []
+        if case .fixed(let admits) = answer { notes = fixedRouterNotes(of: shard, admits) }
+        for note in notes where router?.notes.contains(note) == false {
+            actions.append(.log(.warning, note))
+        }
+        router?.notes = notes
+    }
+
+    /// Names the workers that get no requests. The router is not restarted for them: it registers a worker and closes a
+    /// circuit breaker by itself when the worker answers.
+    private mutating func fixedRouterNotes(of shard: ShardID, _ admits: [String: Bool]) -> [String] {
+        var notes: [String] = []
+        for worker in launchedGroup(of: shard)?.workers ?? [] {
+            let url = "http://\(worker.http)"
+            if admits[url] == false {
+                notes.append(
+                    "requests to \(worker.group) at \(url) have failed, so its circuit breaker is "
+                        + "open; see `glm-agent logs \(worker.group)/0`")
+            } else if admits[url] == nil, isServing(worker.group) {
+                notes.append(
+                    "\(worker.group) serves at \(url), but is not registered; see `glm-agent logs router`")
+            }
+        }
+        // The launch has already reported a profile that cannot be read or translated.
+        if let deployment = state.deployment(ofSerial: state.record(of: shard.group).launchedSerial),
+            let program = SGLang.known.routers.last(where: \.hasFixedWorkers),
+            let profile = try? profiles.of(deployment).withRouter(program.command)
+        {
+            notes += profile.routerWarnings
+        }
+        return notes.map { "router: \($0)" }
     }
 }

@@ -124,6 +124,7 @@ struct Worker: NodePart, Sendable {
         let findings: [ShardID: ShardFindings]
         let notes: [String]
         let builtInRouter: ShardID?
+        let routerNotes: [String]?
         let inventory: SentInventory?
 
         init(_ worker: Worker) {
@@ -139,6 +140,7 @@ struct Worker: NodePart, Sendable {
             findings = worker.logFindings
             notes = worker.agentNotes
             builtInRouter = worker.builtInRouter
+            routerNotes = worker.router?.notes
             inventory = worker.inventory
         }
     }

@@ -34,6 +34,11 @@ struct StandInPython {
         try Files.replace("\(directory)/sglang_router", with: [])
     }
 
+    func installSGLRouter() throws {
+        let program = try Files.read("\(repository)/Tests/StandInRouter/sgl-router")
+        try Files.replace("\(directory)/sgl-router", with: program, permissions: 0o700)
+    }
+
     /// The mean time per output token that the benchmark reports, in milliseconds.
     func setTPOT(_ milliseconds: String) throws {
         let result = """
@@ -79,7 +84,8 @@ struct StandInPython {
         # Stands in for python3 with sglang and sglang-router.
         here=\(directory)
         case "$1 $2" in
-        "-c "*sglang_router*) if [ -e "$here/sglang_router" ]; then exit 0; else exit 3; fi ;;
+        "-c "*sglang_router*) if [ -e "$here/sglang_router" ]; then exit 0; fi
+            PATH=$here exec /usr/bin/python3 "$@" ;;
         "-c "*glm-preflight*)
             echo "glm-preflight $(cat "$here/refusal" 2>/dev/null)"
             printf '%s\\n' "$@" "HCCL_BUFFSIZE=${HCCL_BUFFSIZE:-}" > "$here/preflight"

@@ -1,4 +1,4 @@
-// Finds the installed version of SGLang, and whether its router package is installed. It runs the same Python as the
+// Finds the installed version of SGLang, and the installed router. It runs the same Python as the
 // engines, with the environment from the vendor's scripts, as both decide where Python looks for packages.
 
 import Ascend
@@ -34,16 +34,20 @@ public final class SGLangFinder {
         }
     }
 
-    /// Finds out whether `sglang_router` is installed. The parameters are those of ``find``. A broken package counts as
-    /// installed, as its own error message explains best what is wrong.
+    /// Finds the first installed router among Python modules and executables. The result is the name of the module or the
+    /// path of the executable, or nil if none is installed. The other parameters are those of ``find``. A broken package
+    /// counts as installed, as its own error message explains best what is wrong.
     public func findRouter(
-        python: String, source: [String], within limit: Duration,
-        completion: @escaping (Result<Bool, Failure>) -> Void
+        among routers: [(name: String, isModule: Bool)], python: String, source: [String],
+        within limit: Duration, completion: @escaping (Result<String?, Failure>) -> Void
     ) {
-        let answers: [ChildExit: Bool] = [
-            .exited(code: 0): true, .exited(code: Self.missingCode): false,
-        ]
-        ask(python, Self.routerQuestion, source, limit, completion) { answers[$0.exit] }
+        let searches = routers.map { ($0.isModule ? "module" : "program") + "(\($0.name.debugDescription))" }
+        let question = Self.routerQuestion(searches.joined(separator: " or "))
+        ask(python, question, source, limit, completion) { result in
+            if result.exit == .exited(code: Self.missingCode) { return .some(nil) }
+            guard result.exit == .exited(code: 0) else { return nil }
+            return String(result.text.split(separator: "\n").last ?? "")
+        }
     }
 
     private func ask<Value>(
@@ -79,13 +83,19 @@ public final class SGLangFinder {
     /// Python uses this exit code for nothing else.
     private static let missingCode: Int32 = 3
 
-    /// Python also accepts a plain directory of that name as a package, but that has no origin.
-    private static let routerQuestion = """
-        import importlib.util, sys
-        found = importlib.util.find_spec("sglang_router")
-        sys.exit(0 if found and found.origin else \(missingCode))
+    /// Python also accepts a plain directory as a package, but that has no origin. pip installs an executable beside
+    /// the interpreter, which may not be on the `PATH`.
+    private static func routerQuestion(_ search: String) -> String {
         """
-
+        import importlib.util, os, shutil, sys
+        def module(name):
+            package = importlib.util.find_spec(name.split(".")[0])
+            return package and package.origin and name
+        def program(name):
+            return shutil.which(name) or shutil.which(name, path=os.path.dirname(sys.executable))
+        print(\(search) or sys.exit(\(missingCode)))
+        """
+    }
 }
 
 extension CommandResult {

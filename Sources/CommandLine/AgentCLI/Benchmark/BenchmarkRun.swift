@@ -53,14 +53,17 @@ struct BenchmarkRun {
     /// Shows what the benchmark would do. Without an agent, this is always the command of bench_serving.
     func showDryRun() throws -> ExitCode {
         _ = try target.benchmark()
-        if target.plan != nil, case .builtIn(let isRehearsal) = try client() {
+        let client = target.plan == nil ? nil : try client()
+        if case .builtIn(let isRehearsal) = client {
             struct Head: Encodable { let profile: String }
             let (_, setup, text) = try builtInLoad(isRehearsal: isRehearsal)
             return invocation.show(JSONValue(merging: Head(profile: profile.name), setup)) { _ in
                 text
             }
         }
-        let repaired = RepairedBenchmark(profile, options, resultFile: nil)
+        var shown = profile
+        if case .published(let version) = client { shown = profile(for: version) }
+        let repaired = RepairedBenchmark(shown, options, resultFile: nil)
         console.warn(repaired.warnings)
         let command = target.command(of: repaired)
         return invocation.show(command) { _ in command.line + command.deviations.comments }
@@ -68,11 +71,16 @@ struct BenchmarkRun {
 
     // MARK: - sglang.bench_serving
 
+    /// The profile with the benchmark module of the installed SGLang.
+    private func profile(for version: String) -> Profile {
+        Version(version).map { profile.withBenchmark(of: $0) } ?? profile
+    }
+
     private func published(version: String) throws -> BenchmarkReport {
         let directory = try makeTemporaryDirectory("glm-bench")
         defer { try? Files.removeTree(directory) }
         let file = "\(directory)/result.jsonl"
-        var interpreted = profile
+        var interpreted = profile(for: version)
         // The running engines determine the Python interpreter, even if the target comes from another profile.
         interpreted.command = target.deployed.command
         let repaired = RepairedBenchmark(interpreted, options, resultFile: file)

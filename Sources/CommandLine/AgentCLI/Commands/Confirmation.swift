@@ -6,6 +6,7 @@ import ControlAPI
 import Glibc
 import HTTP
 import Node
+import Profiles
 
 extension Invocation {
     /// Asks the person at the terminal for confirmation. --yes skips the question. Without a terminal, the command
@@ -81,12 +82,18 @@ extension Stakes {
 
     /// The number of requests, including waiting ones. SGLang reports it per data-parallel rank.
     private static func requests(at url: String) -> Int64? {
-        let request = HTTPClientRequest(.get, "\(url)/get_load", timeout: .seconds(2))
-        guard let response = try? HTTPClient.sendAndWait(request), response.status.isSuccess,
-            let ranks = (try? JSONValue(parsing: response.body))?.arrayValue
-        else { return nil }
-        let counts = ranks.compactMap { $0["num_reqs"]?.integerValue }
-        return counts.isEmpty ? nil : counts.reduce(0, +)
+        for path in SGLang.Endpoint.load.paths {
+            let request = HTTPClientRequest(.get, url + path, timeout: .seconds(2))
+            guard let response = try? HTTPClient.sendAndWait(request) else { return nil }
+            if response.status == .notFound { continue }
+            let document = try? JSONValue(parsing: response.body)
+            let counts = ((document?["loads"] ?? document)?.arrayValue ?? []).flatMap { rank in
+                let names = rank["num_reqs"] == nil ? ["num_running_reqs", "num_waiting_reqs"] : ["num_reqs"]
+                return names.compactMap { rank[$0]?.integerValue }
+            }
+            return counts.isEmpty ? nil : counts.reduce(0, +)
+        }
+        return nil
     }
 
     /// The longest of the groups' latest loading times, from the launch until the group served.

@@ -16,16 +16,19 @@ func listProfiles(_ invocation: Invocation) throws -> ExitCode {
         return .success
     }
     struct Report: Encodable { let profiles: [ProfileRow] }
+    let newest = ProfileCatalog.published.compactMap { $0.published?.date }.max()
     let rows = ProfileCatalog.published.map {
         ProfileRow(
             name: $0.name, model: $0.model, hardware: $0.hardware, cards: $0.cards,
             nodes: $0.nodesNeeded, topology: $0.topology, category: $0.published?.category,
             deployMode: $0.published?.deployMode, dataset: $0.published?.dataset,
-            tpot: $0.published?.tpot, quantization: $0.quantization, sglang: $0.sglang?.description)
+            tpot: $0.published?.tpot, quantization: $0.quantization, sglang: $0.sglang?.description,
+ date: $0.published?.date, current: $0.published?.date == newest)
     }
-    var table = Table("PROFILE", "CARDS#", "NODES#", "MODE", "DATASET", "TPOT#")
+    var table = Table("PROFILE", "CARDS#", "NODES#", "MODE", "DATASET", "TPOT#", "PAGE")
     for row in rows {
-        table.add(row.name, row.cards, row.nodes, row.topology, row.dataset, row.tpot)
+        let page = row.date.shown + (row.current ? " current" : "")
+        table.add(row.name, row.cards, row.nodes, row.topology, row.dataset, row.tpot, page)
     }
     return invocation.show(Report(profiles: rows)) { $0.lines(table).text }
 }
@@ -34,7 +37,9 @@ private struct ProfileRow: Encodable {
     let name, model, hardware: String
     let cards, nodes: Int
     let topology: String
-    let category, deployMode, dataset, tpot, quantization, sglang: String?
+    let category, deployMode, dataset, tpot, quantization, sglang, date: String?
+    /// Whether the profile is on the newest page.
+    let current: Bool
 }
 
 extension Profile {
