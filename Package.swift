@@ -83,14 +83,18 @@ let primitives =
 let ascend =
     module("Ascend", in: "Ascend", ["Base", "COpenSSL"], testExclude: ["Fixtures"])
     + module(
-        "Diagnosis", in: "Ascend", ["Base", "YAML"], resources: [.embedInCode("faults.yaml"), .embedInCode("loading.yaml")],
+        "Diagnosis", in: "Ascend", ["Base", "YAML"],
+        resources: [.embedInCode("faults.yaml"), .embedInCode("loading.yaml")],
         settings: optimized)
 
 // Profiles, planning, checks and supervision.
 let deployment =
     module(
         "Profiles", in: "Deployment", ["Base", "YAML"],
-        resources: [.embedInCode("Published"), .embedInCode("Parsers"), .embedInCode("Dialects/sglang.yaml")], settings: optimized)
+        resources: [
+            .embedInCode("Published"), .embedInCode("Parsers"),
+            .embedInCode("Dialects/sglang.yaml"),
+        ], settings: optimized)
     + module(
         "Planning", in: "Deployment", ["Base", "Ascend", "Profiles"], testExclude: ["Published"],
         settings: optimized)

@@ -24,7 +24,8 @@ extension EnginesTests {
         @Test(arguments: [(Role.decode, "decode"), (.mixed, "regular")])
         func `other workers are added with their type only`(role: Role, kind: String) throws {
             let worker = RouterWorker(url: "http://a:8001", role: role, bootstrapPort: nil)
-            let body = try JSONValue(parsing: RouterClient.request(.add(worker), to: router)?.body ?? [])
+            let body = try JSONValue(
+                parsing: RouterClient.request(.add(worker), to: router)?.body ?? [])
             #expect(body["worker_type"]?.stringValue == kind)
             #expect(body["bootstrap_port"] == nil)
         }

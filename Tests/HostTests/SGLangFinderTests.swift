@@ -41,7 +41,9 @@ import Testing
         let finder = SGLangFinder(loop, environment: ["PATH": "/usr/bin:/bin"])
         var answer: Result<Bool, SGLangFinder.Failure>?
         let routers = [("sglang_router.launch_router", true), ("sgl-router", false)]
-finder.findRouter(among: routers, python: python, source: [], within: limit) { answer = $0.map { $0 != nil } }
+        finder.findRouter(among: routers, python: python, source: [], within: limit) {
+            answer = $0.map { $0 != nil }
+        }
         #expect(loop.run(within: .seconds(30)) { answer != nil })
         return answer
     }

@@ -17,8 +17,9 @@ import Testing
 
     @Test func `published profiles are rehearsed with a version that accepts them`() throws {
         for profile in ProfileCatalog.published {
-            let grammar = CommandGrammar.engines[ProfileCatalog.firstPage.contains(profile.name) ? 0 : 1]
-#expect(try versions(profile) == [grammar.version.description])
+            let grammar = CommandGrammar.engines[
+                ProfileCatalog.firstPage.contains(profile.name) ? 0 : 1]
+            #expect(try versions(profile) == [grammar.version.description])
             for argument in profile.roles.flatMap(profile.arguments(of:)) {
                 #expect(grammar.refusal(of: argument.flag) == nil)
             }
@@ -26,7 +27,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("sglang: '>=0.5.22'", ["0.5.23"]), ("sglang: '>=0.5.9'", []), ("sglang: null", []),
+        ("sglang: '>=0.5.22 <1'", ["0.5.23"]), ("sglang: '>=0.5.9'", []), ("sglang: null", []),
         ("environment: {GLM_REHEARSAL_SGLANG: 0.5.23}", ["0.5.23"]),
     ])
     func `the profile selects the version`(change: String, expected: [String]) throws {

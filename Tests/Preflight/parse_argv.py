@@ -4,33 +4,58 @@
     parse_argv.py RENDERED.json      every shard of `glm-agent render --json`
     parse_argv.py - < RENDERED.json  the same from standard input
     parse_argv.py -- ARGV…           one command: python3 -m sglang.launch_server …
-    parse_argv.py --options          the parser's own options, one a line, to compare two versions
-    parse_argv.py --grammar          what each of them takes, for Sources/Deployment/Profiles/Parsers
-    parse_argv.py --known FILE …     asks the parser that such a file describes, without any SGLang
+    parse_argv.py --grammar          the parser's arguments, for Sources/Deployment/Profiles/Parsers/sglang.txt
 
-Run it with the Python that runs the engine, but for --known. The last line is the result as JSON:
+Run it with the Python that runs the engine. The last line is the result as JSON:
 {"sglang": "0.5.23", "parsed": 4, "refused": []}; the exit code is 0 where all were parsed, 1 where
 one was refused, 2 where SGLang cannot be imported.
 """
 
 import argparse
 import contextlib
+import importlib.util
 import io
 import json
 import logging
+import pathlib
 import sys
+import unittest.mock
 
 PROGRAM = ["-m", "sglang.launch_server"]
 
 
+class MissingPackages:
+    """Replaces the large packages that SGLang imports but its parser does not need, if they are not installed."""
+
+    NAMES = "meteorjson numpy packaging psutil pybase64 requests torch tqdm transformers triton zmq".split()
+
+    def __init__(self):
+        self.missing = [name for name in self.NAMES if not importlib.util.find_spec(name)]
+        if "torch" in self.missing:
+            self.missing += ["sglang.srt.hf_transformers", "sglang.kernels.jit", "sglang.kernels.ops.quantization"]
+
+    def find_spec(self, name, path, target=None):
+        if any(f"{name}.".startswith(f"{package}.") for package in self.missing):
+            return importlib.util.spec_from_loader(name, self, is_package=True)
+
+    def create_module(self, spec):
+        return unittest.mock.MagicMock(__version__="0")
+
+    def exec_module(self, module):
+        # SGLang derives classes from torch.nn.Module.
+        module.Module = module.nn.Module = type("Module", (), {})
+
+
 def parser():
-    """SGLang's own, as `python3 -m sglang.launch_server` makes it."""
+    """The installed version and its parser, as `python3 -m sglang.launch_server` makes it."""
+    sys.meta_path.insert(0, MissingPackages())
     logging.disable(logging.CRITICAL)
     from sglang.srt.server_args import ServerArgs
+    from sglang.version import __version__
 
     made = argparse.ArgumentParser(prog="sglang.launch_server")
     ServerArgs.add_cli_args(made)
-    return made
+    return __version__, made
 
 
 # How many values an argument takes, in the words of Sources/Deployment/Profiles/Parsers and of argparse.
@@ -42,18 +67,25 @@ def grammar(made):
     """Each argument of a parser: `--cp-strategy = one text zigzag,interleave`."""
     words = {nargs: word for word, nargs in COUNTS.items()}
     for action in made._actions:
-        if isinstance(action, argparse._HelpAction):
+        # A removed argument is still declared, so that its error can name the replacement.
+        if isinstance(action, argparse._HelpAction) or getattr(action, "error_message", None):
             continue
         count = "nothing" if action.nargs == 0 else words[action.nargs]
         kind = action.type.__name__ if action.type in (int, float) else "text"
-        choices = ",".join(str(choice) for choice in action.choices or [])
+        choices = ",".join(sorted(str(choice) for choice in action.choices or []))
         yield f"{' '.join(action.option_strings)} = {count} {kind} {choices}".rstrip()
 
 
-def known(path):
+def recorded():
+    """The recorded lines of each version."""
+    text = (pathlib.Path(__file__).resolve().parents[2] / "Sources/Deployment/Profiles/Parsers/sglang.txt").read_text()
+    return {version: lines for version, *lines in map(str.splitlines, text.split("# ")[1:])}
+
+
+def known(lines):
     """The parser that such lines describe."""
     made = argparse.ArgumentParser(prog="sglang.launch_server")
-    for line in open(path, encoding="utf-8"):
+    for line in lines:
         names, _, takes = line.strip().partition(" = ")
         count, kind, *choices = takes.split()
         if count == "nothing":
@@ -96,21 +128,13 @@ def commands(arguments):
 
 def main():
     arguments = sys.argv[1:]
-    if arguments[:1] == ["--known"] and len(arguments) > 1:
-        version, made = arguments[1].rsplit("/", 1)[-1].removesuffix(".txt").removeprefix("sglang-"), known(arguments[1])
-        arguments = arguments[2:]
-    else:
-        try:
-            made = parser()
-            from sglang.version import __version__ as version
-        except ImportError as error:
-            print(f"SGLang cannot be imported: {error}", file=sys.stderr)
-            return 2
+    try:
+        version, made = parser()
+    except ImportError as error:
+        print(f"SGLang cannot be imported: {error}", file=sys.stderr)
+        return 2
     if arguments == ["--grammar"]:
-        print("\n".join(sorted(grammar(made))))
-        return 0
-    if arguments == ["--options"]:
-        print("\n".join(sorted(option for a in made._actions for option in a.option_strings)))
+        print(f"# {version}", *sorted(grammar(made)), sep="\n")
         return 0
     parsed, refused = 0, []
     for name, argv in commands(arguments):

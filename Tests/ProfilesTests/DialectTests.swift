@@ -92,22 +92,27 @@ import Testing
     {
         let one = try profile("{}")
         #expect(throws: DialectRefusal.self) { try translated(one, "0.5.8") }
-        #expect(try translated(one, "0.5.24").translations == [])
-        #expect(one.dialectWarning(for: try #require(Version("0.5.24"))) != nil)
+        #expect(try translated(one, "99").translations == [])
+        #expect(one.dialectWarning(for: try #require(Version("99"))) != nil)
         #expect(one.dialectWarning(for: try #require(Version("0.5.23"))) == nil)
-        let own = try profile("{}", sglang: ">=0.5.24")
-        #expect(own.dialectWarning(for: try #require(Version("0.5.24"))) == nil)
+        let own = try profile("{}", sglang: ">=99")
+        #expect(own.dialectWarning(for: try #require(Version("99"))) == nil)
         #expect(throws: DialectRefusal.self) { try translated(own, "0.5.23") }
     }
 
     @Test(arguments: [
-        ("{--disable-cuda-graph: true}", "--disable-decode-cuda-graph --disable-prefill-cuda-graph"),
+        (
+            "{--disable-cuda-graph: true}",
+            "--disable-decode-cuda-graph --disable-prefill-cuda-graph"
+        ),
         ("{--enable-dp-attention: true, --dp-size: 1}", "--attn-dp-size 1"),
         ("{--tool-call-parser: glm45}", "--tool-call-parser glm"),
         ("{--tool-call-parser: glm47}", "--tool-call-parser glm47"),
         ("{--decode-attention-backend: nsa}", "--decode-attention-backend dsa"),
     ])
-    func `an old argument is translated for SGLang 1.0 and its development builds`(old: String, new: String) throws {
+    func `an old argument is translated for SGLang 1.0 and its development builds`(
+        old: String, new: String
+    ) throws {
         for version in ["1.0.0.dev7+gabc", "1.0.0"] { #expect(try words(old, version) == new) }
     }
 
@@ -132,7 +137,8 @@ import Testing
         let new = try old.translated(old.roles[1], for: version, by: table)
         #expect(new.arguments.contains(Argument("--graph-sizes", ["1", "2", "3"])))
         #expect(new.environment["STREAMS"] == "32" && new.environment["STREAMS_PER_DEVICE"] == nil)
-        #expect(old.withBenchmark(of: version, by: table).benchmark?.command.last == "sglang.measure")
+        #expect(
+            old.withBenchmark(of: version, by: table).benchmark?.command.last == "sglang.measure")
     }
 
     @Test func `every argument that the newest parser has lost has a rule`() {

@@ -79,7 +79,7 @@ import YAML
             "p.yaml:11:31: roles.mixed.arguments.--mem-fraction-statik: "
             + "\"--mem-fraction-statik\" is not known; did you mean \"--mem-fraction-static\"?"
         #expect(try mistakes(role: lines) == [text])
-        for range in [">=0.9", ">=0.5.12+ours"] {
+        for range in [">=99", ">=0.5.12+ours"] {
             #expect(
                 try warnings(role: lines, top: ["sglang: '\(range)'"]) == [text],
                 "a later SGLang may know it, and one's own")

@@ -70,7 +70,9 @@ extension Agent {
         guard let python = spec.routerPython, let own = RouterProgram(command: spec.argv) else {
             fatalError("\(shard) is asked for its router, and is started by \(spec.argv)")
         }
-        let others = SGLang.known.routers.filter { $0.name != own.name }.map { ($0.name, $0.isModule) }
+        let others = SGLang.known.routers.filter { $0.name != own.name }.map {
+            ($0.name, $0.isModule)
+        }
         let routers = [(own.isModule ? own.name : spec.argv[0], own.isModule)] + others
         SGLangFinder(loop, environment: environment).findRouter(
             among: routers, python: python, source: spec.source, within: Self.sglangLimit

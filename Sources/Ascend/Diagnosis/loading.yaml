@@ -1,8 +1,10 @@
 # The log texts of all SGLang versions that show each phase of loading. If a line has several, the first one here counts.
 meeting:
   - Init torch distributed begin
+  - Init parallel begin
 weights:
   - Init torch distributed ends
+  - Init parallel ends
   - Load weight begin
   - Loading safetensors checkpoint shards
   - Loading pt checkpoint shards
@@ -15,6 +17,7 @@ memory:
 graphs:
   - graph begin
   - Capturing batches
+  - Capturing prefill
   - graph end
 warmup:
   - Uvicorn running on

@@ -45,7 +45,9 @@ public struct RenderedPlan: Hashable, Sendable {
                     interface: interface(group.ranks[rank].node), sglang: sglang)
             }
         }
-        warnings = [sglang.flatMap(profile.dialectWarning)].compactMap { $0 } + profile.portWarnings + profile.routerWarnings
+        warnings =
+            [sglang.flatMap(profile.dialectWarning)].compactMap { $0 } + profile.portWarnings
+            + profile.routerWarnings
         let translations = specs.flatMap { spec in
             spec.translations.map { RoleTranslation(role: spec.role, translation: $0) }
         }

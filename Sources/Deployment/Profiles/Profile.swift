@@ -68,7 +68,7 @@ public struct Publication: Hashable, Sendable {
     /// The published time per output token: `50ms`.
     public let tpot: String
     public let configuration: String
-    /// The date of the page, as exactly as it is known: `2026-12-19` or `2026-06`.
+    /// The date of the page, as exactly as it is known: `2026-12-19` or `2026`.
     public let date: String?
 }
 

@@ -140,10 +140,10 @@ extension Worker {
         launchQuestions[shard] = nil
         switch finding {
         case .installed: actions.append(.launch(shard, spec, .sglang))
-        case .other(let command): launchRouter(shard, command, .sglang)
+        case .other(let command): launchRouter(shard, command, isBuiltIn: false)
         case .missing:
             runsBuiltIn(shard)
-            launchRouter(shard, Self.builtInRouterCommand, .rehearsal)
+            launchRouter(shard, Self.builtInRouterCommand, isBuiltIn: true)
         case .unknown(let why):
             actions.append(
                 .log(
@@ -154,7 +154,7 @@ extension Worker {
         }
     }
 
-    private mutating func launchRouter(_ shard: ShardID, _ command: [String], _ engine: EngineKind) {
+    private mutating func launchRouter(_ shard: ShardID, _ command: [String], isBuiltIn: Bool) {
         prepare(shard) { worker, group, profile, deployment in
             let spec = LaunchSpec.make(
                 profile: try profile.withRouter(command), modelPath: deployment.modelPath,
@@ -163,9 +163,12 @@ extension Worker {
                 let changes = spec.translations.map(\.summary).joined(separator: "; ")
                 let program = command.joined(separator: " ")
                 worker.actions.append(
-                    .log(.info, "\(shard) is launched with arguments translated for \(program): \(changes)"))
+                    .log(
+                        .info,
+                        "\(shard) is launched with arguments translated for \(program): \(changes)")
+                )
             }
-            worker.actions.append(.launch(shard, spec, engine))
+            worker.actions.append(.launch(shard, spec, isBuiltIn ? .rehearsal : deployment.engine))
         }
     }
 

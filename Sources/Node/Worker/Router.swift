@@ -76,7 +76,8 @@ extension Worker {
 
     /// Names the workers that get no requests. The router is not restarted for them: it registers a worker and closes a
     /// circuit breaker by itself when the worker answers.
-    private mutating func fixedRouterNotes(of shard: ShardID, _ admits: [String: Bool]) -> [String] {
+    private mutating func fixedRouterNotes(of shard: ShardID, _ admits: [String: Bool]) -> [String]
+    {
         var notes: [String] = []
         for worker in launchedGroup(of: shard)?.workers ?? [] {
             let url = "http://\(worker.http)"
@@ -86,11 +87,13 @@ extension Worker {
                         + "open; see `glm-agent logs \(worker.group)/0`")
             } else if admits[url] == nil, isServing(worker.group) {
                 notes.append(
-                    "\(worker.group) serves at \(url), but is not registered; see `glm-agent logs router`")
+                    "\(worker.group) serves at \(url), but is not registered; see `glm-agent logs router`"
+                )
             }
         }
         // The launch has already reported a profile that cannot be read or translated.
-        if let deployment = state.deployment(ofSerial: state.record(of: shard.group).launchedSerial),
+        if let deployment = state.deployment(
+            ofSerial: state.record(of: shard.group).launchedSerial),
             let program = SGLang.known.routers.last(where: \.hasFixedWorkers),
             let profile = try? profiles.of(deployment).withRouter(program.command)
         {

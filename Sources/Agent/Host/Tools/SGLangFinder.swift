@@ -41,7 +41,9 @@ public final class SGLangFinder {
         among routers: [(name: String, isModule: Bool)], python: String, source: [String],
         within limit: Duration, completion: @escaping (Result<String?, Failure>) -> Void
     ) {
-        let searches = routers.map { ($0.isModule ? "module" : "program") + "(\($0.name.debugDescription))" }
+        let searches = routers.map {
+            ($0.isModule ? "module" : "program") + "(\($0.name.debugDescription))"
+        }
         let question = Self.routerQuestion(searches.joined(separator: " or "))
         ask(python, question, source, limit, completion) { result in
             if result.exit == .exited(code: Self.missingCode) { return .some(nil) }

@@ -53,8 +53,8 @@ struct BenchmarkRun {
     /// Shows what the benchmark would do. Without an agent, this is always the command of bench_serving.
     func showDryRun() throws -> ExitCode {
         _ = try target.benchmark()
-        let client = target.plan == nil ? nil : try client()
-        if case .builtIn(let isRehearsal) = client {
+        let chosen = target.plan == nil ? nil : try client()
+        if case .builtIn(let isRehearsal) = chosen {
             struct Head: Encodable { let profile: String }
             let (_, setup, text) = try builtInLoad(isRehearsal: isRehearsal)
             return invocation.show(JSONValue(merging: Head(profile: profile.name), setup)) { _ in
@@ -62,7 +62,7 @@ struct BenchmarkRun {
             }
         }
         var shown = profile
-        if case .published(let version) = client { shown = profile(for: version) }
+        if case .published(let version) = chosen { shown = translatedProfile(for: version) }
         let repaired = RepairedBenchmark(shown, options, resultFile: nil)
         console.warn(repaired.warnings)
         let command = target.command(of: repaired)
@@ -72,7 +72,7 @@ struct BenchmarkRun {
     // MARK: - sglang.bench_serving
 
     /// The profile with the benchmark module of the installed SGLang.
-    private func profile(for version: String) -> Profile {
+    private func translatedProfile(for version: String) -> Profile {
         Version(version).map { profile.withBenchmark(of: $0) } ?? profile
     }
 
@@ -80,7 +80,7 @@ struct BenchmarkRun {
         let directory = try makeTemporaryDirectory("glm-bench")
         defer { try? Files.removeTree(directory) }
         let file = "\(directory)/result.jsonl"
-        var interpreted = profile(for: version)
+        var interpreted = translatedProfile(for: version)
         // The running engines determine the Python interpreter, even if the target comes from another profile.
         interpreted.command = target.deployed.command
         let repaired = RepairedBenchmark(interpreted, options, resultFile: file)

@@ -88,7 +88,9 @@ extension Stakes {
             if response.status == .notFound { continue }
             let document = try? JSONValue(parsing: response.body)
             let counts = ((document?["loads"] ?? document)?.arrayValue ?? []).flatMap { rank in
-                let names = rank["num_reqs"] == nil ? ["num_running_reqs", "num_waiting_reqs"] : ["num_reqs"]
+                let names =
+                    rank["num_reqs"] == nil
+                    ? ["num_running_reqs", "num_waiting_reqs"] : ["num_reqs"]
                 return names.compactMap { rank[$0]?.integerValue }
             }
             return counts.isEmpty ? nil : counts.reduce(0, +)

@@ -23,7 +23,7 @@ func listProfiles(_ invocation: Invocation) throws -> ExitCode {
             nodes: $0.nodesNeeded, topology: $0.topology, category: $0.published?.category,
             deployMode: $0.published?.deployMode, dataset: $0.published?.dataset,
             tpot: $0.published?.tpot, quantization: $0.quantization, sglang: $0.sglang?.description,
- date: $0.published?.date, current: $0.published?.date == newest)
+            date: $0.published?.date, current: $0.published?.date == newest)
     }
     var table = Table("PROFILE", "CARDS#", "NODES#", "MODE", "DATASET", "TPOT#", "PAGE")
     for row in rows {

@@ -54,7 +54,9 @@ public struct TranslatedRole: Hashable, Sendable {
 
     /// Applies the rules of several versions, of which the oldest comes first. The newest rule for an argument counts.
     /// The versions after that rule translate its result again.
-    func translated(by versions: [[DialectRule]], for program: String) throws(DialectRefusal) -> Self {
+    func translated(by versions: [[DialectRule]], for program: String) throws(DialectRefusal)
+        -> Self
+    {
         var translations: [Translation] = []
         func translate(_ old: Argument, from first: Int) throws(DialectRefusal) -> [Argument] {
             for index in versions.indices.dropFirst(first).reversed() {
@@ -63,7 +65,8 @@ public struct TranslatedRole: Hashable, Sendable {
                 let words = try rule.words(for: old, in: program)
                 let text = words.isEmpty ? nil : words.joined(separator: " ")
                 translations.append(
-                    Translation(flag: old.flag, action: rule.action, replacement: text, why: rule.why))
+                    Translation(
+                        flag: old.flag, action: rule.action, replacement: text, why: rule.why))
                 guard let name = words.first else { return [] }
                 let isVariable = !name.hasPrefix("--")
                 let new = isVariable ? [Argument(name, Array(words[1...]))] : Argument.list(words)
@@ -86,7 +89,8 @@ public struct TranslatedRole: Hashable, Sendable {
 
 extension Version {
     /// The newest SGLang whose parser was compared with the rules.
-    public static let newestDialect = CommandGrammar.engines[CommandGrammar.engines.count - 1].version
+    public static let newestDialect = CommandGrammar.engines[CommandGrammar.engines.count - 1]
+        .version
 }
 
 extension Profile {
@@ -109,7 +113,9 @@ extension Profile {
     /// This profile with the router that comes with a version of SGLang.
     public func withRouter(of version: Version) throws(DialectRefusal) -> Profile {
         let name = releases(upTo: version, in: .known).compactMap(\.router).last
-        guard let router = SGLang.known.routers.first(where: { $0.name == name }) else { return self }
+        guard let router = SGLang.known.routers.first(where: { $0.name == name }) else {
+            return self
+        }
         return try withRouter(router.command)
     }
 

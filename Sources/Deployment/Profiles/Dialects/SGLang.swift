@@ -42,7 +42,8 @@ public struct SGLang: Sendable {
         let fields = document.fields(["endpoints", "metrics", "versions", "routers"])
         endpoints = fields?.required("endpoints")?.names() ?? [:]
         metrics = fields?.required("metrics")?.names() ?? [:]
-        routers = (fields?.required("routers")?.entries(of: "routers") ?? []).map(RouterProgram.init)
+        routers = (fields?.required("routers")?.entries(of: "routers") ?? []).map(
+            RouterProgram.init)
         let routerNames = routers.map(\.name)
         let versions = fields?.required("versions")?.entries(of: "versions") ?? []
         let releases = versions.map { name, reader in
@@ -73,24 +74,12 @@ extension SGLang {
 
     /// A Prometheus metric of an engine or a router.
     public enum Metric: String, CaseIterable, Sendable {
-        case runningRequests = "running_requests"
-        case queuedRequests = "queued_requests"
-        case promptTokens = "prompt_tokens"
-        case generatedTokens = "generated_tokens"
-        case prefillBootstrapQueue = "prefill_bootstrap_queue"
-        case prefillInflightQueue = "prefill_inflight_queue"
-        case decodePreallocQueue = "decode_prealloc_queue"
-        case decodeTransferQueue = "decode_transfer_queue"
         case routerWorkerHealth = "router_worker_health"
-
-        /// Its names in all versions. Some exporters write `_` instead of `:`.
-        public var names: [String] {
-            (SGLang.known.metrics[self] ?? []).flatMap { [$0, $0.replacing(":", with: "_")] }
-        }
 
         /// Its series in the answer of the metrics endpoint.
         public func samples(in text: String) -> [Sample] {
             let lines = text.split(separator: "\n")
+            let names = SGLang.known.metrics[self] ?? []
             let byName = names.map { name in lines.compactMap { Sample($0, named: name) } }
             return byName.first { !$0.isEmpty } ?? []
         }
@@ -120,7 +109,9 @@ extension YAMLReader {
     var words: [String] { string()?.words ?? [] }
 
     /// Reads a map that has a list of words for every case.
-    fileprivate func names<Key: CaseIterable & Hashable & RawRepresentable<String>>() -> [Key: [String]] {
+    fileprivate func names<Key: CaseIterable & Hashable & RawRepresentable<String>>() -> [Key:
+        [String]]
+    {
         let fields = fields(Key.allCases.map(\.rawValue))
         return Key.allCases.reduce(into: [:]) { $0[$1] = fields?.required($1.rawValue)?.words }
     }

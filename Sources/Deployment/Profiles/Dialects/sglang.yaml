@@ -12,16 +12,8 @@ endpoints:
   router_workers: /workers
 
 # The names of each metric in all versions. The first name that occurs counts.
-# Sources: 0.5.23 observability/metrics_collector.py, and sgl-router/monitoring/README.md.
+# Source: sgl-router/monitoring/README.md.
 metrics:
-  running_requests: sglang:num_running_reqs
-  queued_requests: sglang:num_queue_reqs
-  prompt_tokens: sglang:prompt_tokens_total
-  generated_tokens: sglang:generation_tokens_total
-  prefill_bootstrap_queue: sglang:num_prefill_bootstrap_queue_reqs sglang:num_prefill_prealloc_queue_reqs
-  prefill_inflight_queue: sglang:num_prefill_inflight_queue_reqs
-  decode_prealloc_queue: sglang:num_decode_prealloc_queue_reqs
-  decode_transfer_queue: sglang:num_decode_transfer_queue_reqs
   router_worker_health: sgl_router_worker_health
 
 # The oldest version comes first. Sources: the parsers of 0.5.12.post1, 0.5.14 and 0.5.19 to 0.5.23. Values are converted
@@ -102,8 +94,7 @@ versions:
   0.5.23:
     changes:
       - {refused: --speculative-skip-dp-mlp-sync}
-  # 1.0 with its development builds. It has no wheel yet, so its own parser has not checked these rules.
-  # Source: REMOVED_FLAGS and REMOVED_CHOICES at commit c4af57ff93f3, as SGLang's tests list them.
+  # 1.0 with its development builds. Source: the parser of 1.0.1, with REMOVED_FLAGS and REMOVED_CHOICES.
   1.0.dev0:
     router: sgl-router
     benchmark: sglang.benchmark.serving
@@ -125,6 +116,11 @@ versions:
         values: {compressed: dsv4, nsa: dsa, tokenspeed_mla: cutedsl_mla --kv-cache-dtype fp8_e4m3}
       - {changed: --moe-a2a-backend --speculative-moe-a2a-backend, if: flashinfer, to: = flashinfer_nvlink_one_sided}
       - {changed: --tool-call-parser, if: qwen25 glm45, to: = *, values: {qwen25: qwen, glm45: glm}}
+      - {refused: --enable-pdmux --pdmux-config-path --sm-group-num, why: 1.0 does not know it}
+      - {refused: --smg-grpc-mode --smg-http-sidecar-port --grpc-http-sidecar-port, why: 1.0 does not know it}
+      - {refused: --moe-a2a-backend --speculative-moe-a2a-backend, if: ascend_tp, why: 1.0 lacks the value ascend_tp}
+      - {refused: --moe-runner-backend --speculative-moe-runner-backend, if: triton_kernel, why: 1.0 lacks the value triton_kernel}
+      - {refused: --schedule-policy, if: priority, why: 1.0 lacks the value priority}
 
 # The router programs. `changes` and `defaults` apply only to a profile that is written for another router.
 # Source: sgl-router/MIGRATION.md at commit 0e1877bff160. No real sgl-router has checked these rules.

@@ -81,9 +81,11 @@ extension Profile {
             conditions.append(">\(oldest.version)")
         }
         let removed = flags.filter { newest.refusal(of: $0) != nil }
-        let end = SGLang.known.releases.first { $0.rules.flatMap(\.names).contains(where: removed.contains) }
-        if let end {
-            conditions.append("<\(end.version)")
+        let ends = removed.compactMap { flag in
+            SGLang.known.releases.last { $0.rules.flatMap(\.names).contains(flag) }?.version
+        }
+        if let end = ends.min() {
+            conditions.append("<\(end)")
         } else if !conditions.isEmpty {
             // A range without an end would prevent the translation for all future versions.
             conditions.append("<=\(newest.version)")

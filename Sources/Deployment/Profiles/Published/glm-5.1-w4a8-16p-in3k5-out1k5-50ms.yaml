@@ -7,6 +7,7 @@ published:
   dataset: 3.5K+1.5K
   tpot: 50ms
   configuration: Optimal Configuration
+  date: 2026
 cards: 16
 roles:
   mixed:

@@ -7,6 +7,7 @@ published:
   dataset: 16K+1K
   tpot: 50ms
   configuration: Optimal Configuration
+  date: 2026
 benchmark:
   arguments:
     --max-concurrency: 128

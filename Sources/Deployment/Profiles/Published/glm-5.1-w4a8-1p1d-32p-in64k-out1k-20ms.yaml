@@ -7,6 +7,7 @@ published:
   dataset: 64K+1K
   tpot: 20ms
   configuration: Optimal Configuration
+  date: 2026
 roles:
   decode:
     arguments:

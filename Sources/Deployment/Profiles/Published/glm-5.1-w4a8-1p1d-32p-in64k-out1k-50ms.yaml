@@ -8,6 +8,7 @@ published:
   dataset: 64K+1K
   tpot: 50ms
   configuration: Optimal Configuration
+  date: 2026
 notes:
   target: >-
     This entry and the 20ms entry are published with the same commands, so one of the two targets

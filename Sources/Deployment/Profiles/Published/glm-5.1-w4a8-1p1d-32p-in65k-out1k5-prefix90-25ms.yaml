@@ -7,6 +7,7 @@ published:
   dataset: 65K+1.5K (90% prefix cache hit rate)
   tpot: 25ms
   configuration: Optimal Configuration
+  date: 2026
 benchmark:
   arguments:
     --dataset-name: generated-shared-prefix

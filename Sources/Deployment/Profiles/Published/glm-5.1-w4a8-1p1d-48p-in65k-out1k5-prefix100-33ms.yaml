@@ -7,6 +7,7 @@ published:
   dataset: 65K+1.5K (100% prefix cache hit rate)
   tpot: 33ms
   configuration: Optimal Configuration
+  date: 2026
 cards: 48
 roles:
   prefill:

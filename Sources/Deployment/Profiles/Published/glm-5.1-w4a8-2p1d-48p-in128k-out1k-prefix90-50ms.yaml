@@ -7,6 +7,7 @@ published:
   dataset: 128K+1K (90% prefix cache hit rate)
   tpot: 50ms
   configuration: Optimal Configuration
+  date: 2026
 cards: 48
 roles:
   prefill:
