@@ -103,6 +103,7 @@ model_path: /data/glm-5.1-w4a8
 #   obstacle_limit: 5m       # how long an error may delay a start before status asks for an operator
 #   stable_view: 15s         # how long a node must be gone before its group restarts
 #   unresponsive_after: 60s  # how long a serving engine may fail its probes before its group restarts
+#   canary_interval: 60s     # how often a test request checks groups that serve no user; or off
 #   backoff_initial: 5s      # the pause before the first restart; each further failure doubles it
 #   backoff_limit: 10m       # the longest pause before a restart
 #   restart_budget: 5        # after this number of failures in a row, a group waits for an operator

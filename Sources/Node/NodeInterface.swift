@@ -29,6 +29,8 @@ public enum NodeInput: Sendable {
     case logFound(ShardID, [LogFinding])
     /// The leader probed the engine of a group on another node. This is the result.
     case masterProbed(GroupName, ProbeResult)
+    /// The result of `callCanary`.
+    case canaryAnswered(CanaryAnswer)
     /// The answer of this node's router process to `callRouter`.
     case routerAnswered(ShardID, RouterAnswer)
     /// The result of the `examineGroup` with the same number.
@@ -133,6 +135,7 @@ public enum NodeAction: Sendable {
     /// This shard is no longer needed. Its logs may be kept for a while.
     case forget(ShardID)
     case probeMaster(GroupName, ProbeTarget)
+    case callCanary(CanaryCall)
     case callRouter(ShardID, Endpoint, RouterCall)
     /// Read all new log lines of this shard now, including CANN's own logs. `sighted` returns the findings.
     case consultLogs(ShardID)

@@ -53,7 +53,10 @@ import Testing
     }
 
     private func text(of answer: WhyAnswer) -> String {
-        WhyView(answer: answer, screen: Screen(colour: false, now: StatusSamples.now)).text
+        WhyView(
+            answer: answer, screen: Screen(colour: false, now: StatusSamples.now),
+            showsEvidence: true
+        ).text
     }
 
     private func why(
@@ -64,6 +67,26 @@ import Testing
             group: "a", state: state, generation: 2, why: why, waitsFor: nil, serving: nil,
             nextLaunch: nil, restarts: 0, lastFailure: failure, lastRestart: restart, ranks: ranks,
             outage: .init(restart: nil, stop: nil))
+    }
+
+    @Test func `a bundle has neither addresses nor secrets, and keeps other text`() {
+        let unchanged =
+            "07:08:09 c10::Error #new-token: 12, max_tokens=5 CANN 8.5.1 remote=[127.0.0.1]"
+        let table = [
+            "192.0.2.1:80 192.0.2.11, 192.0.2.1.": "<address-1>:80 <address-2>, <address-1>.",
+            "[2001:db8::7]:80 0A:1b:2c:3d:4e:5f": "[<address-1>]:80 <address-2>",
+            "npu7.example is gone": "<address-1> is gone",
+            "http://me:word@proxy.example:3128/": "http://<address-1>:3128/",
+            "api_key='a b', port=1": "api_key=<secret>, port=1",
+            "--api-key abcdefgh is abcdefgh": "--api-key <secret> is <secret>",
+            "--admin-api-key: abc": "--admin-api-key: <secret>",
+            "\"HF_TOKEN\": \"abc\"": "\"HF_TOKEN\": <secret>",
+            "Authorization: Bearer abc": "Authorization: Bearer <secret>",
+            unchanged: unchanged,
+        ]
+        for (text, expected) in table {
+            #expect(redacted(text, hosts: ["npu7.example:7600"]) == expected)
+        }
     }
 
     @Test func `why shows the complete lines of the other ranks`() {

@@ -42,6 +42,24 @@ import Testing
         #expect(explanation.first?.kind == "EJ0001")
     }
 
+    private static let noMemory = "RuntimeError: Not enough memory. Please try to increase it."
+    private static let load = "Load weight begin. avail mem="
+
+    @Test(arguments: [
+        ("mem_fraction_static=0.7,\n\(load)9.10 GB\n\(noMemory)", "another process holds"),
+        ("mem_fraction_static=0.7,\n\(load)60.8 GB\n\(load)9.10 GB\n\(noMemory)", "is too small"),
+        ("\(noMemory) It is mem_fraction_static=0.2.", "is too small"),
+        ("EZ9999: a call failed, error code is 507999", "code that glm-agent does not know"),
+        (
+            "[rank3]: Traceback (most recent call last):\n[rank3]:   File x\n[rank3]: E: EI0006: late",
+            "no link"
+        ),
+    ])
+    func `the text around an error decides what it means`(log: String, title: String) throws {
+        let first = try #require(explain(log).first)
+        #expect(FailureKind.named(first.kind, saying: first.line).title.contains(title))
+    }
+
     @Test func `a log without times is read in its order`() {
         let explanation = explain("EI0016: tls\nEI0019: port\nBroken pipe\n")
         #expect(explanation.first?.kind == "EI0016")

@@ -40,7 +40,9 @@ import Testing
 
     @Test(arguments: samples)
     func `every sample line of the table is recognised as its kind of failure`(line: Case) {
-        #expect(Self.read(line.line + "\n").map(\.kind) == [line.kind])
+        let isNoise = FailureKind.named(line.kind).role == .noise
+        #expect(FailureKind.of(line: line.line)?.id == line.kind)
+        #expect(Self.read(line.line + "\n").map(\.kind) == (isNoise ? [] : [line.kind]))
     }
 
     @Test func `every kind of failure has a title, a meaning and a remedy`() {

@@ -13,6 +13,7 @@ extension EndToEnd {
         {
             var settings = ClusterSettings()
             settings.topology = .mixed
+            settings.environment["HF_TOKEN"] = "not-for-others"
             try TestCluster.run(settings) { cluster in
                 let before = try cluster.waitUntilReady()
                 let group = try #require(before.groups.first)
@@ -100,11 +101,19 @@ extension EndToEnd {
             _ group: String, _ cluster: TestCluster, _ status: Status
         ) throws {
             let node = cluster.nodes[0]
-            let why = try cluster.ask(node, ["why", group]).output
+            let short = try cluster.ask(node, ["why", group]).output
+            #expect(short.count { $0 == "\n" } == 3 && short.contains("(npu-memory)"), "\(short)")
+            let path = "\(cluster.directory)/bundle"
+            #expect(try cluster.ask(node, ["why", group, "--bundle", "--output", path]).code == 0)
+            let bundle = String(decoding: try Files.read(path), as: UTF8.self)
+            #expect(
+                bundle.contains("Traceback") && bundle.contains("HF_TOKEN: <secret>"), "\(bundle)")
+            #expect(!cluster.nodes.contains { bundle.contains($0.address) }, "\(bundle)")
+            let why = try cluster.ask(node, ["why", group, "-v"]).output
             for part in [
                 "\(group) is ready (generation 2)",
                 "rank 1 on node-2, die 15 (rank 31 of the world)",
-                "out of memory on the NPU (npu-memory)", "It usually means:", "What to do:",
+                "out of memory on the NPU (npu-memory)", "Why:", "What to do:",
                 "consequence: another rank closed its connection",
             ] {
                 #expect(why.contains(part), "\(part) is missing in\n\(why)")

@@ -93,6 +93,7 @@ public final class Agent: ControlSource {
     let ports: PortCheck
     let probes: EngineProbe
     let routers: RouterClient
+    let canary: CanaryClient
     let logFiles: FileQueue
     let tuning: Host.HostTuning
     /// The queue for reading and writing host settings.
@@ -161,6 +162,7 @@ public final class Agent: ControlSource {
             logFiles = FileQueue(loop)
             let http = try HTTPClient(loop)
             routers = RouterClient(http)
+            canary = CanaryClient(loop, http)
             probes = EngineProbe(
                 http, timeLimit: configuration.supervision.probeLimit)
         } catch {
@@ -309,6 +311,8 @@ public final class Agent: ControlSource {
             probe(target) { [weak self] in self?.give(.shard(shard, .probed($0))) }
         case .probeMaster(let group, let target):
             probe(target) { [weak self] in self?.give(.masterProbed(group, $0)) }
+        case .callCanary(let call):
+            canary.send(call) { [weak self] in self?.give(.canaryAnswered($0)) }
         case .callRouter(let shard, let http, let call):
             routers.send(call, to: http) { [weak self] in self?.give(.routerAnswered(shard, $0)) }
         case .forget(let shard):

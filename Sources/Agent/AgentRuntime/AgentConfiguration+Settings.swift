@@ -32,6 +32,8 @@ extension AgentConfiguration {
         Timing.durations.map { FileSetting("timing.\($0.key)", timing[keyPath: $0.value].asInFile) }
             + [
                 FileSetting("timing.restart_budget", "\(supervision.restartBudget)"),
+                FileSetting(
+                    "timing.canary_interval", supervision.canaryInterval?.asInFile ?? "off"),
                 FileSetting("launch_gate.always", "\(launchGate.gatesCommands)"),
                 FileSetting("preflight", preflight.rawValue),
             ]

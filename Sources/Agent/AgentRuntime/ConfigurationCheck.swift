@@ -168,7 +168,7 @@ extension AgentConfiguration {
             let scripts = sources.filter { AscendEnvironment.place(of: $0, on: root) == nil }
             let missing = [
                 profile.command.first.flatMap(problemOfProgram),
-                NPUTool.isInstalled(on: root)
+                VendorTool.Program.npuSMI.isInstalled(on: root)
                     ? nil : "there is no npu-smi on this host: install the driver",
                 scripts.isEmpty
                     ? nil

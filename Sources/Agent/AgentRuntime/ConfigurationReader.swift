@@ -279,13 +279,21 @@ struct ConfigurationReader {
 
     private func timing(_ reader: YAMLReader?) -> Timing {
         var timing = Timing()
-        guard let fields = reader?.fields(Self.times + ["restart_budget"]) else { return timing }
+        guard let fields = reader?.fields(Self.times + ["restart_budget", "canary_interval"]) else {
+            return timing
+        }
         for (name, field) in Timing.durations {
             if let duration = fields[name]?.duration() { timing[keyPath: field] = duration }
         }
         timing.policy.backoff = Backoff(initial: timing.backoffInitial, limit: timing.backoffLimit)
         if timing.backoffLimit < timing.backoffInitial {
             reader?.report("expected backoff_limit to be at least backoff_initial")
+        }
+        if let interval = fields["canary_interval"] {
+            timing.policy.canaryInterval = parse(interval, "at least 2s, or off", unless: "off") {
+                text -> Duration? in
+                Duration(shortForm: text[...]).flatMap { $0 >= .seconds(2) ? $0 : nil }
+            }
         }
         if let budget = fields["restart_budget"]?.integer(in: 1...1000) {
             timing.policy.restartBudget = budget

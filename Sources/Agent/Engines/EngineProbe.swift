@@ -79,7 +79,7 @@ public final class EngineProbe {
     }
 
     /// The status and the beginning of the body.
-    private static func text(_ response: HTTPResponse) -> String {
+    static func text(_ response: HTTPResponse) -> String {
         let words = response.bodyText.prefix(200).split(whereSeparator: \.isNewline)
         return (["HTTP \(response.status)"] + words.map(String.init)).joined(separator: " ")
     }

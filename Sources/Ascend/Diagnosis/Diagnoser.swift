@@ -87,7 +87,7 @@ public enum Diagnoser {
         case .wrapper: role == .cause || role == .witness
         case .witness: role == .cause
         case .unknown: role == .cause && !earlier.isEnd
-        case .cause, .consequence: false
+        case .cause, .consequence, .noise: false
         }
     }
 

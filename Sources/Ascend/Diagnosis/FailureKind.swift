@@ -14,6 +14,8 @@ public struct FailureKind: Hashable, Sendable {
         case wrapper
         /// The error only follows from the end of another rank or process. It explains nothing.
         case consequence
+        /// The line looks like an error, and healthy engines log it too. It is never a finding.
+        case noise
     }
 
     /// A stable ID for scripts: `EI0006`, `npu-memory`.
@@ -96,14 +98,17 @@ public struct FailureKind: Hashable, Sendable {
     public static let nodeLost = FailureKind.named("node-lost")
     /// The node is reachable, but its agent does not run.
     public static let agentAway = FailureKind.named("agent-away")
+    /// The engine passes its health checks, and test requests fail.
+    public static let notServing = FailureKind.named("not-serving")
+    public static let bootstrapUnreachable = FailureKind.named("bootstrap-unreachable")
     /// The last line of a traceback that matches no other kind.
     public static let exception = FailureKind.named("exception")
     /// A line with an error code that is not in the table.
     public static let unknownCode = FailureKind.named("unknown-code")
 
     /// The kinds whose line is already part of the cause of an end.
-    static let seenByAgents: Set<String> = [
+    public static let seenByAgents: Set<String> = [
         "ended", "scheduler-lost", "process-stopped", "process-stuck", "node-lost",
-        "agent-away",
+        "agent-away", "not-serving",
     ]
 }

@@ -45,9 +45,7 @@ public struct FaultTable: Sendable {
 
     /// The kind of a log line. Nil if the line reports no problem.
     func kind(of line: [UInt8]) -> FailureKind? {
-        let found = ErrorCode.all(in: line)
-        let known = found.compactMap { codes[$0] }.min()
-        let code = known ?? (found.isEmpty ? nil : unknownCode)
+        let code = ErrorCode.all(in: line).compactMap { codes[$0] ?? unknownCode }.min()
         let place = [patterns.first(in: line)?.value, code].compactMap { $0 }.min()
         return place.map { kinds[$0] }
     }

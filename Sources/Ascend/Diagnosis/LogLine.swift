@@ -9,8 +9,11 @@ public struct LogLine: Hashable, Sendable {
     public let prefix: LogPrefix?
 
     public init(_ text: [UInt8]) {
-        self.text = text
-        prefix = LogPrefix(text)
+        // PyTorch writes `[rank3]: ` before each line of a traceback, which hides the indentation of the frames.
+        let rest = text.dropFirst("[rank".count).drop(while: \.isDigit)
+        let hasRank = text.starts(with: "[rank".utf8) && rest.starts(with: "]: ".utf8)
+        self.text = hasRank ? Array(rest.dropFirst("]: ".count)) : text
+        prefix = LogPrefix(self.text)
     }
 
     /// Whether the line begins with a space, as continued lines do.

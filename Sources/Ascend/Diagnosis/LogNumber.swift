@@ -8,6 +8,8 @@ enum LogNumber: String, Hashable, Sendable, CaseIterable {
     case exitCode = "exit code"
     /// The value of --mem-fraction-static.
     case memoryFraction = "memory fraction"
+    /// The free memory of the die before the weights were loaded, in GB.
+    case freeAtStart = "free at start"
     /// The part of the die's memory that PyTorch of this process holds, from 0 to 1.
     case ownShare = "own share"
     /// The part of the die's memory that is neither free nor held by PyTorch of this process, from 0 to 1.
@@ -22,6 +24,7 @@ enum LogNumber: String, Hashable, Sendable, CaseIterable {
             return code.flatMap { (129...192).contains($0) ? $0 - 128 : nil }
         case .exitCode: return Self.number(after: "exit code ", in: line)
         case .memoryFraction: return Self.number(after: Self.fractionName, in: line)
+        case .freeAtStart: return Self.number(after: Self.freeName, in: line)
         case .ownShare: return Self.shares(in: line)?.own
         case .shareOfOthers: return Self.shares(in: line)?.others
         }
@@ -29,10 +32,12 @@ enum LogNumber: String, Hashable, Sendable, CaseIterable {
 
     /// How SGLang writes the value of --mem-fraction-static.
     static let fractionName = "mem_fraction_static="
+    static let freeName = "Load weight begin. avail mem="
 
     private static func number(after text: String, in line: String) -> Double? {
         line.firstRange(of: text).flatMap { range in
-            Double(line[range.upperBound...].prefix { $0.isNumber || $0 == "." })
+            let digits = line[range.upperBound...].prefix { $0.isNumber || $0 == "." }
+            return Double(digits.hasSuffix(".") ? digits.dropLast() : digits)
         }
     }
 

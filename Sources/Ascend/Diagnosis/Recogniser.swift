@@ -23,8 +23,8 @@ public struct Recogniser: Hashable, Sendable {
     private var last: Head?
     /// The last prefix of torch_npu. It names the process and its device, and CANN's lines below it name only the process.
     private var named: LogPrefix?
-    /// The text `mem_fraction_static=0.9` of the engine's settings. It decides which remedy helps if memory runs out.
-    private var memoryFraction: String?
+    /// Texts from the start of the engine, such as `mem_fraction_static=0.9`. They decide which remedy helps if memory runs out.
+    private var numbers: [LogNumber: String] = [:]
 
     private struct Head: Hashable, Sendable {
         let prefix: LogPrefix?
@@ -44,7 +44,10 @@ public struct Recogniser: Hashable, Sendable {
         case .traceback:
             head = Head(prefix: line.prefix ?? head?.prefix, time: time)
             return
-        case .memoryFraction: noteMemoryFraction(line.text)
+        case .number(let number, let name):
+            // The first value counts, because a draft model is loaded after the weights have filled the die.
+            numbers[number] =
+                numbers[number] ?? number.value(in: line.readable).map { "\(name)\($0)" }
         case nil: break
         }
         guard let head else {
@@ -66,23 +69,15 @@ public struct Recogniser: Hashable, Sendable {
     }
 
     private enum Mark {
-        case traceback, memoryFraction
+        case traceback
+        case number(LogNumber, name: String)
     }
 
     private static let marks = PatternSet<Mark>([
         "Traceback (most recent call last):": .traceback,
-        LogNumber.fractionName: .memoryFraction,
+        LogNumber.fractionName: .number(.memoryFraction, name: LogNumber.fractionName),
+        LogNumber.freeName: .number(.freeAtStart, name: LogNumber.freeName),
     ])
-
-    private mutating func noteMemoryFraction(_ text: [UInt8]) {
-        let name = Array(LogNumber.fractionName.utf8)
-        guard let start = text.indices.first(where: { text[$0...].starts(with: name) }) else {
-            return
-        }
-        let value = text[(start + name.count)...].prefix { $0.isDigit || $0 == UInt8(ascii: ".") }
-        guard !value.isEmpty else { return }
-        memoryFraction = LogNumber.fractionName + String(decoding: value.prefix(8), as: UTF8.self)
-    }
 
     // MARK: - The process that wrote a line
 
@@ -129,6 +124,7 @@ public struct Recogniser: Hashable, Sendable {
     private mutating func note(
         _ kind: FailureKind, _ line: LogLine, _ prefix: LogPrefix?, _ time: TimeSpan
     ) {
+        guard kind.role != .noise else { return }
         // HCCL reports one failure in about a dozen lines. The first line and the lines that blame a rank are enough.
         if kind.role == .consequence { consequences += 1 }
         let accused = accused(by: line.text)
@@ -139,11 +135,10 @@ public struct Recogniser: Hashable, Sendable {
         }
         guard !isTold else { return }
         var text = line.readable
-        if let memoryFraction, kind.variants.contains(where: { $0.number == .memoryFraction }),
-            LogNumber.memoryFraction.value(in: text) == nil
-        {
-            text = "\(text.shortened(to: LogFinding.lineLimit - 40)) (\(memoryFraction))"
-        }
+        let start = text.shortened(to: LogFinding.lineLimit - 80)
+        let missing = kind.variants.map(\.number).uniqued.filter { $0.value(in: start) == nil }
+        let context = missing.compactMap { numbers[$0] }.joined(separator: ", ")
+        if !context.isEmpty { text = "\(start) (\(context))" }
         findings.append(
             LogFinding(
                 kind: kind.id, line: text, time: time, worldRank: worldRank,

@@ -11,6 +11,7 @@
 #               witness      another rank does not answer; its log says why
 #               wrapper      the line says only that something failed; the reason is in the lines around it
 #               consequence  the line only follows from an earlier failure
+#               noise        healthy engines log the line too; it is ignored
 #   survives  true if engines also log the line and continue to run. It then explains an end only shortly before it.
 #   alive     true if the line explains why an engine that runs does not answer requests
 #   meaning   what is wrong, without a full stop
@@ -24,6 +25,31 @@
 #
 # Sources: hcomm = error codes of HCCL, CANN = return codes of aclError, FAQ = SGLang's questions about Ascend NPUs,
 # va = vllm-project/vllm-ascend, sg = sgl-project/sglang, gs = gpustack/gpustack.
+
+# ---------------------------------------------------------------- noise
+
+optional-import:
+  title: SGLang skips a module that it cannot import
+  role: noise
+  meaning: SGLang tries to import the code of all models at its start, and continues without those that fail
+  remedy: nothing, unless the line names the model that you serve
+  finds: |
+    Ignore import error when loading
+  samples: |
+    [2026-05-06 07:08:09] Ignore import error when loading sglang.srt.models.x: libcuda.so.1: cannot open shared object file
+  source: SGLang
+
+client-gone:
+  title: a client gave up its request
+  role: noise
+  meaning: the client closed its connection, so the engine aborted the request
+  remedy: nothing, unless clients wait too long for their answers
+  finds: |
+    Aborted by AbortReq
+    Request is disconnected from the client side
+  samples: |
+    [2026-05-06 07:08:09 TP0] KVTransferError(bootstrap_room=7): Aborted by AbortReq.
+  source: SGLang
 
 # ---------------------------------------------------------------- containers and hosts
 
@@ -504,6 +530,18 @@ buffer-too-small:
 
 # ---------------------------------------------------------------- memory of the NPU
 
+memory-unbalanced:
+  title: another process holds memory of some dies
+  role: cause
+  survives: true
+  meaning: before the load, some dies of the group have much less free memory than the others
+  remedy: find the process on every node (`glm-agent doctor`, npu-smi info) and end it
+  finds: |
+    The memory capacity is unbalanced
+  samples: |
+    RuntimeError: The memory capacity is unbalanced.
+  source: SGLang
+
 weights-memory:
   title: --mem-fraction-static leaves no memory for the KV cache
   role: cause
@@ -515,15 +553,21 @@ weights-memory:
     process holds the memory, so end that process. If the fraction is already about 0.9, spread the model over more dies
   finds: |
     Not enough memory. Please try to increase
+    Loaded weights leave no GPU memory
   samples: |
     RuntimeError: Not enough memory. Please try to increase --mem-fraction-static.
+    ValueError: Loaded weights leave no GPU memory for the KV cache
   source: gs#3831, sgl-project/sglang-omni#292 (confirmed), FAQ
   variants:
+    - when: free at start = 0-25
+      title: another process holds most of the memory of the die
+      meaning: little memory was free even before the weights were loaded, so none is left for the KV cache
+      remedy: find the other process (`glm-agent doctor`, npu-smi info) and end it
     - when: memory fraction = 0-0.85
       title: --mem-fraction-static is too small
       meaning: >-
         the weights use all the memory that this fraction allows, so no memory is left for the KV cache
-      remedy: raise --mem-fraction-static, for example to 0.85
+      remedy: raise --mem-fraction-static, at most to about 0.9
     - when: memory fraction = 0.85-1
       title: the weights do not fit into the free memory of the die
       meaning: >-
@@ -601,6 +645,26 @@ memory-error:
     rtStreamSynchronize failed, ret=507054
   source: CANN (documented)
 
+peer-memory-error:
+  title: the memory of another die may have a hardware error
+  role: witness
+  meaning: this die could not use the memory of a peer
+  remedy: look for 507053 or 507054 on the other ranks, and check their dies with npu-smi info -t ecc
+  codes: 507055
+  samples: |
+    rtStreamSynchronize failed, ret=507055
+  source: CANN (documented)
+
+link-error:
+  title: the link between two dies broke
+  role: witness
+  meaning: the link has a fault, or the rank at its other end has failed
+  remedy: start the group again. If the error returns and no rank failed earlier, check the link (`glm-agent doctor`)
+  codes: 507056
+  samples: |
+    rtStreamSynchronize failed, ret=507056
+  source: CANN (documented)
+
 remote-error:
   title: a device of another rank failed
   role: witness
@@ -609,12 +673,11 @@ remote-error:
   remedy: >-
     look for the rank whose log has `aicore error` or `aivector error`, mostly earlier and on another node. This traceback
     says nothing about the reason
-  codes: 507055 507056 507057
+  codes: 507057
   finds: |
     SUSPECT REMOTE ERROR
   samples: |
     RuntimeError: SUSPECT REMOTE ERROR, error code is 507057
-    rtStreamSynchronize failed, ret=507056
   source: CANN (documented); va#10829, va#12461, va#9938
 
 allocator-kernel:
@@ -757,7 +820,6 @@ die-lost:
   remedy: run npu-smi info; see which process uses the die (`glm-agent doctor`)
   codes: 207004 507033
   finds: |
-    drvErr=
     device open failed
   samples: |
     RuntimeError: NPU function error: aclrtSetDevice, error code is 507033
@@ -791,15 +853,35 @@ copy-error:
   title: a copy by the die failed
   role: wrapper
   meaning: >-
-    the DMA engine or an internal task of the die reported an error, without a reason. Often memory ran out, or another
+    the DMA engine of the die reported an error, without a reason. Often memory ran out, or another
     process used the die
   remedy: >-
     look for 207001 in the lines around it, and see which processes use the die (`glm-agent doctor`). If there is neither,
     set PYTORCH_NPU_ALLOC_CONF=expandable_segments:False
-  codes: 507001 507013 507049
+  codes: 507013
   samples: |
     rtMemcpy failed, ret=507013
-  source: CANN (documented); va#116 (confirmed); va#1993, Ascend/pytorch#166
+  source: CANN (documented); va#116 (confirmed); va#1993
+
+task-scheduler:
+  title: an internal error of the task scheduler of the die
+  role: wrapper
+  meaning: the runtime does not say which task failed
+  remedy: read the lines around it. If they name SDMA, set PYTORCH_NPU_ALLOC_CONF=expandable_segments:False
+  codes: 507001
+  samples: |
+    rtStreamSynchronize failed, ret=507001
+  source: CANN (documented), va#116 (confirmed)
+
+task-exception:
+  title: an internal task of the die raised an exception
+  role: wrapper
+  meaning: the runtime gives no reason. In one report, another process used the same die
+  remedy: read the lines around it, and see which processes use the die (`glm-agent doctor`)
+  codes: 507049
+  samples: |
+    rtStreamSynchronize failed, ret=507049
+  source: CANN (documented), Ascend/pytorch#166
 
 driver-error:
   title: an internal error of the NPU driver
@@ -807,6 +889,8 @@ driver-error:
   meaning: the driver does not say what failed
   remedy: read the line before it, which names the failed call, for example halDeviceEnableP2P
   codes: 507899
+  finds: |
+    drvErr=
   samples: |
     RuntimeError: NPU function error: aclrtSetDevice, error code is 507899
   source: CANN (documented), modelscope/ms-swift#9135
@@ -1156,7 +1240,7 @@ warmup:
 
 graph-failed:
   title: the execution of a graph failed on the die
-  role: consequence
+  role: wrapper
   meaning: >-
     the runtime only says that a graph (CANN calls it a model) did not run to its end. This is not a timeout. Either a kernel
     of the graph failed, or another rank has ended
@@ -1183,9 +1267,19 @@ capture-lost:
   role: consequence
   meaning: another operation failed while the graph was captured
   remedy: look for the operation that failed before
-  codes: 507903 107002
+  codes: 507903
   samples: |
     RuntimeError: NPU function error: capture end, error code is 507903
+  source: CANN (documented)
+
+no-context:
+  title: a thread has no context on the die
+  role: consequence
+  meaning: the die was not opened for this thread, mostly because an earlier call failed
+  remedy: look for the error before it
+  codes: 107002
+  samples: |
+    rtStreamSynchronize failed, ret=107002
   source: CANN (documented)
 
 peer-closed:
@@ -1334,7 +1428,9 @@ ended:
       title: the process ended by itself
       meaning: >-
         the process had an error that glm-agent cannot explain; the last lines of its log usually name it
-      remedy: read the end of its log (`glm-agent logs`)
+      remedy: >-
+        read the end of its log (`glm-agent logs`). If it has no traceback and the engine runs in a container, check that
+        numactl may bind to the NUMA node there
 
 not-started:
   title: the engine could not be started
@@ -1343,6 +1439,15 @@ not-started:
   remedy: >-
     correct what the line names (run `glm-agent check` on that node). Then run `glm-agent restart GROUP`
   source: glm-agent
+
+not-serving:
+  title: the group passes its health checks, but serves no request
+  role: unknown
+  meaning: a part of the engine hangs, or the KV cache does not get from the prefill group to the decode group
+  remedy: >-
+    nothing, if the restart has helped. Otherwise read the logs of the named groups (`glm-agent logs`), and check the fabric
+    and the bootstrap port (`glm-agent doctor`)
+  source: glm-agent; sg#6624, sg#19900
 
 scheduler-lost:
   title: a scheduler ended, and the engine's main process did not

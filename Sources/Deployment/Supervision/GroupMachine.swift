@@ -166,7 +166,15 @@ public struct GroupMachine: Hashable, Sendable {
         let since = servingSince ?? now
         servingSince = since
         let held = view.launchDiffers ? view.heldBack : nil
-        var decision = GroupDecision(.ready, why: held.map { "its change waits: \($0)" } ?? "")
+        var notes = held.map { ["its change waits: \($0)"] } ?? []
+        switch view.canary {
+        case .failure(let why):
+            return end(
+                view, EndCause(.failure, why: why, node: view.ranks.first?.node, rank: .master))
+        case .note(let note): notes.append(note)
+        case nil: break
+        }
+        var decision = GroupDecision(.ready, why: notes.joined(separator: "; "))
         decision.serves = true
         if let master = view.ranks.first, let why = master.report?.why, !why.isEmpty {
             // If rank 0 does not answer, another rank may be the cause.

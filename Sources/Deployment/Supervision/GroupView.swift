@@ -37,6 +37,8 @@ public struct GroupView: Hashable, Sendable {
     public var forgotten: String?
     /// Which node will take the rank of a lost node, and when. Nil if unknown.
     public var takeover: String?
+    /// What the test requests say about the running generation. Nil if none has failed.
+    public var canary: Canary.Finding?
     /// The ranks in order, as launched if the group runs, else as planned.
     public var ranks: [RankView]
     /// Shards of any generation of the group that still run: `prefill-0.g2.r1 on node-2`.

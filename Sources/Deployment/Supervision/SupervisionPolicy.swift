@@ -14,6 +14,8 @@ public struct SupervisionPolicy: Hashable, Sendable {
     public var probeLimit: Duration = .seconds(25)
     /// How long liveness probes may fail without interruption.
     public var unresponsiveAfter: Duration = .seconds(60)
+    /// How often to send a test request through groups that serve no user. Nil turns this off.
+    public var canaryInterval: Duration? = .seconds(60)
     /// How long a shard may take from its start until it serves.
     public var loadLimit: Duration = .seconds(45 * 60)
     /// How long loading may make no progress on any rank of the group, after it made some.

@@ -380,6 +380,7 @@ public struct ClusterSimulation {
             afterAnswer(.shard(shard, .probed(answer(of: shard))), index)
         case .callRouter(let router, _, let call): callRouter(router, call, on: index)
         case .forget(let shard): hosts[index].ended.removeAll { $0 == shard }
+        case .callCanary: break  // Simulated engines have no requests.
         case .probeMaster(let group, _): probeMaster(group, from: index)
         case .consultLogs(let shard):
             count("logs consulted")

@@ -57,6 +57,7 @@ struct Controller: NodePart, Sendable {
     var amendments: [GroupName: Amendment] = [:]
     var machines: [GroupName: GroupMachine] = [:]
     var conditions: [GroupName: GroupSummary] = [:]
+    var canary = Canary()
     /// The results of the examinations before the next launch of each group.
     var gates: [GroupName: LaunchGate] = [:]
     /// The nodes that cannot run a rank, according to their last examinations.
@@ -109,6 +110,7 @@ struct Controller: NodePart, Sendable {
         switch input {
         case .masterProbed(let group, let result):
             machines[group]?.masterProbed(result, at: view.now)
+        case .canaryAnswered(let answer): canaryAnswered(answer)
         case .groupExamined(let group, let round, let findings):
             groupExamined(group, round: round, findings)
         default: break
@@ -121,6 +123,7 @@ struct Controller: NodePart, Sendable {
             reconcileDeployment()
             reconcilePlan()
             reconcileGroups()
+            reconcileCanary()
             showView()
             basis = Basis(self)
         }
@@ -155,6 +158,7 @@ struct Controller: NodePart, Sendable {
         let findings: [NodeID: NodeLogFindings]
         let machines: [GroupName: GroupMachine]
         let gates: [GroupName: LaunchGate]
+        let canaryFindings: [CanaryEngine: Canary.Finding]
         let underway: Set<Subject>
 
         init(_ controller: Controller) {
@@ -167,6 +171,7 @@ struct Controller: NodePart, Sendable {
             findings = controller.findings
             machines = controller.machines
             gates = controller.gates
+            canaryFindings = controller.canary.findings
             underway = controller.underway
         }
     }

@@ -9,7 +9,7 @@ import WireProtocol
 
 extension Controller {
     /// The log findings of all ranks of a group's newest generation. Their times are converted to this node's clock.
-    private func rankFindings(_ record: GroupRecord) -> [RankFinding] {
+    func rankFindings(_ record: GroupRecord) -> [RankFinding] {
         guard let group = record.launched else { return [] }
         return group.ranks.enumerated().flatMap { index, planned -> [RankFinding] in
             let shard = ShardID(
@@ -80,6 +80,7 @@ extension Controller {
         guard !underway.contains(.group(record.name)), record.phase != .running,
             let failure = record.lastFailure,
             failure.generation == record.generation,
+            failure.cause.diagnosis?.kind != FailureKind.notServing.id,
             members.allSatisfy({ findings[$0.node] != nil }),
             let found = diagnosis(of: record), found.says(moreThan: failure.cause.diagnosis)
         else {

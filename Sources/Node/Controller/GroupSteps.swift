@@ -64,7 +64,8 @@ extension Controller {
                 group, record.generation.next, why: why, stoppedAt: stoppedAt(record))
         case .end(var cause, let isTerminal):
             if !cause.leavesEngineSound {
-                cause.diagnosis = diagnosis(of: record) ?? lossDiagnosis(cause)
+                cause.diagnosis =
+                    canaryDiagnosis(cause, record) ?? diagnosis(of: record) ?? lossDiagnosis(cause)
                 cause = blamed(cause, record)
             }
             return .end(
@@ -138,6 +139,7 @@ extension Controller {
             obstacle: obstacle(to: group), ranks: rankViews(of: group, record),
             leftovers: leftovers(of: name, record))
         view.takeover = takeover
+        view.canary = canaryFinding(of: record)
         return view
     }
 

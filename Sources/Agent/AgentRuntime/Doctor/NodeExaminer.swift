@@ -222,20 +222,17 @@ public final class NodeExaminer {
         join.then { completion(answer) }
     }
 
-    /// Pings in batches, with as many parallel pings as the tool allows. When the time is over, the rest is skipped, as
-    /// a late answer would be useless.
+    /// Pings one target after the other. When the time is over, the rest is skipped, as a late answer would be useless.
     private func ping(
         _ targets: ArraySlice<PingTarget>, from own: ConfiguredNode, until deadline: Instant,
         completion: @escaping ([FabricProbe]) -> Void
     ) {
-        let batch = targets.prefix(FabricTool.width)
-        guard !batch.isEmpty, loop.now < deadline else { return loop.soon { completion([]) } }
-        batch.gather { target, done in
-            collector.fabric.ping(from: DieID(target.die), to: target.address, completion: done)
-        } then: { [self] (facts: [Fact<FabricPing>]) in
-            let probes = zip(batch, facts).map { FabricProbe(from: own.node, $0, $1) }
-            ping(targets.dropFirst(batch.count), from: own, until: deadline) {
-                completion(probes + $0)
+        guard let target = targets.first, loop.now < deadline else {
+            return loop.soon { completion([]) }
+        }
+        collector.fabric.ping(from: DieID(target.die), to: target.address) { [self] fact in
+            ping(targets.dropFirst(), from: own, until: deadline) {
+                completion([FabricProbe(from: own.node, target, fact)] + $0)
             }
         }
     }

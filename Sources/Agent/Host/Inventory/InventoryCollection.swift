@@ -8,7 +8,7 @@ import EventLoop
 
 /// The answers that the tools have given so far.
 final class InventoryCollection {
-    private let npu: NPUTool
+    private let npu: VendorTool
     private let fabric: FabricTool
     private let request: InventoryRequest
     private let join: Join
@@ -24,7 +24,7 @@ final class InventoryCollection {
     private static let advicePatience = Duration.seconds(15)
 
     /// Starts all calls. `join` ends with the last answer.
-    init(npu: NPUTool, fabric: FabricTool, _ request: InventoryRequest, _ join: Join) {
+    init(npu: VendorTool, fabric: FabricTool, _ request: InventoryRequest, _ join: Join) {
         self.npu = npu
         self.fabric = fabric
         self.request = request
@@ -75,8 +75,9 @@ final class InventoryCollection {
         }
         guard request.scope == .whole else { return }
         ask(["-t", "ecc"] + chip, maxAge: nil, NPUOutput.ecc) { self.dies[index].ecc = $0 }
-        askFabric(index, "-link", HCCNOutput.link, \.link)
-        askFabric(index, "-net_health", HCCNOutput.netHealth, \.netHealth)
+        askFabric(index, "-link", HCCNOutput.link, \.link, patience: Self.advicePatience)
+        askFabric(
+            index, "-net_health", HCCNOutput.netHealth, \.netHealth, patience: Self.advicePatience)
     }
 
     /// Runs `npu-smi info`. A question without `maxAge` is optional.
@@ -84,7 +85,7 @@ final class InventoryCollection {
         _ options: [String], maxAge: Duration?, _ parse: @escaping Parser<Value>,
         then store: @escaping (Fact<Value>) -> Void
     ) {
-        let line = (["npu-smi", "info"] + options).joined(separator: " ")
+        let line = npu.line(["info"] + options)
         npu.ask(
             ["info"] + options, maxAge: maxAge ?? Self.adviceMaxAge,
             patience: maxAge == nil ? Self.advicePatience : nil,
@@ -93,10 +94,10 @@ final class InventoryCollection {
 
     private func askFabric<Value>(
         _ index: Int, _ subject: String, _ parse: @escaping Parser<Value>,
-        _ field: WritableKeyPath<DieFabric, Fact<Value>>
+        _ field: WritableKeyPath<DieFabric, Fact<Value>>, patience: Duration = FabricTool.patience
     ) {
         fabric.ask(
-            dies[index].id, [subject, "-g"], parse: parse,
+            dies[index].id, [subject, "-g"], patience: patience, parse: parse,
             completion: join.awaiting { self.dies[index].fabric[keyPath: field] = $0 })
     }
 }

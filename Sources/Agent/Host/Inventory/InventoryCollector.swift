@@ -42,7 +42,7 @@ public struct InventoryRequest: Hashable, Sendable {
 
 /// Collects inventories of one node. An agent has only one collector, as npu-smi allows only one caller.
 public final class InventoryCollector {
-    private let npu: NPUTool
+    private let npu: VendorTool
     /// For pings over the HCCS fabric.
     public let fabric: FabricTool
     /// The environment from which engines start.
@@ -57,7 +57,7 @@ public final class InventoryCollector {
         toolLimit: Duration = .seconds(20)
     ) {
         runner = CommandRunner(loop, root: root, environment: environment)
-        npu = NPUTool(runner, limit: toolLimit)
+        npu = VendorTool(.npuSMI, runner, limit: toolLimit)
         fabric = FabricTool(runner)
         engines = AscendEnvironment(runner)
         queue = FileQueue(loop)

@@ -17,6 +17,8 @@ public struct ToolComplaint: Error, Hashable, Sendable, CustomStringConvertible 
         case notPermitted = "not-permitted"
         /// Nothing is configured. This is normal for the RoCE port of a node that uses only HCCS.
         case notPreset = "not-preset"
+        /// Another process runs the tool.
+        case busy
         case other
 
         /// An agent of another version may know more kinds.
@@ -48,6 +50,7 @@ public struct ToolComplaint: Error, Hashable, Sendable, CustomStringConvertible 
 
     private static func kind(of line: String) -> Kind? {
         let signs: [(String, Kind)] = [
+            ("is busy", .busy), ("cannot open shared object", .notFound),
             ("-8020", .deviceUsed), ("because the device is used", .deviceUsed),
             ("-8005", .notInitialized), ("invalid card id", .noSuchCard),
             ("invalid npu id", .noSuchCard), ("error parameter of -i", .noSuchCard),
@@ -72,11 +75,13 @@ extension ToolComplaint.Kind {
             "stop the container that has the NPUs, or run the agent on the host or privileged"
         case .deviceUsed: "stop the container that has the device"
         case .noSuchCard: "look for the card with lspci; if it is gone, the server needs service"
-        case .notFound: "install the complete driver package, and compare with a working node"
+        case .notFound:
+            "install the complete driver package; in a container, mount the driver directory of the host"
         case .notSupported:
             "nothing, if this is not an A3; otherwise upgrade the driver and firmware"
         case .notPermitted: "run the agent as root"
         case .notPreset: "nothing, if HCCS is the only fabric"
+        case .busy: "this is no fault of the die: another program uses the tool, so ask again later"
         case .other: "read this line and dmesg"
         }
     }

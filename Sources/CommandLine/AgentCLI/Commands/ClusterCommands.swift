@@ -41,11 +41,6 @@ func showPlan(_ invocation: Invocation) throws -> ExitCode {
     return invocation.show(plan) { PlanView(plan: plan, screen: $0).text }
 }
 
-func showWhy(_ invocation: Invocation) throws -> ExitCode {
-    let answer = try invocation.control.why(invocation.subject)
-    return invocation.show(answer) { WhyView(answer: answer, screen: $0).text }
-}
-
 // MARK: - Orders
 
 func restartGroup(_ invocation: Invocation) throws -> ExitCode {

@@ -86,12 +86,11 @@ extension CommandSpec {
     static let why = CommandSpec(
         name: "why", run: showWhy, summary: "show why a group failed or waits, and what to do",
         discussion: """
-            This command shows what the group waits for, and why its last generation ended. It names the
-            rank, the node and the die that failed first, according to the logs of all ranks. It shows the
-            time, the log line, the usual cause and the remedy. Then it shows what the other ranks
-            reported. A failure that only followed from another one is marked as a consequence.
+            This command answers in three lines: what failed first and where, why, and what to do. It uses
+            the logs of all ranks. A group that has not failed shows what it waits for. The file of --bundle
+            has the evidence, the status, the events, the profile, and the end of the log of each rank.
             """,
-        options: [.socket, .json],
+        options: [.socket, .json, .evidence, .bundle, .bundleFile],
         positionals: [
             PositionalSpec("GROUP", completion: .group, "the group, as status names it; or router")
         ],

@@ -42,7 +42,7 @@ private func explain(_ text: String, _ invocation: Invocation) throws -> ExitCod
 
 extension FailureKind {
     fileprivate var advice: [String] {
-        [role.advice, "It usually means: \(meaning).", "What to do: \(remedy)."].compactMap { $0 }
+        [role.advice, "Why: \(meaning).", "What to do: \(remedy)."].compactMap { $0 }
     }
 }
 
@@ -50,7 +50,7 @@ extension FailureKind.Role {
     /// Where to look if a line with this role is all that is known.
     fileprivate var advice: String? {
         switch self {
-        case .cause: nil
+        case .cause, .noise: nil
         case .unknown: "This does not say why: the lines before it may."
         case .witness: "The reason is probably on another rank: read its log too."
         case .wrapper:

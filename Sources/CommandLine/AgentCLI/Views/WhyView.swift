@@ -1,5 +1,5 @@
-// The text output of `glm-agent why GROUP`: the current state of the group, why its last generation ended, what that
-// means, what to do, and what the other ranks logged.
+// The text output of `glm-agent why GROUP`. A failure takes three lines: what failed first and where, why, and what to
+// do. The evidence follows on request: the state of the group, the log lines, and what the other ranks logged.
 
 import Base
 import ClusterState
@@ -11,9 +11,55 @@ import Node
 struct WhyView {
     let answer: WhyAnswer
     var screen = Screen()
+    var showsEvidence = false
 
     var text: String {
-        (state + ranks + restart + failure + others).text
+        guard isPresent, let failure = answer.lastFailure else {
+            let never =
+                answer.lastFailure == nil
+                ? ["", "No generation of it has failed, as far as is remembered."] : []
+            return (state + ranks + restart + never).text
+        }
+        if showsEvidence {
+            return paragraphs(
+                summary(of: failure), state + ranks + restart, evidence(of: failure) + others)
+        }
+        // A problem of the next generation is as urgent as the failure.
+        let hasNewProblem =
+            answer.state == "waiting"
+            || (answer.state == "ready" && !(answer.why.isEmpty && ranks.isEmpty))
+        return paragraphs(summary(of: failure), hasNewProblem ? state + ranks : [])
+    }
+
+    private func summary(of failure: ClusterStatus.Failure) -> [String] {
+        let head =
+            "\(answer.group) is \(answer.state). Generation \(failure.generation) ended \(screen.age(of: failure.time)) ago."
+        guard let told = failure.diagnosis else {
+            return [
+                "\(head) What failed first: \(failure.why.printable)", "Why: no log names a cause.",
+                "What to do: run `glm-agent doctor`, and read the logs (`glm-agent logs`).\(nextStep)",
+            ]
+        }
+        // If the table has no cause for a line, the line itself is the best information.
+        let needsLine =
+            [.unknown, .wrapper].contains(told.role) || FailureKind.seenByAgents.contains(told.kind)
+            || told.kind == FailureKind.notStarted.id
+        let rivals = told.rivals.map { " or rank \($0)" }.joined()
+        return [
+            "\(head) What failed first: \(place(told))\(rivals): \(screen.styled(told.title, .bad)) (\(told.kind))",
+            "Why: \(told.meaning)." + (needsLine ? " Seen: \(told.line.printable)" : ""),
+            "What to do: \(told.remedy).\(nextStep)",
+        ]
+    }
+
+    private var nextStep: String {
+        let launch = screen.text(ofLaunch: answer.nextLaunch).map {
+            " The group is launched again \($0)."
+        }
+        let next =
+            answer.state == "failed"
+            ? " The group waits for `glm-agent restart \(answer.group)`." : launch
+        return next.shown + (showsEvidence ? "" : " Add -v to see the log lines.")
     }
 
     private var state: [String] {
@@ -32,34 +78,21 @@ struct WhyView {
         answer.ranks.map { "Rank \($0.rank) on \($0.node) is \($0.state): \($0.why.printable)" }
     }
 
-    /// The last restart, unless a failure of the group caused it. Failures are shown below.
+    /// The last restart, unless a failure of the group caused it.
     private var restart: [String] {
         guard answer.state != "stopped" else { return [] }
         return screen.text(of: answer.lastRestart, after: answer.lastFailure)
             .map { ["", $0] } ?? []
     }
 
-    private var failure: [String] {
-        guard let failure = answer.lastFailure else {
-            return ["", "No generation of it has failed, as far as is remembered."]
-        }
-        guard isPresent else { return [] }
-        let head =
-            "Generation \(failure.generation) ended \(screen.age(of: failure.time)) ago: "
-            + failure.why.printable
-        guard let told = failure.diagnosis else {
-            return ["", head, "No log says more."] + lastLines(of: failure)
-        }
+    private func evidence(of failure: ClusterStatus.Failure) -> [String] {
+        let head = "The end of generation \(failure.generation): \(failure.why.printable)"
+        guard let told = failure.diagnosis else { return [head] + lastLines(of: failure) }
         // If no log line explains the end, the last lines of the log are the best information.
         let isUnexplained =
             told.kind == FailureKind.ended.id && told.rank.value == failure.rank
         let line = told.line == failure.why ? [] : [quoted(told.line)]
-        return [
-            "", head,
-            "What failed first: \(place(told)): \(screen.styled(told.title, .bad)) (\(told.kind))",
-        ]
-            + line + doubts(told) + (isUnexplained ? lastLines(of: failure) : [])
-            + ["It usually means: \(told.meaning).", "What to do: \(told.remedy)."]
+        return [head] + line + doubts(told) + (isUnexplained ? lastLines(of: failure) : [])
     }
 
     /// Whether the last failure explains the current state of the group, or its last restart if it serves. A failure is
@@ -103,7 +136,7 @@ struct WhyView {
 
     private var others: [String] {
         let others = answer.lastFailure?.diagnosis?.others ?? []
-        guard isPresent, !others.isEmpty else { return [] }
+        guard !others.isEmpty else { return [] }
         var table = Table("RANK#", "NODE", "AFTER#", "WHAT")
         for other in others {
             table.add(

@@ -139,6 +139,11 @@ extension Checker {
     private mutating func checkDies(_ node: NodeID, _ found: NodeExamination) {
         let inventory = found.inventory
         guard let dies = inventory.dies.value else {
+            if inventory.deviceFiles.isEmpty, inventory.pciFunctions.value?.isEmpty == false {
+                report(
+                    .warning, node, "the bus shows NPUs, but they have no device files",
+                    remedy: Self.deviceFileRemedy)
+            }
             return reportUnlisted(node, inventory)
         }
         checkCount(node, inventory, dies)
@@ -187,6 +192,10 @@ extension Checker {
         }
     }
 
+    private static let deviceFileRemedy =
+        "in a container, add the missing device files with --device: /dev/davinci*, /dev/devmm_svm and "
+        + "/dev/hisi_hdc. On a host, look in dmesg for the reason why the driver did not make them"
+
     private static let dieRemedy =
         "look up the codes in the Health Management Fault Definition for this driver "
         + "(support.huawei.com). A working die may keep reporting an old fault, so test the die, or "
@@ -202,12 +211,14 @@ extension Checker {
         let listed = Set(dies.map(\.id))
         let missing = (0..<expected).map { DieID($0) }.filter { !listed.contains($0) }
         for die in missing {
+            let isHidden = functions == expected && !inventory.deviceFiles.contains(die)
             report(
                 .error, node, die: die,
                 "npu-smi lists \(dies.count) dies instead of \(expected)",
-                remedy:
-                    "look for the card with lspci and in dmesg; if it fell off the bus, the server "
-                    + "needs service")
+                remedy: isHidden
+                    ? Self.deviceFileRemedy
+                    : "look for the card with lspci and in dmesg; if it fell off the bus, the server "
+                        + "needs service")
         }
     }
 }

@@ -69,8 +69,9 @@ extension Checker {
 
     /// The full text of the gap names the die. Without that name, equal findings of several dies become one.
     private mutating func reportUnknown(_ subject: String, _ node: NodeID, _ die: Die, _ gap: Gap) {
+        let tool = gap.subject.prefix { $0 != " " }
         report(
-            .unknown, node, die: die.id, "\(subject) is unknown: \(gap.detail)",
+            .unknown, node, die: die.id, "\(subject) is unknown: \(tool): \(gap.detail)",
             remedy: gap.complaint?.remedy ?? "")
     }
 

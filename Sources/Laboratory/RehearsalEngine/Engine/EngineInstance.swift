@@ -152,6 +152,9 @@ public final class EngineInstance {
         case .wedge:
             isWedged = true
             log("told to wedge: alive, but no forward pass completes")
+        case .hangRequests, .busy:
+            surface?.holdRequests(isBusy: fault == .busy)
+            return isStarting || surface != nil
         case .fail(let error, let delay): after(delay) { $0.fail(with: error) }
         case .leakChild: spawn(["leaked-child"])
         case .holdPort: spawn(["port-holder", arguments.host, String(arguments.port)])

@@ -17,6 +17,8 @@ final class EngineSurface {
     /// Called when the last open request has been answered.
     var onIdle: (() -> Void)?
     private var requestCount = 0
+    /// The requests that a fault holds back, by their numbers. Nil without such a fault.
+    private var held: [Int: GenerationReply]?
     private var arguments: EngineArguments { service.arguments }
 
     init(_ service: GenerationService) {
@@ -48,10 +50,41 @@ final class EngineSurface {
                 self?.openCount -= 1
                 if self?.openCount == 0 { self?.onIdle?() }
             }
-            service.serve(reply)
+            guard held != nil else { return service.serve(reply) }
+            held?[requestCount] = reply
+            reply.onEnd.append { [weak self, requestCount] in self?.held?[requestCount] = nil }
         } catch {
             responder.respond(.json(error.document, status: HTTPStatus(error.status)))
         }
+    }
+
+    /// From now on no request is answered. Health checks still pass.
+    func holdRequests(isBusy: Bool) {
+        held = held ?? [:]
+        guard isBusy else { return }
+        _ = service.inference.start(
+            ToySequence(prompt: "busy", tokenLimit: 1_000_000), requestID: "busy"
+        ) { _ in }
+    }
+
+    /// An open request that is not computed waits for the transfer of its cache.
+    private var loads: JSONValue {
+        let running = service.inference.runningCount
+        let heldCount = held?.count ?? 0
+        let queued = running > 0 ? heldCount : 0
+        let transfers = max(0, openCount - heldCount - running)
+        let expected = arguments.role == .decode ? transfers : 0
+        let rank: JSONValue = [
+            "dp_rank": 0, "num_running_reqs": running.json,
+            "num_waiting_reqs": (queued + expected).json,
+            "num_used_tokens": 0, "queues": ["waiting": queued.json],
+            "decode_moments": [service.inference.decodeSteps.json],
+            "disaggregation": [
+                "prefill_inflight_queue_reqs": (transfers - expected).json,
+                "decode_transfer_queue_reqs": expected.json,
+            ],
+        ]
+        return ["loads": [rank]]
     }
 
     private var unavailable: HTTPResponse { .text("", status: .serviceUnavailable) }
@@ -84,6 +117,7 @@ final class EngineSurface {
         case "/server_info", "/get_server_info": .json(serverInfo)
         case "/v1/models": .json(models)
         case "/flush_cache": .text("Cache flushed.\n")
+        case "/v1/loads": .json(loads)
         case "/get_load":
             .json([["dp_rank": 0, "num_reqs": openCount.json, "num_waiting_reqs": 0]])
         case "/metrics" where arguments.flags.has("--enable-metrics"):

@@ -13,6 +13,10 @@ enum Fault: Hashable, Sendable {
     case hangInLoad
     /// The engine continues to run but computes nothing.
     case wedge
+    /// The engine passes its health checks, and never gives a request to its scheduler.
+    case hangRequests
+    /// The engine computes a request without an end. All other requests wait in its queue.
+    case busy
     /// The engine leaves a child process that has its own session and ignores SIGTERM.
     case leakChild
     /// After this time, the engine logs an error with the original text of SGLang or HCCL and ends as they do.
@@ -24,7 +28,8 @@ enum Fault: Hashable, Sendable {
     init?(_ text: Substring) {
         let plain: [Substring: Fault] = [
             "crash-at-start": .crashAtStart, "hang-in-load": .hangInLoad, "wedge": .wedge,
-            "leak-child": .leakChild, "hold-port": .holdPort,
+            "leak-child": .leakChild, "hold-port": .holdPort, "hang-requests": .hangRequests,
+            "busy": .busy,
         ]
         let (name, value) = text.cut(at: ":")
         let (error, delay) = (value ?? "").cut(at: "+")

@@ -20,6 +20,8 @@ final class Inference {
     private var lastRun = 0
     /// The number of tokens generated since the start.
     private(set) var tokenCount = 0
+    /// The number of tokens after the first one of their sequence.
+    private(set) var decodeSteps = 0
 
     init(_ loop: Loop, _ fabric: ForwardFabric, tokenInterval: Duration) {
         self.loop = loop
@@ -69,6 +71,7 @@ final class Inference {
             runs[number] = run.sequence.isComplete ? nil : run
             guard isToken else { return }
             tokenCount += 1
+            if run.sequence.tokens.count > 1 { decodeSteps += 1 }
             run.onToken(run.sequence)
         }
     }

@@ -1,4 +1,4 @@
-// npu-smi of the pretend node. Two calls never run at the same time, whoever starts them and
+// The tools of the pretend node. Two calls never run at the same time, whoever starts them and
 // whatever fails.
 
 import Ascend
@@ -11,13 +11,14 @@ import Testing
 @testable import Host
 
 @Suite(.serialized, .timeLimit(.minutes(1)))
-struct NPUToolTests {
+struct VendorToolTests {
     private let patience = Duration.seconds(30)
 
     private func tool(
         _ loop: Loop, _ node: PretendNode, limit: Duration = .seconds(20)
-    ) -> NPUTool {
-        NPUTool(
+    ) -> VendorTool {
+        VendorTool(
+            .npuSMI,
             CommandRunner(
                 loop, root: HostRoot(node.directory), environment: node.environment),
             limit: limit)
@@ -33,6 +34,20 @@ struct NPUToolTests {
         loop.run()
         #expect(children.allSatisfy { $0.exit != nil })
         #expect(node.violations.count == 1)
+    }
+
+    @Test func `hccn_tool is asked about one die at a time, and once again if it is busy`() throws {
+        let node = try PretendNode(["hccn_busy": "2", "hccn_busy_once": "1"])
+        let loop = try Loop()
+        let fabric = FabricTool(
+            CommandRunner(loop, root: HostRoot(node.directory), environment: node.environment))
+        var pings: [Fact<FabricPing>] = []
+        for die in 0..<4 { fabric.ping(from: DieID(die), to: "192.0.2.1") { pings.append($0) } }
+        _ = loop.run(within: patience) { pings.count == 4 }
+        #expect(pings.map(\.value?.isSound) == [true, true, nil, true])
+        #expect(pings.compactMap(\.gap?.complaint) == [.busy])
+        #expect(node.calls.map { $0.split(separator: " ")[2] }.joined() == "011223")
+        #expect(node.violations.isEmpty)
     }
 
     @Test func `npu-smi calls of two agents on one host wait for each other`() throws {

@@ -1,5 +1,6 @@
-// Runs npu-smi, one call at a time. Its manual forbids concurrent use. So calls wait in a queue, and a lock excludes
-// the other processes of this host. Answers are cached for callers that accept older ones.
+// Runs npu-smi or hccn_tool, one call at a time. The manual of npu-smi forbids concurrent use, and hccn_tool answers
+// "busy". So calls wait in a queue, and a lock excludes the other agents of this host. Answers are cached for callers that
+// accept older ones.
 //
 // A call that hangs in the driver cannot be killed. As long as its process exists, no other call starts, and callers
 // get an error at once.
@@ -9,8 +10,25 @@ import Base
 import EventLoop
 import Glibc
 
-/// Runs npu-smi. An agent has one of these.
-public final class NPUTool {
+/// Runs one tool. An agent has one of these for each tool.
+public final class VendorTool {
+    public enum Program: String, Sendable {
+        case npuSMI = "npu-smi"
+        case hccnTool = "hccn_tool"
+
+        /// Where the driver installs the tool.
+        fileprivate var places: [String] {
+            ["bin", "sbin", "Ascend/driver/tools"].map { "/usr/local/\($0)/\(rawValue)" }
+        }
+
+        /// Whether the tool is installed. Does not run it.
+        public func isInstalled(on root: HostRoot) -> Bool {
+            let path = getenv("PATH").map { String(cString: $0) } ?? ""
+            return CommandRunner.find(rawValue, on: root, path: path, orAt: places) != nil
+        }
+    }
+
+    private let program: Program
     private let runner: CommandRunner
     private let limit: Duration
     private var waiting: [Question] = []
@@ -24,14 +42,16 @@ public final class NPUTool {
     private var othersSince: Instant?
     private var timer: LoopTimer?
     private var graceTimer: LoopTimer?
+    /// Runs while the queue waits after the answer "busy".
+    private var busyTimer: LoopTimer?
 
     private struct Question {
         let arguments: [String]
         /// When an optional question is dropped; nil for a required one.
         var deadline: Instant?
+        let patience: Duration
         var completions: [(Result<String, Gap>) -> Void]
-
-        var line: String { "npu-smi " + arguments.joined(separator: " ") }
+        var isRepeated = false
 
         func answer(_ result: Result<String, Gap>) {
             for completion in completions { completion(result) }
@@ -39,17 +59,18 @@ public final class NPUTool {
     }
 
     /// `limit` is the timeout of one call.
-    init(_ runner: CommandRunner, limit: Duration = .seconds(20)) {
+    init(_ program: Program, _ runner: CommandRunner, limit: Duration) {
+        self.program = program
         self.runner = runner
         self.limit = limit
     }
 
-    /// Runs npu-smi, or returns a cached answer.
+    /// Runs the tool, or returns a cached answer.
     /// - Parameters:
-    ///   - arguments: the arguments after `npu-smi`.
+    ///   - arguments: the arguments after the name of the tool.
     ///   - maxAge: the largest age of a cached answer; zero always runs the tool.
     ///   - patience: nil for a required question. Otherwise the question waits until no required one is left, and is
-    ///     dropped after this time.
+    ///     dropped after this time. The question with the most patience comes first.
     ///   - completion: called with the output, which may be an error message, after this call has returned.
     func ask(
         _ arguments: [String], maxAge: Duration = .zero, patience: Duration? = nil,
@@ -65,34 +86,29 @@ public final class NPUTool {
             waiting.append(
                 Question(
                     arguments: arguments, deadline: patience.map { now + $0 },
+                    patience: patience ?? .zero,
                     completions: [completion]))
             runner.loop.soon { [weak self] in self?.startNext() }
         }
     }
 
-    /// The lock file of this host.
-    static let lockPath = "/run/lock/glm-agent.npu-smi"
-
-    private static let places = ["/usr/local/bin/npu-smi", "/usr/local/sbin/npu-smi"]
-
-    /// Whether npu-smi is installed. Does not run it.
-    public static func isInstalled(on root: HostRoot) -> Bool {
-        let path = getenv("PATH").map { String(cString: $0) } ?? ""
-        return CommandRunner.find("npu-smi", on: root, path: path, orAt: places) != nil
+    /// The command line of a call, for messages.
+    func line(_ arguments: [String]) -> String {
+        ([program.rawValue] + arguments).joined(separator: " ")
     }
 
     private func startNext() {
-        guard asked == nil, !waiting.isEmpty else { return }
+        guard asked == nil, busyTimer == nil, !waiting.isEmpty else { return }
         giveUpLate()
         guard !waiting.isEmpty else { return }
         if let hanging {
             return failAll(
                 .timedOut, "\"\(hanging)\" hangs in the driver and cannot be stopped; see dmesg")
         }
-        guard let executable = runner.find("npu-smi", orAt: Self.places) else {
+        guard let executable = runner.find(program.rawValue, orAt: program.places) else {
             return failAll(.notInstalled, "not on PATH, and not in the directory of the driver")
         }
-        switch HostLock.attempt(runner.root.path(Self.lockPath)) {
+        switch HostLock.attempt(runner.root.path("/run/lock/glm-agent.\(program.rawValue)")) {
         case .taken(let lock): start(executable, lock)
         case .impossible: start(executable, nil)
         case .busy: waitForOthers()
@@ -101,7 +117,9 @@ public final class NPUTool {
 
     private func start(_ executable: String, _ lock: HostLock?) {
         othersSince = nil
-        let question = waiting.remove(at: waiting.firstIndex { $0.deadline == nil } ?? 0)
+        let optional = waiting.indices.min { waiting[$0].patience > waiting[$1].patience }
+        let question = waiting.remove(
+            at: waiting.firstIndex { $0.deadline == nil } ?? optional ?? 0)
         calls += 1
         asked = calls
         // The child inherits the lock when it starts. Until then this process must hold it.
@@ -116,14 +134,26 @@ public final class NPUTool {
 
     private func answered(_ question: Question, call: Int, _ result: Result<CommandResult, Gap>) {
         if case .success(let result) = result {
-            answers[question.arguments] = (text: result.text, at: runner.loop.now)
+            let isBusy = ToolComplaint(in: result.text)?.kind == .busy
+            if isBusy, !question.isRepeated { return askAgain(question) }
+            if !isBusy { answers[question.arguments] = (text: result.text, at: runner.loop.now) }
         } else if asked == call {
-            giveItTimeToEnd(question.line)
+            giveItTimeToEnd(line(question.arguments))
         }
         var told = [question]
         // If one call hangs, the next would hang too. So all waiting questions fail at once.
         if case .failure(let gap) = result, gap.kind == .timedOut { told += takeAll() }
         for question in told { question.answer(result.map(\.text)) }
+    }
+
+    /// Another program uses the tool, for example a monitor. Its call needs a moment to end.
+    private func askAgain(_ question: Question) {
+        waiting.insert(question, at: 0)
+        waiting[0].isRepeated = true
+        busyTimer = runner.loop.after(.milliseconds(500)) { [weak self] in
+            self?.busyTimer = nil
+            self?.startNext()
+        }
     }
 
     private func giveUpLate() {
@@ -132,7 +162,8 @@ public final class NPUTool {
         let late = waiting.filter(isLate)
         waiting.removeAll(where: isLate)
         for question in late {
-            question.answer(.failure(Gap(.timedOut, question.line, "earlier calls took too long")))
+            question.answer(
+                .failure(Gap(.timedOut, line(question.arguments), "earlier calls took too long")))
         }
     }
 
@@ -170,8 +201,8 @@ public final class NPUTool {
     }
 
     private func failAll(_ kind: Gap.Kind, _ detail: String) {
-        for question in takeAll() { question.answer(.failure(Gap(kind, "npu-smi", detail))) }
+        for question in takeAll() { question.answer(.failure(Gap(kind, program.rawValue, detail))) }
     }
 }
 
-@available(*, unavailable) extension NPUTool: Sendable {}
+@available(*, unavailable) extension VendorTool: Sendable {}

@@ -1,0 +1,122 @@
+// Sends the canary's requests as SGLang's router does: the same body goes to the prefill and to the decode engine at
+// once, with the bootstrap server of the prefill and a random room. The loads come from `/v1/loads`, which SGLang serves
+// without --enable-metrics.
+
+import Base
+public import EventLoop
+public import HTTP
+import Host
+public import Supervision
+
+/// Carries out the calls of the canary over HTTP.
+public final class CanaryClient {
+    private let loop: Loop
+    private let client: HTTPClient
+
+    public init(_ loop: Loop, _ client: HTTPClient) {
+        self.loop = loop
+        self.client = client
+    }
+
+    /// Makes one call. The completion is called after this function has returned.
+    public func send(_ call: CanaryCall, completion: @escaping (CanaryAnswer) -> Void) {
+        var answer = CanaryAnswer(to: call)
+        var requests: [HTTPCall] = []
+        let replies = Join()
+        for route in call.routes {
+            let body = TestRequest(bootstrap: route.prefill?.bootstrap).json
+            for engine in route.engines {
+                let request = HTTPClientRequest.json(
+                    .post, "http://\(engine.http)/generate", body, timeout: nil)
+                let take: HTTPClient.Completion = replies.awaiting {
+                    answer.replies[route, default: [:]][engine] = Self.reply($0)
+                }
+                requests.append(client.send(request, completion: take))
+            }
+        }
+        var limit: LoopTimer?
+        // The loads are read first, because they show where a request waits. SGLang aborts a request whose client is gone.
+        let finish = { [self] in
+            guard let timer = limit.take() else { return }
+            timer.cancel()
+            call.engines.gather(readLoad) { loads in
+                for (engine, load) in zip(call.engines, loads) { answer.loads[engine] = load }
+                for request in requests { request.cancel() }
+                completion(answer)
+            }
+        }
+        limit = loop.after(call.limit, finish)
+        replies.then(finish)
+    }
+
+    private static func reply(_ result: Result<HTTPResponse, HTTPClientError>) -> CanaryAnswer.Reply
+    {
+        switch result {
+        case .success(let response) where response.status == .ok: .answered
+        case .success(let response) where response.status == .internalServerError:
+            .failed(EngineProbe.text(response))
+        case .success(let response): .refused(EngineProbe.text(response))
+        case .failure(let error): .refused(error.description)
+        }
+    }
+
+    /// The load is nil if the engine does not report it in a known form. The canary then restarts nothing, and says so.
+    private func readLoad(_ engine: CanaryEngine, completion: @escaping (EngineLoad?) -> Void) {
+        client.send(
+            HTTPClientRequest(.get, "http://\(engine.http)/v1/loads", timeout: .seconds(10))
+        ) {
+            completion(try? Loads(json: JSONValue(parsing: $0.get().body)).sum)
+        }
+    }
+}
+
+@available(*, unavailable) extension CanaryClient: Sendable {}
+
+/// The body of `POST /generate`. It has tokens instead of a text, so that it needs no tokenizer.
+private struct TestRequest: Encodable {
+    let inputIds = [10, 11, 12, 13]
+    let samplingParams: JSONValue = ["max_new_tokens": 1, "temperature": 0]
+    let bootstrapHost: String?
+    let bootstrapPort: UInt16?
+    let bootstrapRoom: Int64?
+
+    enum CodingKeys: SparseKey {
+        case inputIds, samplingParams, bootstrapHost, bootstrapPort, bootstrapRoom
+    }
+
+    init(bootstrap: Endpoint?) {
+        bootstrapHost = bootstrap?.host
+        bootstrapPort = bootstrap?.port
+        bootstrapRoom = bootstrap == nil ? nil : Int64.random(in: 1...Int64.max)
+    }
+}
+
+/// The answer to `GET /v1/loads`, with one entry for each data parallel rank.
+private struct Loads: Decodable {
+    struct Rank: Decodable {
+        let numRunningReqs, numWaitingReqs, numUsedTokens: Int
+        let queues: Queues
+        let disaggregation: Transfers?
+        /// SGLang 0.5.12 has neither of these counters. The first moment is the number of steps.
+        let totalPrefillUncachedTokens: Int?
+        let decodeMoments: [Double]?
+    }
+
+    struct Queues: Decodable { let waiting: Int }
+    struct Transfers: Decodable { let prefillInflightQueueReqs, decodeTransferQueueReqs: Int }
+
+    let loads: [Rank]
+
+    var sum: EngineLoad? {
+        guard !loads.isEmpty else { return nil }
+        return loads.reduce(into: EngineLoad()) { sum, rank in
+            let expected = rank.disaggregation?.decodeTransferQueueReqs ?? 0
+            let steps = rank.decodeMoments?.first.flatMap { Int(exactly: $0) }
+            sum.computing += rank.numRunningReqs + rank.queues.waiting
+            sum.waiting += rank.numWaitingReqs - expected
+            sum.transferring += expected + (rank.disaggregation?.prefillInflightQueueReqs ?? 0)
+            sum.usedTokens += rank.numUsedTokens
+            sum.work += (rank.totalPrefillUncachedTokens ?? 0) + (steps ?? 0)
+        }
+    }
+}

@@ -1,0 +1,70 @@
+// `glm-agent why`: explains the state of a group, or writes everything about it into a file for a bug report.
+
+import Base
+import ClusterState
+import ControlAPI
+import EventLoop
+import Node
+import Planning
+
+extension OptionSpec {
+    static let evidence = OptionSpec(
+        "verbose", short: "v", "also show the log lines, and what the other ranks reported")
+    static let bundle = OptionSpec(
+        "bundle", "write a file for a bug report, with addresses and secrets replaced")
+    static let bundleFile = OptionSpec(
+        "output", value: "FILE", completion: .file, "the file of --bundle (default: why-GROUP.txt)")
+}
+
+func showWhy(_ invocation: Invocation) throws -> ExitCode {
+    let arguments = invocation.arguments
+    let answer = try invocation.control.why(invocation.subject)
+    guard arguments.has(.bundle) || arguments[.bundleFile] != nil else {
+        return invocation.show(answer) {
+            WhyView(answer: answer, screen: $0, showsEvidence: arguments.has(.evidence)).text
+        }
+    }
+    let path = arguments[.bundleFile] ?? "why-\(answer.group).txt"
+    let text = try bundle(answer, from: invocation.control)
+    do throws(UVError) {
+        try Files.replace(path, with: Array(text.utf8), permissions: 0o600)
+    } catch {
+        throw CommandFailure(
+            "\(path) cannot be written: \(error.message)",
+            whatToDo: "Name another file with --output.", exitCode: .failure)
+    }
+    return invocation.show(["file": path.json] as JSONValue) { _ in
+        "Wrote \(path). Addresses and secrets are replaced.\n"
+            + "Read it before you publish it: it has node names and paths, and logs may have prompts.\n"
+    }
+}
+
+private func bundle(_ answer: WhyAnswer, from control: ControlClient) throws -> String {
+    let status = try control.status()
+    var text = "glm-agent \(programVersion)\n"
+    // A lost node must not prevent the report about its loss.
+    func add(_ title: String, _ content: () throws -> String) {
+        text += "\n===== \(title)\n"
+        do { text += try content() } catch { text += "not available: \(error)\n" }
+    }
+    let screen = Screen(colour: false, now: currentWallTime())
+    add("why") { WhyView(answer: answer, screen: screen, showsEvidence: true).text }
+    add("status") { status.json.pretty }
+    add("events") { try control.events().suffix(100).map { EventView().text(of: $0) }.text }
+    add("profile") { try control.deployment().0.profileYAML }
+    let ranks = status.allGroups.first { $0.name == answer.group }?.ranks ?? []
+    for generation in [answer.lastFailure?.generation ?? answer.generation, answer.generation]
+        .uniqued
+    {
+        for shard in ranks.map({ "\(answer.group).g\(generation).r\($0.rank)" }) {
+            add("log of \(shard)") {
+                var log = ""
+                try control.stream(
+                    controlPath("/v1/logs", ["shard": shard, "lines": "300"]), onText: { log += $0 }
+                )
+                return log
+            }
+        }
+    }
+    return redacted(text, hosts: status.members.map(\.address))
+}

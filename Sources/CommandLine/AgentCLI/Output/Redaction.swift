@@ -1,0 +1,55 @@
+// Replaces addresses and secrets in a text that leaves the cluster. The same address always gets the same number, so a
+// reader can still tell the nodes apart.
+
+/// `hosts` are the addresses of the nodes, which may be host names, with or without a port.
+func redacted(_ text: String, hosts: [String]) -> String {
+    var numbers: [Substring: Int] = [:]
+    func replacement(_ address: Substring) -> String {
+        // These are the same on every host, and are often the cause of a failure.
+        if ["127.0.0.1", "127.0.1.1", "0.0.0.0"].contains(address) { return String(address) }
+        let number = numbers[address] ?? numbers.count + 1
+        numbers[address] = number
+        return "<address-\(number)>"
+    }
+    let address =
+        #/
+        \b (?:
+            \d{1,3} (?: \. \d{1,3} ){3}                                    # IPv4
+          | [0-9a-f]{1,4} (?: : [0-9a-f]{1,4} )* :: [0-9a-f] [0-9a-f:]*    # short IPv6
+          | [0-9a-f]{1,4} (?: : [0-9a-f]{1,4} ){5,7}                       # IPv6 and MAC
+        ) \b
+        /#
+    let names = Set(hosts.map { $0.prefix { $0 != ":" } })
+    return withoutSecrets(text)
+        .replacing(address.ignoresCase().wordBoundaryKind(.simple)) { replacement($0.output) }
+        .replacing(#/(://)([\w.\-]+)/#) { "\($0.1)\(replacement($0.2))" }
+        .replacing(#/[\w\-]+(?:\.[\w\-]+)*/#) {
+            names.contains($0.output) ? replacement($0.output) : String($0.output)
+        }
+}
+
+private func withoutSecrets(_ text: String) -> String {
+    let named =
+        #/
+        (
+            (?: api_?key | [_\-]key | [_\-]token | secret | passw(?:or)?d | credentials? | authorization )
+            ["'\\]* \h* [=:] \h* (?: bearer\h | basic\h )?
+          | -- [\w\-]* (?: key | token | secret | password ) ["',\\\h]+
+          | bearer \h
+        )
+        ( "[^"\n]*" | '[^'\n]*' | [^\s,]+ )
+        /#
+    var secrets: [Substring] = []
+    var text = text.replacing(named.ignoresCase()) { match -> String in
+        // SGLang logs the sizes of batches as `#new-token: 12`.
+        if match.1 == "-token: " && match.2.allSatisfy(\.isNumber) { return String(match.0) }
+        secrets += match.2.split { "\"'\\".contains($0) }
+        return "\(match.1)<secret>"
+    }
+    // A secret may also appear without its name. Short values such as `None` would match ordinary text.
+    for secret in Set(secrets).sorted(by: >) where secret.count >= 8 {
+        text.replace(secret, with: "<secret>")
+    }
+    return text.replacing(#/://[^\s\/]+@/#, with: "://")
+        .replacing(#/\b(?:hf_|sk-|ghp_)[\w\-]{20,}/#.wordBoundaryKind(.simple), with: "<secret>")
+}

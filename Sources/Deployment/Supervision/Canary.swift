@@ -1,0 +1,185 @@
+// Finds engines that pass their health checks and serve no request. A health check never leaves its engine, so it says
+// nothing about the way from a prefill group to a decode group. Each round reads the loads, and then sends one real
+// request along each route that does not serve users. A wrong restart costs half an hour, so every doubt resets the count.
+
+public import Base
+
+/// What a leader remembers about its test requests. A new leader counts from zero.
+public struct Canary: Hashable, Sendable {
+    /// What the test requests say about one group.
+    public enum Finding: Hashable, Sendable {
+        /// A text for the status. The group continues.
+        case note(String)
+        /// The generation must end for this reason.
+        case failure(String)
+    }
+
+    /// The number of failed requests in a row that ends a generation.
+    static let missLimit = 3
+
+    public private(set) var findings: [CanaryEngine: Finding] = [:]
+    private var engines: [CanaryEngine] = []
+    private var roundBegan = Instant.zero
+    private var pending: CanaryCall?
+    private var misses: [CanaryRoute: Int] = [:]
+    private var loads: [CanaryEngine: EngineLoad] = [:]
+    /// The engines that worked for users since the last round.
+    private var working: Set<CanaryEngine> = []
+
+    public init() {}
+
+    /// Begins a round if one is due. If the engines change, all counts begin again.
+    public mutating func tick(
+        _ engines: [CanaryEngine], every interval: Duration, at now: Instant
+    ) -> CanaryCall? {
+        if engines != self.engines {
+            self.engines = engines
+            (roundBegan, pending, misses, loads) = (now, nil, [:], [:])
+        }
+        guard pending == nil, now - roundBegan >= interval else { return nil }
+        roundBegan = now
+        guard !routes.isEmpty else {
+            findings = [:]
+            return nil
+        }
+        working = []
+        pending = CanaryCall(routes: [], engines: engines, limit: interval / 2, madeAt: now)
+        return pending
+    }
+
+    /// Takes the result of a call, and returns the next call of the round. `suspects` are the groups that recent log lines
+    /// blame.
+    public mutating func answered(_ answer: CanaryAnswer, suspects: Set<GroupName>) -> CanaryCall? {
+        let call = answer.call
+        guard call == pending else { return nil }
+        pending = nil
+        for (engine, load) in answer.loads
+        where load.showsWork(since: loads[engine], as: engine.role) {
+            working.insert(engine)
+        }
+        loads = answer.loads
+        let quiet = routes.filter { !servesUsers($0) }
+        if call.routes.isEmpty, !quiet.isEmpty {
+            pending = CanaryCall(
+                routes: quiet, engines: engines, limit: call.limit, madeAt: call.madeAt)
+            return pending
+        }
+        let failed = quiet.filter { route in
+            route.engines.contains { answer.replies[route]?[$0] != .answered }
+        }
+        count(failed, answer)
+        blame(among: failed, answer, suspects)
+        return nil
+    }
+
+    private var routes: [CanaryRoute] {
+        engines.flatMap { engine -> [CanaryRoute] in
+            switch engine.role {
+            case .mixed: [CanaryRoute(prefill: nil, generator: engine)]
+            case .decode: prefills.map { CanaryRoute(prefill: $0, generator: engine) }
+            case .prefill, .router, .store: []
+            }
+        }
+    }
+
+    private var prefills: [CanaryEngine] { engines.filter { $0.role == .prefill } }
+
+    /// A decode group that works has got its requests from a prefill group. If there are several, that one works too.
+    private func servesUsers(_ route: CanaryRoute) -> Bool {
+        prefills.count > 1
+            ? route.engines.allSatisfy(working.contains) : working.contains(route.generator)
+    }
+
+    // MARK: - Failed requests
+
+    private mutating func count(_ failed: [CanaryRoute], _ answer: CanaryAnswer) {
+        misses = misses.filter { failed.contains($0.key) }
+        findings = [:]
+        for route in failed {
+            let doubt = doubt(about: route, answer)
+            let count = doubt == nil ? misses[route, default: 0] + 1 : 0
+            misses[route] = count
+            let weight =
+                doubt.map { "it does not count, because \($0)" } ?? "failures in a row: \(count)"
+            let text =
+                "a test request through \(route.text) failed (\(symptom(route, answer))); \(weight)"
+            for engine in route.engines { findings[engine] = .note(text) }
+        }
+    }
+
+    /// Why a failed request proves nothing. Nil if it counts.
+    private func doubt(about route: CanaryRoute, _ answer: CanaryAnswer) -> String? {
+        var isError = false
+        for engine in route.engines {
+            switch answer.replies[route]?[engine] {
+            case .refused: return "\(engine.group) did not take it"
+            case .failed: isError = true
+            case .answered, nil: break
+            }
+        }
+        if let unknown = engines.first(where: { loads[$0] == nil }) {
+            return "\(unknown.group) does not report its load and may be busy"
+        }
+        // Load explains a delay, but no internal error.
+        if isError { return nil }
+        if let prefill = route.prefill, working.contains(prefill) {
+            return "\(prefill.group) is busy"
+        }
+        // Requests from other prefill groups may fill the decode group.
+        let isFull = !working.isEmpty && loads[route.generator]?.waiting != 0
+        return isFull ? "\(route.generator.group) is busy" : nil
+    }
+
+    private func symptom(_ route: CanaryRoute, _ answer: CanaryAnswer) -> String {
+        for engine in route.engines {
+            switch answer.replies[route]?[engine] {
+            case .failed(let text), .refused(let text): return "\(engine.group): \(text)"
+            case .answered, nil: break
+            }
+        }
+        return "no answer within \(answer.call.limit.wholeSeconds)"
+    }
+
+    // MARK: - The side that is to blame
+
+    /// Ends the groups that the evidence names. Without any evidence, both groups of a pair end. A group that serves never
+    /// ends.
+    private mutating func blame(
+        among failed: [CanaryRoute], _ answer: CanaryAnswer, _ suspects: Set<GroupName>
+    ) {
+        let serving = Set(routes.filter { !failed.contains($0) }.flatMap(\.engines))
+            .union(working.filter { $0.role != .prefill })
+        var named: [CanaryEngine: Finding] = [:]
+        var unexplained: [CanaryEngine: Finding] = [:]
+        for route in failed where misses[route, default: 0] >= Self.missLimit {
+            let text =
+                "\(Self.missLimit) test requests through \(route.text) failed in a row (\(symptom(route, answer)))"
+            let sides = route.engines.filter { !serving.contains($0) }
+            let evidence = [
+                (
+                    sides,
+                    route.prefill == nil
+                        ? "it does no other work" : "the other group serves other requests"
+                ),
+                (
+                    sides.filter { answer.replies[route]?[$0] != .answered },
+                    "the other group has answered"
+                ),
+                (sides.filter { suspects.contains($0.group) }, "the logs name it"),
+                (
+                    sides.filter { answer.replies[route] == nil && loads[$0]?.isEmpty == true },
+                    "the request never reached its scheduler"
+                ),
+            ]
+            if let (side, reason) = evidence.first(where: { $0.0.count == 1 }) {
+                named[side[0]] = .failure("\(text); \(side[0].group) is to blame: \(reason)")
+            } else {
+                for side in sides {
+                    unexplained[side] = .failure("\(text); nothing shows which side is to blame")
+                }
+            }
+        }
+        // One hung group can block the routes of others, so they get another chance without it.
+        findings.merge(named.isEmpty ? unexplained : named) { $1 }
+    }
+}
