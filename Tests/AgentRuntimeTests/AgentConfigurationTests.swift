@@ -129,7 +129,7 @@ import YAML
                     isolation: stop-after 10m
                     host_root: /srv/pretend
                     timing: {load_limit: 2h, backoff_initial: 500ms, backoff_limit: 1m,
-                      restart_budget: 3, stable_view: 2s, plan_grace: 7s}
+                      restart_budget: 3, stable_view: 2s, plan_grace: 7s, canary_interval: off}
                     """))
         #expect(configuration.nodes.map(\.node.name) == ["a", "b"])
         #expect(configuration.nodes[1].address == "fd00::2")
@@ -151,6 +151,7 @@ import YAML
                 == Backoff(initial: .milliseconds(500), limit: .seconds(60)))
         #expect(configuration.supervision.restartBudget == 3)
         #expect(configuration.supervision.stableView == .seconds(2))
+        #expect(configuration.supervision.canaryInterval == nil)
         #expect(configuration.planGrace == .seconds(7))
         let told = Dictionary(
             uniqueKeysWithValues: configuration.settings.map { ($0.name, $0.value) })
@@ -161,7 +162,7 @@ import YAML
 
     @Test func `every time in the configuration file is compared between the nodes`() throws {
         let standard = try parse(Self.smallest).settings
-        for name in ConfigurationReader.times + ["restart_budget"] {
+        for name in ConfigurationReader.times + ["restart_budget", "canary_interval"] {
             let value = name == "restart_budget" ? "77" : "77s"
             // Two limits that depend on each other are set together.
             let pair = name == "backoff_initial" ? ", backoff_limit: 600s" : ""
@@ -436,7 +437,7 @@ import YAML
             #expect(!part.explanation.isEmpty || part.fields == ["timing"], "\(part)")
         }
         let timing = parts.first { $0.fields == ["timing"] }?.lines.joined() ?? ""
-        for name in ConfigurationReader.times + ["restart_budget"] {
+        for name in ConfigurationReader.times + ["restart_budget", "canary_interval"] {
             #expect(timing.contains(" \(name):"), "\(name)")
         }
     }

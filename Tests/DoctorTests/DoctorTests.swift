@@ -306,6 +306,13 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         #expect(fault.severity > .info || found.allSatisfy(\.remedy.isEmpty), "\(found)")
     }
 
+    @Test func `a die on the bus without a device file is no fault of the hardware`() throws {
+        let cluster = try Healthy.cluster(
+            "inventory.pci_functions", [["device": "d803", "count": 17]])
+        let found = Diagnosis(of: cluster).findings.first { $0.check == .dies }
+        #expect(found?.remedy.hasPrefix("in a container") == true)
+    }
+
     @Test func `a failed connection between two nodes names both`() throws {
         let cluster = ClusterExamination(
             nodes: try Healthy.cluster().nodes, dials: [Healthy.dial("timed out")])
