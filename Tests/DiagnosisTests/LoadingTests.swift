@@ -26,6 +26,9 @@ import Testing
 
     static let cases = [
         Case("[2026-05-06 07:08:09 TP2] Init torch distributed begin.", .meeting),
+        Case("[2026-05-06 07:08:09 TP2] Init parallel begin.", .meeting),
+        Case("[2026-05-06 07:08:09 TP2] Init parallel ends. elapsed=0.31 s", .weights),
+        Case("Capturing prefill shape (num_tokens=64):  50%|#####     | 4/8", .graphs, 0.5),
         Case("[2026-05-06 07:08:09 DP0 TP0 EP0] Load weight begin. avail mem=60.11 GB", .weights),
         Case(
             "Loading safetensors checkpoint shards:   0% Completed | 0/40 [00:00<?, ?it/s]",

@@ -182,12 +182,37 @@ import Testing
         deployment.engines[0].terminate()
         #expect(deployment.exits.isEmpty)
         #expect(deployment.get(deployment.host(1), 6688, "/health").status.code == 503)
-        deployment.wait("the end") { deployment.exits[0] == .killed }
+        deployment.wait("the end") { deployment.exits[0] == .code(0) }
         #expect(answer?.status.code == 200)
         client.close()
     }
 
-    @Test func `SIGTERM ends an engine at once if it is not ready or not rank 0`() throws {
+    @Test func `the version decides how SIGTERM ends the ranks of a ready engine`() throws {
+        let versions: [String: [Int: EngineInstance.Exit]] = [
+            "0.5.12.post1": [0: .killed, 1: .signalled(SIGTERM)],
+            "0.5.23": [0: .code(0), 1: .code(0)],
+        ]
+        for (index, (version, exits)) in versions.enumerated() {
+            let deployment = try LiveDeployment(subnet: 54 + index)
+            for rank in 0...1 {
+                let argv = [
+                    "--model-path", "/glm", "--host", deployment.host(rank + 1), "--tp-size", "2",
+                    "--nnodes", "2", "--node-rank", "\(rank)",
+                    "--dist-init-addr", "\(deployment.host(1)):5000",
+                ]
+                let environment = [
+                    "GLM_REHEARSAL_SGLANG": version, "HCCL_SOCKET_IFNAME": "lo",
+                    "GLOO_SOCKET_IFNAME": "lo",
+                ]
+                try deployment.launch(PublishedShard(argv: argv, environment: environment))
+            }
+            deployment.waitUntilReady(1)
+            for engine in deployment.engines.reversed() { engine.terminate() }
+            deployment.wait("the ends of \(version)") { deployment.exits == exits }
+        }
+    }
+
+    @Test func `SIGTERM ends an engine at once while it loads`() throws {
         let deployment = try LiveDeployment(subnet: 53)
         try launch(deployment, ["GLM_REHEARSAL_LOAD_SECONDS": "30"])
         for engine in deployment.engines { engine.terminate() }

@@ -92,10 +92,12 @@ public struct LoadingReader: Hashable, Sendable {
         /// The index of the matching text. It distinguishes the start of a phase from its end.
         let mark: Int
 
-        /// Log texts of SGLang 0.5 and the phase that each one shows.
+        /// Log texts of SGLang and the phase that each one shows.
         private static let marks = PatternSet<LoadingProgress.Phase>([
             "Init torch distributed begin": .meeting,
             "Init torch distributed ends": .weights,
+            "Init parallel begin": .meeting,
+            "Init parallel ends": .weights,
             "Load weight begin": .weights,
             "Loading safetensors checkpoint shards": .weights,
             "Loading pt checkpoint shards": .weights,
@@ -106,6 +108,7 @@ public struct LoadingReader: Hashable, Sendable {
             "Memory pool end": .memory,
             "graph begin": .graphs,
             "Capturing batches": .graphs,
+            "Capturing prefill": .graphs,
             "graph end": .graphs,
             "Uvicorn running on": .warmup,
             "disaggregation warmup": .warmup,

@@ -15,7 +15,7 @@ public final class EngineInstance {
     /// How the process of an engine must end.
     public enum Exit: Hashable, Sendable {
         case code(Int32)
-        /// The process sends SIGKILL to itself. This is SGLang's normal end.
+        /// The process sends SIGKILL to itself. SGLang ends so after a failure.
         case killed
         /// By the default action of a signal for which no handler is installed.
         case signalled(Int32)
@@ -40,6 +40,7 @@ public final class EngineInstance {
     private var loadStart = Instant.zero
     private var loadedRanks: Set<Int> = []
     private var isHangingInLoad = false
+    private var hasShutdownOrder = false
     private var isWedged = false { didSet { fabric?.isWedged = isWedged } }
 
     /// - Parameters:
@@ -88,19 +89,23 @@ public final class EngineInstance {
         bind(arguments.internalPorts[...], until: loop.now + settings.portTimeout)
     }
 
-    /// Handles SIGTERM. A ready rank 0 finishes its current requests and then ends. All other ranks, and a rank 0 that
-    /// is not ready yet, end at once by the signal's default action.
+    /// Handles SIGTERM. A ready rank 0 finishes its current requests and then ends. Another rank that has loaded waits
+    /// for the order of rank 0, if its version has that order. In all other cases the signal ends the process at once.
     public func terminate() {
+        let rank = arguments.nodeRank
+        if settings.endsInOrder, rank > 0, loadedRanks.contains(rank) {
+            return log("SIGTERM received on node_rank \(rank); waiting for rank 0")
+        }
         guard let surface, surface.state != .warmingUp else { return end(.signalled(SIGTERM)) }
         guard surface.state == .ready else { return }
-        log("Gracefully exiting... remaining requests: \(surface.openCount)")
+        log("SIGTERM received. Draining requests and shutting down...")
+        log("Gracefully exiting... Remaining number of requests \(surface.openCount)")
         surface.state = .draining
         surface.onIdle = { [weak self] in
+            guard let self else { return }
+            if settings.endsInOrder { meeting?.broadcast(RankMessage(type: .shutdown)) }
             // The last response has not been sent completely yet.
-            self?.after(.milliseconds(50)) { engine in
-                engine.log("Gracefully exited.")
-                engine.end(.killed)
-            }
+            after(.milliseconds(50)) { $0.end($0.settings.endsInOrder ? .code(0) : .killed) }
         }
         if surface.openCount == 0 { surface.onIdle?() }
     }
@@ -133,7 +138,10 @@ public final class EngineInstance {
     func schedulerEnded(_ title: String) {
         isWedged = true
         guard arguments.nodeRank == 0, !arguments.usesDataParallelAttention else { return }
-        after(.seconds(1)) { $0.die("Subprocess \(title) died; SIGQUIT to this process") }
+        after(.seconds(1)) { engine in
+            engine.log("Subprocess \(title) crashed. Triggering SIGQUIT for cleanup...")
+            engine.die("SIGQUIT received. It usually means one child failed.")
+        }
     }
 
     // MARK: - Faults
@@ -223,17 +231,21 @@ public final class EngineInstance {
 
     private func meet() {
         startSchedulers(arguments.schedulerTitles)
+        log("Init parallel begin.")
         meeting = WorldMeeting(loop, arguments, ownAddress: ownAddress, log: log) {
             [weak self] event in
             guard let self, meeting != nil else { return }
             switch event {
             case .formed(let shape): formed(shape)
             case .failed(let reason): die("torch.distributed.DistStoreError: \(reason)")
+            case .lost where hasShutdownOrder: end(.code(0))
             case .lost(let rank, let reason): lostPeer(rank, reason)
             case .frame where isWedged: break
             case .frame(let frame, let rank) where frame.message?.type == .loaded:
                 log("node rank \(rank) has loaded")
                 loaded(rank)
+            case .frame(let frame, _) where frame.message?.type == .shutdown:
+                hasShutdownOrder = true
             case .frame(let frame, let rank): fabric?.receive(frame, from: rank)
             }
         }
@@ -257,6 +269,7 @@ public final class EngineInstance {
         fabric?.isWedged = isWedged
         fabric?.onRefusal = { [weak self] in self?.die("RuntimeError: \($0)") }
         log("world formed: \(shape.sizes), nodes \(shape.nodes.joined(separator: " "))")
+        log("Init parallel ends.")
         load()
     }
 
@@ -295,6 +308,7 @@ public final class EngineInstance {
             engine.logProgress(Self.weightFiles)
             engine.log("Load weight end. type=ToyModel, avail mem=14.20 GB, mem usage=46.70 GB.")
             engine.log("KV Cache is allocated. #tokens: 64, KV size: 0.01 GB")
+            engine.log("Memory pool end. avail mem=14.19 GB")
             engine.register()
         }
     }
@@ -330,6 +344,7 @@ public final class EngineInstance {
     private func registered() {
         if arguments.role == .prefill { registerAtBootstrap(attemptsLeft: 5) }
         if arguments.nodeRank == 0 { return loaded(0) }
+        loadedRanks.insert(arguments.nodeRank)
         meeting?.links[0]?.send(RankMessage(type: .loaded))
         guard listen(orEnd: .killed) else { return }
         log("dummy health check server scheduled on \(arguments.host):\(arguments.port)")
@@ -397,7 +412,8 @@ public final class EngineInstance {
         }
         if let surface { return surface.answer(request, responder) }
         // The other ranks have a dummy health server.
-        let isCheck = ["/ping", "/health", "/health_generate"].contains(request.path)
+        let metrics = arguments.flags.has("--enable-metrics") ? ["/metrics"] : []
+        let isCheck = (["/ping", "/health", "/health_generate"] + metrics).contains(request.path)
         responder.respond(.text("", status: isCheck && request.method == .get ? .ok : .notFound))
     }
 

@@ -1,6 +1,7 @@
 // The environment variables that an engine reads: those of SGLang and those of the rehearsal.
 
 import Base
+import Profiles
 
 /// The settings from the environment of an engine.
 struct EngineSettings: Sendable {
@@ -34,6 +35,8 @@ struct EngineSettings: Sendable {
     /// The time between two tokens. Zero means as fast as possible.
     let tokenInterval: Duration
     let faults: [TargetedFault]
+    /// Whether rank 0 orders the end of the other ranks after SIGTERM. Older versions of SGLang do not.
+    let endsInOrder: Bool
 
     /// - Throws: a check error if a value is invalid.
     init(_ environment: [String: String]) throws(ArgumentError) {
@@ -61,6 +64,8 @@ struct EngineSettings: Sendable {
         tokenInterval = try seconds("GLM_REHEARSAL_TOKEN_SECONDS", 0)
         let entries = environment["GLM_REHEARSAL_FAULT", default: ""].split(separator: ",")
         faults = try entries.map(TargetedFault.init)
+        let version = environment["GLM_REHEARSAL_SGLANG"].flatMap { Version($0) }
+        endsInOrder = version.flatMap { VersionRange(">=0.5.21")?.contains($0) } ?? true
     }
 }
 

@@ -58,7 +58,9 @@ struct RankFrame: Hashable, Sendable {
 
 /// The content of a control frame.
 struct RankMessage: Codable, Hashable {
-    enum Kind: String, Codable { case hello, refused, peers, meshed, go, loaded, register, store }
+    enum Kind: String, Codable {
+        case hello, refused, peers, meshed, go, loaded, shutdown, register, store
+    }
 
     let type: Kind
     /// The sizes in `hello`, the reason in `refused`, the ID in `store`.

@@ -209,7 +209,7 @@ final class WorldMeeting {
         }
     }
 
-    private func broadcast(_ message: RankMessage) {
+    func broadcast(_ message: RankMessage) {
         for rank in links.keys.sorted() { links[rank]?.send(message) }
     }
 

@@ -1,0 +1,39 @@
+"""Stand-ins for packages that SGLang imports but does not need for text on the CPU.
+
+These packages have no CPU wheel, or they are large. Python loads this file in every process.
+"""
+
+import importlib.abc
+import importlib.machinery
+import sys
+
+PACKAGES = {"sgl_kernel", "torchvision"}
+
+
+class Missing(type):
+    """A name in such a package. It can be imported and inherited from. A call is an error."""
+
+    def __getattr__(cls, name):
+        return member(cls.__name__, name)
+
+    def __call__(cls, *arguments, **options):
+        raise NotImplementedError(f"{cls.__name__} is only a stand-in, see {__file__}")
+
+
+def member(owner, name):
+    if name.startswith("_"):
+        raise AttributeError(name)
+    return Missing(f"{owner}.{name}", (), {})
+
+
+class Finder(importlib.abc.MetaPathFinder, importlib.abc.Loader):
+    def find_spec(self, name, path, target=None):
+        if name.partition(".")[0] in PACKAGES:
+            return importlib.machinery.ModuleSpec(name, self, is_package=True)
+        return None
+
+    def exec_module(self, module):
+        module.__getattr__ = lambda name: member(module.__name__, name)
+
+
+sys.meta_path.append(Finder())
