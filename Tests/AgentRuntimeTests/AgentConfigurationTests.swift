@@ -249,6 +249,9 @@ import YAML
         ("/data/glm", "data/glm", "5:13: model_path: expected an absolute path"),
         ("/data/glm", "/data/glm\nnode: x", "6:7: node: there is no node \"x\" in nodes"),
         ("/data/glm", "/data/glm\nengine: vllm", "6:9: engine: unknown value \"vllm\""),
+        ("/data/glm", "/data/glm\nengine: {image: a, command: [b]}", "either command or image"),
+        ("/data/glm", "/data/glm\nengine: {image: --rm}", "expected the name of an image"),
+        ("/data/glm", "/data/glm\nengine: {image: a, mounts: [b]}", "expected an absolute path"),
         (
             "/data/glm", "/data/glm\nengine: {command: []}",
             "engine.command: expected at least one word"

@@ -1,5 +1,6 @@
 // Samples of log entries and snapshots.
 
+import Ascend
 import Base
 import ClusterState
 import Diagnosis
@@ -80,6 +81,12 @@ extension Sample {
         Sample("deploy with SGLang", .deploy(deployment(.sglang))),
         Sample("deploy a rehearsal", .deploy(deployment(.rehearsal)), at: 0),
         Sample("deploy a command", .deploy(deployment(.command(["sh", "-c", ""]))), at: -1),
+        Sample("deploy an image", .deploy(deployment(.container(ContainerImage(name: "a:1"))))),
+        Sample(
+            "deploy an image with options",
+            .deploy(
+                deployment(
+                    .container(ContainerImage(name: "a", dockerOptions: ["-t"], mounts: ["/b"]))))),
         Sample("deploy an empty command", .deploy(deployment(.command([]))), at: .max),
         Sample("plan of three groups", .plan(plan(1))),
         Sample(

@@ -49,7 +49,7 @@ extension Agent {
                 found.untuned = untuned
                 found.troubles = NoteSubject.allCases.compactMap { troubles[$0] }
                 found.engine =
-                    engine == .sglang ? .sglang : engine == .rehearsal ? .rehearsal : .command
+                    engine.isSGLang ? .sglang : engine == .rehearsal ? .rehearsal : .command
                 completion(.document(of: FactsAnswer(examination: found, accepted: accepted)))
             }
         }

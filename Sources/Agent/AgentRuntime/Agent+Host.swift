@@ -30,7 +30,13 @@ extension Agent {
         // A doctor may have started to listen on the ports after they were checked.
         examiner.listeners.letGo()
         shards?.launch(
-            shard, spec, engine, of: machine.consensus.participants.cluster, base: base(for: spec))
+            shard, spec, engine, of: machine.consensus.participants.cluster, base: base(for: spec),
+            root: HostRoot(configuration.hostRoot))
+    }
+
+    /// The container in which SGLang is installed; nil if it is on the host.
+    var container: Container? {
+        engine.image.map { Container($0, root: HostRoot(configuration.hostRoot)) }
     }
 
     func inherit(_ launch: ShardLaunch) {
@@ -49,7 +55,7 @@ extension Agent {
 
     func findSGLang(of spec: LaunchSpec, completion: @escaping (SGLangFinding) -> Void) {
         let (environment, source) = beginning(of: spec)
-        SGLangFinder(loop, environment: environment).find(
+        SGLangFinder(loop, environment: environment, in: container).find(
             python: spec.argv.first ?? "python3", source: source, within: Self.sglangLimit
         ) { answer in
             switch answer {
@@ -70,7 +76,7 @@ extension Agent {
         guard let python = spec.routerPython else {
             fatalError("\(shard) is asked for its router, and is started by \(spec.argv)")
         }
-        SGLangFinder(loop, environment: environment).findRouter(
+        SGLangFinder(loop, environment: environment, in: container).findRouter(
             python: python, source: spec.source, within: Self.sglangLimit
         ) { [weak self] answer in
             let finding: RouterFinding =
@@ -234,7 +240,7 @@ extension HostSetting {
         let ports = PortSet(shards.flatMap(\.reservedPorts))
         // HCCL uses most of these ports. So they matter only for engines with NPUs, or if the profile sets other host
         // settings.
-        guard engine == .sglang || !wanted.isEmpty, !ports.isEmpty else { return wanted }
+        guard engine.isSGLang || !wanted.isEmpty, !ports.isEmpty else { return wanted }
         return wanted + [.reservedPorts(ports)]
     }
 }

@@ -92,8 +92,13 @@ extension Agent {
 
     /// The scripts that the current deployment sources; empty if engines inherit the agent's environment.
     private var sources: [String] {
-        guard configuration.ascendEnvironment == .source, engine != .rehearsal else { return [] }
+        guard sourcesOnHost else { return [] }
         return shardsOfPlan().map(\.spec.source).first { !$0.isEmpty } ?? []
+    }
+
+    /// Whether the agent sources the scripts for its engines. The scripts of a container are in its image.
+    private var sourcesOnHost: Bool {
+        configuration.ascendEnvironment == .source && engine != .rehearsal && engine.image == nil
     }
 
     /// The engine of the replicated deployment.
@@ -126,7 +131,7 @@ extension Agent {
 
     /// The whole environment of a launch; nil if the engine inherits the agent's and sources the scripts itself.
     func base(for spec: LaunchSpec) -> [EnvironmentVariable]? {
-        guard configuration.ascendEnvironment == .source, engine != .rehearsal,
+        guard sourcesOnHost,
             !spec.source.isEmpty
         else { return nil }
         switch examiner.engines.current {

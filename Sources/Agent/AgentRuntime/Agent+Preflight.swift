@@ -26,7 +26,7 @@ extension Agent {
         let tell = { (commands: [ReadCommand]) in
             completion(.document(of: commands))
         }
-        guard engine == .sglang, let first = engines(shardsOfPlan()).first else {
+        guard engine.isSGLang, let first = engines(shardsOfPlan()).first else {
             return loop.soon { tell([]) }
         }
         prepareEnvironment { [weak self] in
@@ -64,9 +64,14 @@ extension Agent {
         for name in shard.spec.removed { environment[name] = nil }
         for variable in shard.spec.environment { environment[variable.name] = variable.value }
         let words = environment.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-        let key = [version?.description ?? ""] + source + words + shard.spec.argv
+        let key =
+            [version?.description ?? "", engine.image?.name ?? ""] + source + words
+            + shard.spec.argv
         if version != nil, understood.contains(key) { return completion(.known(nil)) }
-        SGLangFinder(loop, environment: environment).preflight(
+        var container = container
+        container?.options += shard.spec.environment.map { "--env=\($0.name)" }
+        container?.shareExisting(shard.spec.argv.dropFirst())
+        SGLangFinder(loop, environment: environment, in: container).preflight(
             shard.spec.argv, source: source, within: Self.preflightLimit
         ) { [weak self] refusal in
             if refusal == .known(nil) { self?.understood.insert(key) }

@@ -2,6 +2,7 @@
 // one step of the machine. Its actions go to the peer streams, the store, the shims and the probes, and their results
 // are new inputs.
 
+import Planning
 public import Base
 public import ClusterState
 import Consensus
@@ -166,6 +167,7 @@ public final class Agent: ControlSource {
         } catch {
             throw AgentError(error)
         }
+        examiner.image = { [weak self] in self?.engine.image }
     }
 
     /// Opens the listeners, adopts the shards of an earlier run, and joins the cluster.

@@ -162,6 +162,10 @@ extension AgentConfiguration {
         case .command(let words):
             guard let problem = words.first.flatMap(problemOfProgram) else { return }
             findings.errors.append(diagnostic("engine", problem))
+        case .container(let image):
+            findings.warnings += image.mounts.filter { FileStatus($0) == nil }.map {
+                diagnostic("engine", "\($0) does not exist on this host, so it is not mounted")
+            }
         case .sglang:
             // The profile may set its own `PATH` when the engine starts, so these are only warnings.
             let root = HostRoot(hostRoot)

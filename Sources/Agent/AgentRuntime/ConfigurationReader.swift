@@ -147,13 +147,30 @@ struct ConfigurationReader {
                 $0 == "sglang" ? .sglang : .rehearsal
             }
         }
-        let command = reader.fields(["command"])?.required("command")
-        guard let command, let words = command.strings(of: "words of a command") else { return nil }
+        guard let fields = reader.fields(["command", "image", "docker_options", "mounts"]) else {
+            return nil
+        }
+        guard let command = fields["command"] else { return image(fields).map { .container($0) } }
+        if reader.node.members?.count != 1 {
+            reader.report("expected either command or image, not both")
+        }
+        guard let words = command.strings(of: "words of a command") else { return nil }
         guard !words.isEmpty else {
             command.report("expected at least one word")
             return nil
         }
         return .command(words)
+    }
+
+    private func image(_ fields: YAMLFields) -> ContainerImage? {
+        let name = fields.required("image").flatMap { reader in
+            parse(reader, "the name of an image") {
+                $0.isEmpty || $0.hasPrefix("-") || $0.contains(" ") ? nil : $0
+            }
+        }
+        let options = fields["docker_options"]?.strings(of: "options of docker run")
+        let mounts = fields["mounts"]?.list(of: "paths")?.compactMap(absolutePath) ?? []
+        return name.map { ContainerImage(name: $0, dockerOptions: options, mounts: mounts) }
     }
 
     private func profile(_ fields: YAMLFields) -> Profile? {

@@ -91,7 +91,7 @@ public enum ExecStage {
     }
 
     private static func apply(_ launch: ShardLaunch) -> String {
-        set(launch.spec.environment)
+        set(launch.environment)
         set(launch.stamp)
         _ = fcntl(reportDescriptor, F_SETFD, FD_CLOEXEC)
         return become(launch.argv)

@@ -42,7 +42,7 @@ struct LogReading: Sendable {
         // An operator's own command may start SGLang too.
         if let launch, launch.engine != .rehearsal {
             plog = PlogDirectory(
-                launch.spec.environment, processID: processID,
+                launch.environment, processID: processID,
                 world: .init(shape: shape, layout: layout, directory: directory))
         }
     }

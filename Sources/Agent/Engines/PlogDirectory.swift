@@ -18,6 +18,7 @@ struct PlogDirectory: Hashable, Sendable {
     /// The number of bytes to read at the end of each file, where HCCL writes its errors.
     private static let fileBytes = 256 << 10
     private static let fileLimit = 64
+    static let variable = "ASCEND_PROCESS_LOG_PATH"
 
     let path: String
     private let processID: Int32?
@@ -43,7 +44,7 @@ struct PlogDirectory: Hashable, Sendable {
             if let set = environment.last(where: { $0.name == name }) { return set.value }
             return getenv(name).map { String(cString: $0) }
         }
-        if let set = value("ASCEND_PROCESS_LOG_PATH"), !set.isEmpty {
+        if let set = value(Self.variable), !set.isEmpty {
             path = set
         } else if let home = value("HOME"), !home.isEmpty {
             path = "\(home)/ascend/log"

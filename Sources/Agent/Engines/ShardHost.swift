@@ -4,7 +4,7 @@
 public import Base
 public import EventLoop
 import Glibc
-import Host
+public import Host
 public import Planning
 
 /// Starts, follows and stops shards through their shims.
@@ -66,16 +66,16 @@ public final class ShardHost {
     public func launch(
         _ shard: ShardID, _ spec: LaunchSpec, _ engine: EngineKind,
         of cluster: ClusterNumber? = nil,
-        base: [EnvironmentVariable]? = nil
+        base: [EnvironmentVariable]? = nil, root: HostRoot = HostRoot()
     ) {
         invariant(links[shard]?.hasEnded ?? true, "\(shard) is launched while it runs")
-        let launch = ShardLaunch(
+        var launch = ShardLaunch(
             shard: shard, spec: spec, engine: engine, cluster: cluster,
             base: base.map(VariableMembers.init(wrappedValue:)),
             stateDirectory: stateDirectory, launcher: launcher,
             graceMilliseconds: grace.millisecondsRoundedUp, logLimits: logLimits,
-            endsWithInput: endsWithInput)
-        let directory = ShardDirectory(state: stateDirectory, shard: shard)
+            endsWithInput: endsWithInput && engine.image == nil)
+        let directory = launch.directory
         guard directory.isShortEnough else {
             let reason =
                 "the path \(directory.socketFile) is too long for a socket; "
@@ -83,7 +83,8 @@ public final class ShardHost {
             loop.soon { [weak self] in self?.onEvent(shard, .failed(reason)) }
             return
         }
-        follow(launch, isAdopted: false).start()
+        let command = launch.prepareShim(on: root)
+        follow(launch, isAdopted: false).start(command)
     }
 
     /// Stops a shard: SIGTERM to its main process, then SIGKILL to all its processes after the grace time. `stopped`

@@ -28,7 +28,7 @@ public struct ShardLaunch: JSONInlined, Hashable, Sendable {
     /// Part of the stamp of every process of the shard. It is never empty.
     public let stateDirectory: String
     /// The command that starts this program, without its arguments.
-    public let launcher: [String]
+    public internal(set) var launcher: [String]
     /// The time between SIGTERM and SIGKILL if a stop gives no other.
     public var grace: Duration { .milliseconds(graceMilliseconds) }
     let graceMilliseconds: Int64
@@ -39,7 +39,7 @@ public struct ShardLaunch: JSONInlined, Hashable, Sendable {
     /// The command line of the engine.
     var argv: [String] {
         switch engine {
-        case .sglang: spec.argv
+        case .sglang, .container: spec.argv
         case .rehearsal: launcher + ["rehearsal-engine"] + spec.argv
         case .command(let prefix): prefix + spec.argv
         }
@@ -49,7 +49,19 @@ public struct ShardLaunch: JSONInlined, Hashable, Sendable {
     public var isBuiltInRouter: Bool { engine == .rehearsal && spec.role == .router }
 
     /// The files to source. The built-in engine needs none and must run without Ascend software.
-    var source: [String] { engine == .rehearsal || base != nil ? [] : spec.source }
+    var source: [String] {
+        if engine.image != nil { return AscendEnvironment.places(of: spec.source) }
+        return engine == .rehearsal || base != nil ? [] : spec.source
+    }
+
+    /// The variables of the engine. In a container CANN logs into the shard's directory, where the agent can read.
+    var environment: [EnvironmentVariable] {
+        guard engine.image != nil else { return spec.environment }
+        return [EnvironmentVariable(PlogDirectory.variable, directory.path + "/ascend")]
+            + spec.environment
+    }
+
+    var directory: ShardDirectory { ShardDirectory(state: stateDirectory, shard: shard) }
 
     /// The variables that identify every process of the shard.
     var stamp: [EnvironmentVariable] {
@@ -76,4 +88,24 @@ extension ShardLaunch {
         try Record.read(directory.launchFile)
     }
 
+    /// The hash tells apart several agents on one host.
+    var containerName: String {
+        "glm-agent-\(shard)-\(String(stateDirectory.utf8.fnv1a, radix: 16).suffix(8))"
+    }
+
+    /// Returns the command that starts the shim. With an image, the shim is the main process of the container, and the
+    /// launcher is changed to its path there.
+    mutating func prepareShim(on root: HostRoot) -> [String] {
+        let arguments = ["shim", directory.path]
+        guard let image = engine.image else { return launcher + arguments }
+        var container = Container(image, root: root)
+        container.options = ["--name=\(containerName)"]
+        container.share(directory.path)
+        container.shareExisting(spec.argv.dropFirst())
+        let pathVariables = [PlogDirectory.variable, "RANK_TABLE_FILE"]
+        container.shareExisting(
+            spec.environment.filter { pathVariables.contains($0.name) }.map(\.value))
+        launcher = container.shareProgram(launcher[0]) + launcher.dropFirst()
+        return container.running(launcher + arguments)
+    }
 }

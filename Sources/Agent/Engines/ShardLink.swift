@@ -65,7 +65,7 @@ final class ShardLink {
         self.acknowledgeLimit = acknowledgeLimit
         self.lingerLimit = lingerLimit
         self.onEvent = onEvent
-        directory = ShardDirectory(state: launch.stateDirectory, shard: launch.shard)
+        directory = launch.directory
         retryTimer = LoopTimer(loop) { [weak self] in self?.examine() }
         acknowledgeTimer = LoopTimer(loop) { [weak self] in self?.stopWasNotAcknowledged() }
         lingerTimer = LoopTimer(loop) { [weak self] in self?.lingers() }
@@ -78,7 +78,7 @@ final class ShardLink {
     // MARK: - Starting
 
     /// Writes the launch record and starts the shim.
-    func start() {
+    func start(_ command: [String]) {
         queue.run(
             { [launch, directory] () throws(UVError) in
                 try Files.makeDirectories(directory.path, permissions: 0o700)
@@ -88,13 +88,13 @@ final class ShardLink {
                 }
                 try Record(launch).write(to: directory.launchFile)
             },
-            completion: { [weak self] in self?.written($0) })
+            completion: { [weak self] in self?.written($0, command) })
     }
 
-    private func written(_ result: Result<Void, UVError>) {
+    private func written(_ result: Result<Void, UVError>, _ command: [String]) {
         do throws(UVError) {
             try result.get()
-            try startShim()
+            shim = try spawn(command)
             claimDeadline = loop.now + Self.claimLimit
             tryAgain()
         } catch {
@@ -102,17 +102,17 @@ final class ShardLink {
         }
     }
 
-    private func startShim() throws(UVError) {
+    /// Starts a command whose output goes to the shim's log.
+    private func spawn(_ command: [String]) throws(UVError) -> ChildProcess {
         let words = try OpenFile(directory.shimLogFile, .append, permissions: 0o600)
         let specification = ChildSpecification(
-            executable: launch.launcher[0],
-            arguments: launch.launcher.dropFirst() + ["shim", directory.path],
+            executable: command[0], arguments: Array(command.dropFirst()),
             descriptors: [
                 launch.endsWithInput ? .inherit(STDIN_FILENO) : .null,
                 .inherit(words.descriptor), .inherit(words.descriptor),
             ],
             isDetached: true)
-        shim = try ChildProcess(loop, specification) { [weak self] _ in
+        return try ChildProcess(loop, specification) { [weak self] _ in
             self?.retryTimer?.arm(after: .zero)
         }
     }
@@ -313,7 +313,19 @@ final class ShardLink {
         guard !hasEnded else { return }
         close()
         hasEnded = true
+        removeContainer()
         onEvent(event)
+    }
+
+    /// The runtime normally removes the container itself. It does not if the client died before the start, and some
+    /// runtimes do not after a reboot. No engine runs in it any more, so nothing waits for this command.
+    private func removeContainer() {
+        guard let image = launch.engine.image else { return }
+        do throws(UVError) {
+            _ = try spawn(Container(image).client(["rm", "--force", launch.containerName]))
+        } catch {
+            complain("the container \(launch.containerName) may be left: \(error)")
+        }
     }
 
     /// Disconnects from the shim and leaves it running.

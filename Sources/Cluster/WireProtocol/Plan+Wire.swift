@@ -1,5 +1,6 @@
 // The encoding of plans and deployments in the log and in snapshots.
 
+import Ascend
 import Base
 public import CBOR
 public import Planning
@@ -25,6 +26,7 @@ extension EngineKind: CBORRecord {
         case .sglang: output.record(1)
         case .rehearsal: output.record(2)
         case .command(let words): output.record(3, words)
+        case .container(let image): output.record(4, image.name, image.dockerOptions, image.mounts)
         }
     }
 
@@ -33,6 +35,10 @@ extension EngineKind: CBORRecord {
         case 1: self = .sglang
         case 2: self = .rehearsal
         case 3: self = try .command(fields.next())
+        case 4:
+            self = try .container(
+                ContainerImage(
+                    name: fields.next(), dockerOptions: fields.next(), mounts: fields.next()))
         default: throw fields.invalid(Self.self)
         }
     }

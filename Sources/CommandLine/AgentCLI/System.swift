@@ -64,13 +64,15 @@ extension Loop {
 }
 
 /// The version of SGLang that the Python of the engines has on this host. Nil if the search does not end.
-func findSGLang(for profile: Profile, environment: [String: String]) throws -> Result<
-    String, SGLangFinder.Failure
->? {
+func findSGLang(for profile: Profile, in container: Container?, environment: [String: String])
+    throws -> Result<
+        String, SGLangFinder.Failure
+    >?
+{
     let loop = try Loop()
     defer { loop.close() }
     var answer: Result<String, SGLangFinder.Failure>?
-    SGLangFinder(loop, environment: environment).find(
+    SGLangFinder(loop, environment: environment, in: container).find(
         python: profile.command.first ?? "python3", source: profile.source, within: .seconds(30)
     ) { answer = $0 }
     _ = loop.run(within: .seconds(40)) { answer != nil }

@@ -1,6 +1,7 @@
 // The deployment that the operator wants: the resolved profile, the directory of the weights and the engine. The
 // cluster replicates it as text, so a node runs the committed deployment even if its own profile file differs.
 
+public import Ascend
 public import Base
 
 /// The wanted deployment.
@@ -36,6 +37,16 @@ public enum EngineKind: Hashable, Sendable {
     case rehearsal
     /// The operator's own program. It gets the published command as its arguments.
     case command([String])
+    /// The published SGLang command in a container.
+    case container(ContainerImage)
+
+    /// Nil if the engine is not in a container of the agent.
+    public var image: ContainerImage? {
+        if case .container(let image) = self { image } else { nil }
+    }
+
+    /// Whether the agent starts SGLang itself, on the host or in a container.
+    public var isSGLang: Bool { self == .sglang || image != nil }
 }
 
 /// A node that the planner may use. Candidates are in the configured order.

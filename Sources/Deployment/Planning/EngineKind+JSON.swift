@@ -1,13 +1,15 @@
 // The JSON form of the engine kind, for launch.json and the control API.
 
+import Ascend
 import Base
 
 extension EngineKind: Codable {
-    /// `"sglang"`, `"rehearsal"`, or an object with the operator's command.
+    /// `"sglang"`, `"rehearsal"`, or an object with the operator's command or image.
     public func encode(to encoder: any Encoder) throws {
         switch self {
         case .sglang: try "sglang".encode(to: encoder)
         case .rehearsal: try "rehearsal".encode(to: encoder)
+        case .container(let image): try image.encode(to: encoder)
         case .command(let prefix): try (["command": prefix.json] as JSONValue).encode(to: encoder)
         }
     }
@@ -17,6 +19,7 @@ extension EngineKind: Codable {
         switch json {
         case "sglang": self = .sglang
         case "rehearsal": self = .rehearsal
+        case _ where json["image"] != nil: self = .container(try ContainerImage(json: json))
         default: self = .command(try json.read("command"))
         }
     }

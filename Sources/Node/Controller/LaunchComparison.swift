@@ -1,6 +1,7 @@
 // Compares the launch of a running group before and after a change of the deployment. A group whose launch stays the
 // same is not restarted.
 
+import Ascend
 import Base
 import ClusterState
 import Planning
@@ -72,8 +73,9 @@ struct LaunchComparison: Sendable {
             var spec = try LaunchSpec.make(
                 profile: profile, modelPath: deployment.modelPath, group: launched,
                 rank: NodeRank(rank), interface: interface,
-                sglang: deployment.engine == .sglang ? sglang : nil)
+                sglang: deployment.engine.isSGLang ? sglang : nil)
             if case .command(let prefix) = deployment.engine { spec.argv = prefix + spec.argv }
+            if let image = deployment.engine.image { spec.argv = image.words + spec.argv }
             return spec
         }
     }

@@ -72,7 +72,7 @@ extension Controller {
     private func hasGate(_ group: PlannedGroup) -> Bool {
         guard group.role.isEngine, let engine = state.deployment?.engine else { return false }
         switch engine {
-        case .sglang: return true
+        case .sglang, .container: return true
         case .rehearsal: return false
         case .command: return configuration.gatesCommands
         }

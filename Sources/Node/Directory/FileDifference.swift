@@ -1,6 +1,7 @@
 // Describes how one deployment differs from another, with the place of each difference in the file. Not only the
 // operator reads a status. If a value may be a secret, only its name is shown.
 
+import Ascend
 import Base
 import Planning
 import YAML
@@ -43,6 +44,7 @@ extension Deployment {
             switch engine {
             case .sglang: "sglang"
             case .rehearsal: "rehearsal"
+            case .container(let image): image.words.joined(separator: " ")
             case .command(let words): words.joined(separator: " ")
             }
         // Both texts were written by this program and parsed before they were agreed.

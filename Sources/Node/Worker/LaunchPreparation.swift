@@ -45,7 +45,7 @@ extension Worker {
     /// The ports of the shard are free. Starts the next check, or launches the shard if none is needed.
     mutating func prepareLaunch(of shard: ShardID) {
         prepare(shard) { worker, group, profile, deployment in
-            guard deployment.engine == .sglang, group.role.isEngine else {
+            guard deployment.engine.isSGLang, group.role.isEngine else {
                 return try worker.launch(shard, of: group, profile, deployment)
             }
             let asWritten = LaunchSpec.make(
@@ -110,7 +110,7 @@ extension Worker {
         var spec = try LaunchSpec.make(
             profile: profile, modelPath: deployment.modelPath, group: group, rank: shard.rank,
             interface: configuration.interface,
-            sglang: deployment.engine == .sglang ? sglang : nil)
+            sglang: deployment.engine.isSGLang ? sglang : nil)
         if deployment.engine == .rehearsal { spec.selectRehearsedVersion(of: profile) }
         if let sglang, !spec.translations.isEmpty {
             let told = spec.translations.map(\.summary).joined(separator: "; ")
@@ -119,7 +119,7 @@ extension Worker {
                     .info,
                     "\(shard) is launched with arguments translated for SGLang \(sglang): \(told)"))
         }
-        guard deployment.engine == .sglang, spec.routerPython != nil else {
+        guard deployment.engine.isSGLang, spec.routerPython != nil else {
             return actions.append(.launch(shard, spec, deployment.engine))
         }
         launchQuestions[shard] = .router(spec)
@@ -133,8 +133,9 @@ extension Worker {
     mutating func routerFound(_ shard: ShardID, _ finding: RouterFinding) {
         guard case .router(let spec) = launchQuestions[shard] else { return }
         launchQuestions[shard] = nil
+        let engine = state.deployment?.engine ?? .sglang
         switch finding {
-        case .installed: actions.append(.launch(shard, spec, .sglang))
+        case .installed: actions.append(.launch(shard, spec, engine))
         case .missing:
             runsBuiltIn(shard)
             actions.append(.launch(shard, spec, .rehearsal))
@@ -144,7 +145,7 @@ extension Worker {
                     .warning,
                     "router: whether sglang_router is installed could not be found out, so it is "
                         + "launched as published: \(why)"))
-            actions.append(.launch(shard, spec, .sglang))
+            actions.append(.launch(shard, spec, engine))
         }
     }
 

@@ -130,7 +130,7 @@ extension Worker {
     var notes: [NodeNote] {
         var notes = (agentNotes + unwatchedNotes + formerClusterNotes).map { NodeNote.text($0) }
         if let shard = builtInRouter, shards[shard]?.isGone == false,
-            state.deployment?.engine == .sglang,
+            state.deployment?.engine.isSGLang == true,
             state.record(of: shard.group).launchedSerial == state.deploymentSerial
         {
             notes.insert(.builtInRouter, at: 0)

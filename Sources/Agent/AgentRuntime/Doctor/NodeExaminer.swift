@@ -27,6 +27,8 @@ public final class NodeExaminer {
     private var inventory: (found: NodeInventory, at: Instant)?
     private var waiting: [(NodeInventory) -> Void] = []
     private var idle = IdleMemory()
+    /// The image of the current deployment.
+    var image: () -> ContainerImage? = { nil }
     let listeners: PlannedListeners
 
     /// The largest age of a cached inventory. Several doctors within this time get the same one.
@@ -99,9 +101,11 @@ public final class NodeExaminer {
     private func request(
         _ weights: String?, _ scope: InventoryRequest.Scope
     ) -> InventoryRequest {
-        InventoryRequest(
+        var request = InventoryRequest(
             weights: weights, python: python, sources: sources,
             maxAge: scope == .whole ? Self.maxAge : .zero, scope: scope)
+        request.image = image()
+        return request
     }
 
     private func takeInventory(
@@ -130,6 +134,8 @@ public final class NodeExaminer {
     /// The initial environment of engines, limited to the variables that the doctor checks.
     private var inherited: [Variable] {
         let families = ["HCCL_", "ASCEND_", "GLOO_", "TP_", "SGLANG_", "PYTORCH_", "PYTHORCH_"]
+        // A container inherits nothing from the agent.
+        guard image() == nil else { return [] }
         let agents = [Variable](byName: environment)
         return (engines.current?.value?.variables ?? agents).filter { variable in
             families.contains { variable.name.hasPrefix($0) }

@@ -13,6 +13,8 @@ public struct InventoryRequest: Hashable, Sendable {
     public var python: String
     /// The scripts that set the engines' environment. An empty list leaves the environment out.
     public var sources: [String]
+    /// The image in which software, environment and limits are read; nil reads them on the host.
+    public var image: ContainerImage?
     /// How old a cached answer of npu-smi may be.
     public var maxAge: Duration
     /// How much to collect.
@@ -25,6 +27,8 @@ public struct InventoryRequest: Hashable, Sendable {
         /// hour old. Advice is left out.
         case launch
         case whole
+        /// What is read inside a container: everything for which no tool of the vendor is needed.
+        case image
     }
 
     public init(
@@ -48,7 +52,9 @@ public final class InventoryCollector {
     /// The environment from which engines start.
     public let engines: AscendEnvironment
 
-    private let runner: CommandRunner
+    let runner: CommandRunner
+    /// The path of this program. It is read early, because an upgrade replaces the file.
+    let program = resolvedPath("/proc/self/exe") ?? CommandLine.arguments[0]
     private let queue: FileQueue
 
     /// The tools run in `environment` and are found on its `PATH`. `toolLimit` is the timeout of one call of npu-smi.
@@ -80,7 +86,11 @@ public final class InventoryCollector {
                 request: request)
             queue.compute({ reader.read() }, then: join.awaiting { found = $0 })
         }
+        var inside: Fact<ImageInventory>?
         if request.scope == .dies {
+            readFiles(nil)
+        } else if let image = request.image {
+            examine(image, request, completion: join.awaiting { inside = $0 })
             readFiles(nil)
         } else {
             // The environment comes first. If several versions of CANN are installed, it shows which one the engines
@@ -93,12 +103,15 @@ public final class InventoryCollector {
             engines.make(from: request.sources, completion: next)
         }
         if request.scope == .whole { runner.filterRules(join.awaiting { rules = $0 }) }
-        let tools = InventoryCollection(npu: npu, fabric: fabric, request, join)
+        let tools =
+            request.scope == .image
+            ? nil : InventoryCollection(npu: npu, fabric: fabric, request, join)
         join.then {
-            tools.complete(&found)
+            tools?.complete(&found)
             found.environment = environment
             found.software.python = python
             found.firewall.rules = rules
+            if let inside { found.merge(inside) }
             completion(found)
         }
     }

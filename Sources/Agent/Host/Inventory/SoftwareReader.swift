@@ -51,12 +51,24 @@ struct SoftwareReader: Sendable {
         return version(paths.first { files.root.exists($0) } ?? paths[0])
     }
 
-    private func installation(_ home: String, script: String?) -> CANNInstallation {
+    /// Nil if the version files do not say it.
+    func isDriverCompatible(with cann: CANNInstallation) -> Bool? {
+        guard let driver = files.text("\(driverBase)/driver/version.info").value,
+            let toolkit = files.text(versionFile(in: cann.home)).value
+        else { return nil }
+        return VersionFile(driver).isCompatible(with: VersionFile(toolkit))
+    }
+
+    private func versionFile(in home: String) -> String {
         let names = ["aarch64-linux", "x86_64-linux"].map { "\(home)/\($0)" } + [home]
         let paths =
             names.map { "\($0)/ascend_toolkit_install.info" }
             + ["\(home)/share/info/hccl/version.info", "\(home)/version.info"]
-        let path = paths.first { files.root.exists($0) } ?? paths[0]
+        return paths.first { files.root.exists($0) } ?? paths[0]
+    }
+
+    private func installation(_ home: String, script: String?) -> CANNInstallation {
+        let path = versionFile(in: home)
         let file = files.text(path).value.map { VersionFile($0) }
         return CANNInstallation(
             version: version(path), innerVersion: file?["innerversion"], home: home,

@@ -126,6 +126,11 @@ public final class AscendEnvironment {
         VendorScripts.places(of: source).first { root.exists($0) }
     }
 
+    /// The scripts to source on this system. A missing script of the vendor is left out.
+    public static func places(of sources: [String]) -> [String] {
+        sources.compactMap { place(of: $0, on: HostRoot()) ?? (ofVendor.contains($0) ? nil : $0) }
+    }
+
     /// A text that changes whenever the file is replaced, written, or linked elsewhere.
     private func identity(of script: String) -> String {
         var status = stat()

@@ -7,9 +7,12 @@ public import EventLoop
 /// Asks Python which parts of SGLang are installed.
 public final class SGLangFinder {
     let runner: CommandRunner
+    private let container: Container?
 
-    /// `environment` is the whole environment before the scripts are sourced.
-    public init(_ loop: Loop, environment: [String: String]) {
+    /// `environment` is the whole environment before the scripts are sourced. With a container, every question is
+    /// asked in its image.
+    public init(_ loop: Loop, environment: [String: String], in container: Container? = nil) {
+        self.container = container
         runner = CommandRunner(loop, root: HostRoot(), environment: environment)
     }
 
@@ -65,7 +68,7 @@ public final class SGLangFinder {
         _ words: [String], _ source: [String], _ limit: Duration,
         completion: @escaping (Result<CommandResult, Gap>) -> Void
     ) {
-        let command = SourcedCommand(words, source: source)
+        let command = SourcedCommand(words, source: source, in: container, within: limit)
         runner.run(command.executable, command.arguments, within: limit) { [self] result in
             // The caller may drop this object at once, but the runner must live until here.
             _ = runner

@@ -1,6 +1,8 @@
 // Runs a command after shell scripts, in the environment that they set. Engines start this way too. The output and the
 // exit codes of the scripts are ignored, and the scripts do not see the command's arguments.
 
+import Ascend
+
 /// A command that sources shell scripts and then runs another command.
 public struct SourcedCommand: Hashable, Sendable {
     public let executable: String
@@ -10,9 +12,20 @@ public struct SourcedCommand: Hashable, Sendable {
     ///   - command: the words of the command. The first is a path, or a name on the `PATH` of the sourced environment.
     ///     If there is no such program, the exit code is 127.
     ///   - source: the shell scripts.
-    public init(_ command: [String], source: [String]) {
-        executable = "/bin/bash"
-        arguments = ["-c", Self.script, "bash", String(source.count)] + source + command
+    ///   - container: where the scripts and the command are; nil for the host.
+    ///   - limit: the time after which the container ends; zero for no limit.
+    public init(
+        _ command: [String], source: [String], in container: Container? = nil,
+        within limit: Duration = .zero
+    ) {
+        // The layout of CANN in an image is not known here. Both are tried, and the named one takes effect last.
+        let source =
+            container == nil ? source : source.flatMap { VendorScripts.places(of: $0).reversed() }
+        let shell =
+            ["/bin/bash", "-c", Self.script, "bash", String(source.count)] + source + command
+        let words = container?.running(shell, within: limit) ?? shell
+        executable = words[0]
+        arguments = Array(words.dropFirst())
     }
 
     private static let script = """

@@ -34,6 +34,8 @@ public struct NodeInventory: Codable, Hashable, Sendable {
     public var weights: Fact<WeightsDigest> = .notAsked("host")
     /// The variables that the vendor's scripts set for an engine.
     public var environment: Fact<EnvironmentSnapshot> = .notAsked("set_env.sh")
+    /// Nil if the engines do not run in containers of the agent.
+    public var image: Fact<ImageFacts>?
 
     /// An inventory without facts. The collector fills it in.
     public init() {}
@@ -45,7 +47,7 @@ public struct NodeInventory: Codable, Hashable, Sendable {
         case cardCount = "cards"
         case pciFunctions, deviceFiles, holders, roceAddresses, software, interfaces
         case ownAddressesInHosts, firewall, sharedMemoryBytes, openFiles, lockedMemory, kernel
-        case weights, environment
+        case weights, environment, image
     }
 }
 

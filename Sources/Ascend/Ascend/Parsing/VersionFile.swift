@@ -21,6 +21,20 @@ public struct VersionFile: Hashable, Sendable {
         values[Entry.folded(name)].flatMap { $0.isEmpty ? nil : $0 }
     }
 
+    /// Whether one of two packages lists the release of the other, such as `V100R001C23`, as compatible. Only the newer
+    /// package can know the older one. Nil if a file lacks these lines.
+    public func isCompatible(with other: VersionFile) -> Bool? {
+        guard let first = lists(other), let second = other.lists(self) else { return nil }
+        return first || second
+    }
+
+    private func lists(_ other: VersionFile) -> Bool? {
+        guard let release = other["innerversion"] else { return nil }
+        return self["compatible_version"]?.split { "[], ".contains($0) }.contains {
+            release.hasPrefix($0)
+        }
+    }
+
     public func version() throws(ParseError) -> String {
         // ATB has two version lines. "Ascend-cann-atb Version" includes the build.
         for name in ["Version", "Ascend-cann-atb Version", "Ascend-cann-atb", "package_version"] {

@@ -13,10 +13,13 @@ struct BenchServing {
     let profile: Profile
     /// The file for `--output-file`.
     let resultFile: String
+    /// Nil if SGLang is on the host.
+    let container: Container?
 
     /// The version of SGLang on this node; nil if the engines' Python has none.
-    static func installedVersion(for profile: Profile) throws -> String? {
-        let found = try findSGLang(for: profile, environment: environment(for: profile))
+    static func installedVersion(for profile: Profile, in container: Container?) throws -> String? {
+        let found = try findSGLang(
+            for: profile, in: container, environment: environment(for: profile))
         return try? found?.get()
     }
 
@@ -43,7 +46,7 @@ struct BenchServing {
     private func wait(keepsOutput: Bool) throws(UVError) -> ChildExit {
         let loop = try Loop()
         defer { loop.close() }
-        let command = SourcedCommand(argv, source: profile.source)
+        let command = SourcedCommand(argv, source: profile.source, in: container)
         let output = keepsOutput ? STDERR_FILENO : STDOUT_FILENO
         let child = try ChildProcess(
             loop,

@@ -1,9 +1,10 @@
 // Runs one benchmark and makes its report.
 
+import Planning
+import Host
 import Base
 import ControlAPI
 import EventLoop
-import Planning
 import Profiles
 
 /// A run against a target.
@@ -37,10 +38,12 @@ struct BenchmarkRun {
         case published(String)
     }
 
+    private var container: Container? { target.engine.image.map { Container($0) } }
+
     /// The client to use. If the engine is SGLang but bench_serving is not installed, the user is told.
     private func client() throws -> Client {
         if target.isRehearsal { return .builtIn(isRehearsal: true) }
-        if let version = try BenchServing.installedVersion(for: target.deployed) {
+        if let version = try BenchServing.installedVersion(for: target.deployed, in: container) {
             return .published(version)
         }
         console.complain(
@@ -80,7 +83,11 @@ struct BenchmarkRun {
         let command = target.command(of: repaired)
         invocation.prose?.outRaw(command.line)
         invocation.prose?.show(command.deviations.comments)
-        let serving = BenchServing(argv: command.argv, profile: target.deployed, resultFile: file)
+        var container = container
+        container?.share(directory)
+        container?.shareExisting([target.modelPath] + command.argv.dropFirst())
+        let serving = BenchServing(
+            argv: command.argv, profile: target.deployed, resultFile: file, container: container)
         let metrics = try serving.run(keepsOutput: invocation.isJSON)
         let setup = BenchmarkSetup(
             client: "sglang.bench_serving \(version)", argv: command.argv,

@@ -104,7 +104,7 @@ struct BenchmarkTarget {
     var isRehearsal: Bool {
         switch engine {
         case .rehearsal: return true
-        case .sglang: return false
+        case .sglang, .container: return false
         case .command:
             let request = HTTPClientRequest(
                 .get, "http://\(service)/get_model_info", timeout: .seconds(5))
@@ -117,7 +117,7 @@ struct BenchmarkTarget {
 
     var engineName: String {
         switch engine {
-        case .sglang: "sglang"
+        case .sglang, .container: "sglang"
         case .rehearsal: "rehearsal"
         case .command: "command"
         }

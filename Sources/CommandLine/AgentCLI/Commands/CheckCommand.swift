@@ -70,10 +70,15 @@ extension Invocation {
 /// Warns if the engines' Python has no SGLang.
 private func missingSGLang(_ configuration: AgentConfiguration) throws -> [Diagnostic] {
     let profile = configuration.profile
-    guard configuration.engine == .sglang, let python = profile.command.first,
-        case .failure(let failure) = try findSGLang(for: profile, environment: currentEnvironment())
+    let container = configuration.engine.image.map {
+        Container($0, root: HostRoot(configuration.hostRoot))
+    }
+    guard configuration.engine.isSGLang, let python = profile.command.first,
+        case .failure(let failure) = try findSGLang(
+            for: profile, in: container, environment: currentEnvironment())
     else { return [] }
-    let message = "SGLang is not found by \(python) of this host: \(failure)"
+    let place = container == nil ? "this host" : "the image"
+    let message = "SGLang is not found by \(python) of \(place): \(failure)"
     return [configuration.diagnostic("engine", message)]
 }
 

@@ -9,7 +9,7 @@ extension ArgumentParser {
             .profilesShow, .profilesValidate, .profilesImport, .render, .rehearse, .bench, .logs,
             .events, .restart, .stop, .start, .apply, .wait, .drill, .drain, .cordon, .uncordon,
             .doctor, .inventory, .rankTable, .untune, .version, .help, .completions, .manual,
-            .names, .shim, .shimStage, .rehearsalEngine,
+            .names, .shim, .shimStage, .imageInventory, .rehearsalEngine,
         ], defaultCommand: "help")
 }
 
@@ -348,6 +348,10 @@ extension CommandSpec {
         name: "shim-exec", run: runShimStage, summary: "the last steps before a shard's engine",
         isHidden: true,
         takesAnything: true)
+
+    static let imageInventory = CommandSpec(
+        name: "image-inventory", run: showImageInventory,
+        summary: "the inventory inside a container", isHidden: true, takesAnything: true)
 
     static let rehearsalEngine = CommandSpec(
         name: "rehearsal-engine", run: runRehearsalEngine,

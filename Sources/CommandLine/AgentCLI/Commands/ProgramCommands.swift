@@ -1,5 +1,8 @@
 // The commands that agents and shims use to start this program: the shim, its exec stage, and the built-in engine.
 
+import Host
+import EventLoop
+import Base
 import AgentRuntime
 import Engines
 import Glibc
@@ -11,6 +14,19 @@ func runShim(_ invocation: Invocation) -> ExitCode {
 
 func runShimStage(_ invocation: Invocation) -> ExitCode {
     exit(ExecStage.run(arguments: invocation.arguments.positionals))
+}
+
+/// `image-inventory WEIGHTS PYTHON SCRIPT…`
+func showImageInventory(_ invocation: Invocation) throws -> ExitCode {
+    let words = invocation.arguments.positionals
+    guard words.count >= 2 else { throw invocation.misuse("expected WEIGHTS PYTHON SCRIPT…") }
+    let request = InventoryRequest(
+        weights: words[0], python: words[1], sources: Array(words[2...]), scope: .image)
+    let loop = try Loop()
+    let collector = InventoryCollector(loop, environment: currentEnvironment())
+    let found: ImageInventory = try loop.result { collector.collectInside(request, completion: $0) }
+    invocation.console.outRaw(found.json.compact + "\n")
+    return .success
 }
 
 func runRehearsalEngine(_ invocation: Invocation) -> ExitCode {

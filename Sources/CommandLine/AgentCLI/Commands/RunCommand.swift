@@ -10,6 +10,9 @@ import Host
 import YAML
 
 func runAgent(_ invocation: Invocation) throws -> ExitCode {
+    if getpid() == 1 {
+        exit(try ContainerInit.run(ownExecutable(), Array(CommandLine.arguments.dropFirst())))
+    }
     let path = invocation.configurationPath
     let (read, findings) = AgentConfiguration.loadAndCheck(path, on: .current())
     guard let configuration = read, findings.errors.isEmpty else {

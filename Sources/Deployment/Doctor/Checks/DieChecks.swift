@@ -131,6 +131,7 @@ extension Checker {
     // MARK: - Check 8: health of the dies
 
     mutating func checkDies() -> String {
+        checkDevicesOfContainers()
         for (node, found) in told { checkDies(node, found) }
         let counts = Set(told.compactMap { $0.found.inventory.dies.value?.count })
         return counts.sorted().map { "\($0)" }.joined(separator: " or ") + " dies a node, all OK"

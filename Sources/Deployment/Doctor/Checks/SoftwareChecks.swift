@@ -14,11 +14,12 @@ extension Checker {
             ("sglang", { $0.version(of: "sglang") }),
             ("memfabric-hybrid", { $0.version(of: "memfabric-hybrid") }),
         ]
+        checkImages()
         var summary: [String] = []
         var missing: [String] = []
         for (name, version) in subjects {
             var values: [(node: NodeID, value: String)] = []
-            for (node, found) in told {
+            for (node, found) in told where found.inventory.image?.gap == nil {
                 switch version(found.inventory.software) {
                 case .known(let value): values.append((node, value))
                 case .unknown(let gap) where gap.kind == .notInstalled:
@@ -102,6 +103,7 @@ extension Checker {
     // MARK: - Check 12: weights
 
     mutating func checkWeights() -> String {
+        checkWeightsOfContainers()
         var digests: [(node: NodeID, value: WeightsDigest)] = []
         for (node, found) in told {
             switch found.inventory.weights {

@@ -1,0 +1,50 @@
+# One pod on each labelled node, with the agent and its engines. containers.md explains how to use this file.
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  name: glm-agent
+spec:
+  selector:
+    matchLabels: {app: glm-agent}
+  # A new pod means a restart of its engines. So Kubernetes replaces a pod only when you delete it.
+  updateStrategy: {type: OnDelete}
+  template:
+    metadata:
+      labels: {app: glm-agent}
+    spec:
+      nodeSelector: {glm-agent: member}
+      hostNetwork: true
+      hostIPC: true
+      automountServiceAccountToken: false
+      # This must be longer than timing.stop_grace.
+      terminationGracePeriodSeconds: 60
+      containers:
+        # The container has no liveness probe, because the agent restarts the engines itself.
+        - name: glm-agent
+          image: IMAGE
+          imagePullPolicy: IfNotPresent
+          command: [/usr/local/bin/glm-agent, run]
+          securityContext: {privileged: true}
+          volumeMounts:
+            - {name: program, mountPath: /usr/local/bin/glm-agent, readOnly: true}
+            - {name: configuration, mountPath: /etc/glm-agent, readOnly: true}
+            - {name: state, mountPath: /var/lib/glm-agent}
+            - {name: machine-id, mountPath: /etc/machine-id, readOnly: true}
+            - {name: weights, mountPath: /data}
+            - {name: tools, mountPath: /usr/local/sbin}
+            - {name: driver, mountPath: /usr/local/Ascend/driver}
+            - {name: firmware, mountPath: /usr/local/Ascend/firmware}
+            - {name: installation, mountPath: /etc/ascend_install.info}
+            - {name: queue-schedule, mountPath: /var/queue_schedule}
+      volumes:
+        - {name: program, hostPath: {path: /usr/local/bin/glm-agent, type: File}}
+        # 256 is the mode 0400. The agent refuses a secret that other users can read.
+        - {name: configuration, secret: {secretName: glm-agent, defaultMode: 256}}
+        - {name: state, hostPath: {path: /var/lib/glm-agent, type: DirectoryOrCreate}}
+        - {name: machine-id, hostPath: {path: /etc/machine-id, type: File}}
+        - {name: weights, hostPath: {path: /data, type: Directory}}
+        - {name: tools, hostPath: {path: /usr/local/sbin, type: Directory}}
+        - {name: driver, hostPath: {path: /usr/local/Ascend/driver, type: Directory}}
+        - {name: firmware, hostPath: {path: /usr/local/Ascend/firmware, type: Directory}}
+        - {name: installation, hostPath: {path: /etc/ascend_install.info, type: File}}
+        - {name: queue-schedule, hostPath: {path: /var/queue_schedule, type: DirectoryOrCreate}}
