@@ -128,7 +128,7 @@ class Docker(EveryRuntime, unittest.TestCase):
         node, group = self.serve()
         self.runtime("tag", IMAGE, "localhost/next:1")
         node.configure(engine={"image": "localhost/next:1"})
-        self.assertIn("localhost/next:1", node("apply", "--config", node.file, "--yes"))
+        self.assertIn("localhost/next:1", node("apply", node.file, "--yes"))
         node.ready(after=group["generation"])
         self.expect_containers(2)
         self.assertEqual(set(self.runtime("ps", "--format", "{{.Image}}").split()), {"localhost/next:1"})
