@@ -170,7 +170,8 @@ let commandLine =
             "Base", "YAML", "EventLoop", "HTTP", "ControlAPI", "AgentRuntime", "Host", "Engines",
             "RehearsalEngine", "Profiles", "Planning", "ClusterState", "Supervision", "Node",
             "CSystem", "Ascend", "Doctor", "Diagnosis",
-        ], tests: ["PretendNode"])
+        ], tests: ["PretendNode"],
+        resources: [.embedInCode("Fleet/node.sh"), .embedInCode("Fleet/glm-agent.service")])
     + [
         .executableTarget(
             name: "glm-agent", dependencies: ["AgentCLI"],

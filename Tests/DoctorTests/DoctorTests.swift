@@ -168,8 +168,10 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         NodeFault(.limits, .unknown, "inventory.locked_memory", gap, "gave no answer"),
         NodeFault(.weights, .error, "inventory.weights.config_sha256", "def", "config.json: def"),
         NodeFault(
-            .weights, .error, "inventory.weights.files", [["name": "config.json", "bytes": 99]],
-            "files: 1 with 99 bytes"),
+            .weights, .error, "inventory.weights.files.1.bytes", 99, "b.safetensors: 99 bytes, while most have 100 bytes"),
+        NodeFault(.weights, .error, "inventory.weights.files.1.fingerprint", "cc", "b.safetensors: fingerprint cc, while most have fingerprint bb"),
+        NodeFault(.weights, .error, "inventory.weights.files.1.name", "c.safetensors", "b.safetensors (also different: c.safetensors): no such file"),
+        NodeFault(.weights, .unknown, "inventory.weights.files.1", ["name": "b.safetensors", "bytes": 100], "the content of b.safetensors was not compared"),
         NodeFault(.weights, .unknown, "inventory.weights", gap, "gave no answer"),
         NodeFault(
             .weights, .error, "inventory.weights", missing,

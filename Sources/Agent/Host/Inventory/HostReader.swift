@@ -149,18 +149,12 @@ struct HostReader: Sendable {
         guard let path = request.weights else {
             return .unknown(Gap(.notAsked, "weights", "no directory was named"))
         }
-        return files.names(path).map { names in
-            let listed = names.filter { !$0.hasPrefix(".") }.compactMap { name in
-                fileBytes("\(path)/\(name)").map { WeightsDigest.File(name: name, bytes: $0) }
-            }
-            return WeightsDigest(
-                path: path, files: listed,
-                configurationHash: files.text("\(path)/config.json").map(sha256))
+        do throws(UVError) {
+            let listed = try weightFiles(in: files.root.path(path))
+            let hash = files.text("\(path)/config.json").map { sha256($0) }
+            return .known(WeightsDigest(path: path, files: listed, configurationHash: hash))
+        } catch {
+            return .unknown(files.gap(path, error))
         }
-    }
-
-    /// The size of a file; nil for anything else. Links are followed, as the caches of model hubs consist of links.
-    private func fileBytes(_ path: String) -> Int? {
-        FileStatus(files.root.path(path)).flatMap { $0.isRegular ? $0.bytes : nil }
     }
 }

@@ -3,8 +3,10 @@
 import COpenSSL
 
 /// The hash of the text as 64 lower-case hexadecimal digits.
-public func sha256(_ text: String) -> String {
+public func sha256(_ text: String) -> String { sha256(bytes: Array(text.utf8)) }
+
+public func sha256(bytes: [UInt8]) -> String {
     var digest = [UInt8](repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
-    SHA256(Array(text.utf8), text.utf8.count, &digest)
+    SHA256(bytes, bytes.count, &digest)
     return digest.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
 }

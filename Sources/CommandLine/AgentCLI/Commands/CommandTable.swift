@@ -8,6 +8,8 @@ extension ArgumentParser {
             .membersDemote, .membersLead, .recover, .plan, .why, .explain, .profiles, .profilesList,
             .profilesShow, .profilesValidate, .profilesImport, .render, .rehearse, .bench, .logs,
             .events, .restart, .stop, .start, .apply, .wait, .drill, .drain, .cordon, .uncordon,
+            .install, .upgrade, .configuration, .configurationShow, .configurationDiff,
+            .configurationPush, .weights, .weightsCopy,
             .doctor, .inventory, .rankTable, .untune, .version, .help, .completions, .manual,
             .names, .shim, .shimStage, .rehearsalEngine,
         ], defaultCommand: "help")

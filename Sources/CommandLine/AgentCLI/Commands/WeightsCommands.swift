@@ -1,0 +1,60 @@
+// `glm-agent weights` lists the weights of this node. `glm-agent weights copy` brings them to the other nodes.
+
+import Ascend
+import Base
+import Host
+import YAML
+
+func listWeights(_ invocation: Invocation) throws -> ExitCode {
+    let directory = try invocation.weightsDirectory { try ConfigurationText(file: defaultConfiguration) }
+    let files = try weightFiles(in: directory, recursive: true)
+    return invocation.show(files) { screen in
+        var table = Table("FILE", "BYTES#", "FINGERPRINT")
+        for file in files { table.add(file.name, file.bytes, file.fingerprint ?? "not readable") }
+        return screen.lines(table).text
+    }
+}
+
+func copyWeights(_ invocation: Invocation) throws -> ExitCode {
+    guard let name = invocation.arguments[.sourceNode] else {
+        throw invocation.misuse("--from NODE is missing: the node that has the right weights")
+    }
+    let nodes = try RemoteNode.connect(invocation)
+    guard let source = nodes.first(where: { $0.name == name }) else {
+        throw invocation.misuse(unknown("node", name, known: nodes.map(\.name)))
+    }
+    try nodes.requireProgram()
+    let directory = try invocation.weightsDirectory(in: source.configurationText)
+    let copy = WeightsCopy(invocation: invocation, source: source, directory: directory)
+    return try copy.run(to: nodes.filter { $0.name != name })
+}
+
+extension Invocation {
+    fileprivate func weightsDirectory(in configuration: () throws -> ConfigurationText?) throws -> String {
+        guard let path = try arguments[.model] ?? configuration()?.value("model_path")?.scalarText, path.hasPrefix("/")
+        else { throw misuse("name the directory of the weights with --model and an absolute path") }
+        return path
+    }
+}
+
+extension OptionSpec {
+    fileprivate static let sourceNode = OptionSpec("from", value: "NODE", completion: .node, "the node that has the right weights")
+    static let checksum = OptionSpec("checksum", "compare all bytes of existing files, not only their fingerprints")
+}
+
+extension CommandSpec {
+    static let weights = CommandSpec(
+        name: "weights", run: listWeights, summary: "list the weights of this node, with their fingerprints",
+        options: [.model, .json], examples: ["glm-agent weights": "list the files in model_path"])
+
+    static let weightsCopy = CommandSpec(
+        name: "weights copy", run: copyWeights, summary: "copy missing and different weights to all nodes, over ssh",
+        discussion: """
+            The source sends directly if it can log in to the other node, with rsync if both have it. Otherwise the
+            data passes through this machine. A file gets its name only after its SHA-256 is verified. After an
+            interruption, the same command continues where it has stopped. The command asks before it replaces a
+            file, and it removes none.
+            """,
+        options: [.sourceNode, .model, .checksum, .config, .hosts, .ssh, .yes, .onlyShow],
+        examples: ["glm-agent weights copy --from node-1": "give all nodes the weights of node-1"])
+}

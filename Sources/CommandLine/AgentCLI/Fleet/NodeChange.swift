@@ -1,0 +1,143 @@
+// The difference between the files that a node has and those that it should have. New files first go into a stage
+// directory on the node. There they are checked before anything is replaced.
+
+import Base
+import EventLoop
+import Node
+
+struct NodeChange {
+    let node: RemoteNode
+    /// The files that differ.
+    let paths: [String]
+    /// Whether the agent must start or restart.
+    let starts: Bool
+    let enables: Bool
+    /// Hardened hosts do not run programs from /tmp or /var/tmp.
+    let stage = "/usr/local/lib/glm-agent-stage-\(UInt32.random(in: 0...UInt32.max))"
+    private let wanted: [String: NodeFile]
+    private let found: [String: NodeFile]
+
+    /// A stopped agent stays stopped, unless `installs` is true.
+    init(_ node: RemoteNode, wanted: [String: NodeFile], installs: Bool = false) throws {
+        guard !node[.unit].isEmpty else {
+            throw CommandFailure(
+                "\(node.name) does not run systemd",
+                whatToDo: "Copy the files by hand, and let your supervisor start `glm-agent run`.")
+        }
+        guard try node.isStarted || node.health() == .silent else {
+            throw CommandFailure(
+                "\(node.name) has an agent that systemd has not started",
+                whatToDo: "End that process first. Its engines continue to run.")
+        }
+        let all = wanted.keys.sorted()
+        let found = try node.files(all)
+        let paths = all.filter { path in
+            let isExposed = wanted[path]?.mode == "600" && found[path]?.mode.hasSuffix("00") == false
+            return found[path]?.checksum != wanted[path]?.checksum || isExposed
+        }
+        // An operator may have edited a file on the node after the agent has read it.
+        let edited = all.filter { found[$0]?.changed ?? 0 > Int(node[.started]) ?? .max }
+        let isOutdated = (paths + edited).contains { !$0.hasPrefix(ProgramFiles.share) }
+        (self.node, self.wanted, self.found, self.paths) = (node, wanted, found, paths)
+        starts = node.isStarted ? isOutdated : installs
+        enables = installs && node[.enabled] != "enabled"
+    }
+
+    var isEmpty: Bool { paths.isEmpty && !starts && !enables }
+    var restarts: Bool { starts && node.isStarted }
+
+    /// The program and the configuration that the node will have.
+    private var program: String {
+        paths.contains(ProgramFiles.program) ? "\(stage)/new\(ProgramFiles.program)" : "glm-agent"
+    }
+    private var configuration: String {
+        (wanted[defaultConfiguration] == nil ? "" : "\(stage)/check") + defaultConfiguration
+    }
+
+    /// Copies the files to the stage. Then the new program prints its version and checks the new configuration.
+    func startCheck() throws -> ShellJob {
+        var script = Array("make_stage \(stage)\n".utf8)
+        func put(_ file: NodeFile?, _ path: String) {
+            guard let file else { return }
+            script += (shellLine(["put", path, file.mode, "\(file.bytes.count)"]) + "\n").utf8
+            script += file.bytes
+        }
+        for path in paths { put(wanted[path], "\(stage)/new\(path)") }
+        if let file = wanted[defaultConfiguration] {
+            // The copy for the check names the files in the stage.
+            var text = ConfigurationText(file.text, origin: node.name)
+            for field in ["secret_file", "profile_file"] {
+                guard let path = try text.path(field), let named = wanted[path] else { continue }
+                put(named, "\(stage)/check\(path)")
+                if try text.value(field)?.scalarText == path { text.set("\(field): \(stage)/check\(path)") }
+            }
+            put(NodeFile(text.lines.text.utf8), configuration)
+        }
+        script += "check \(stage) \(program) \(configuration)\n".utf8
+        return try node.start(script: script)
+    }
+
+    /// What will happen on the node. `version` is the output of the new program.
+    func steps(version: Substring) -> [String] {
+        let manuals = paths.filter { $0.hasPrefix(ProgramFiles.share) }
+        var lines: [String] = []
+        for path in paths where !manuals.contains(path) {
+            lines.append("\(found[path] == nil ? "create" : "replace") \(path)")
+            if path == ProgramFiles.program {
+                let old = node[.version].isEmpty ? "" : " instead of \(node[.version])"
+                lines.append("  \(version) for \(node[.architecture])\(old)")
+            } else if let old = found[path], let new = wanted[path], new.mode != "600" {
+                lines += changedLines(from: old.text, to: new.text).map { "  " + $0 }
+            }
+        }
+        if !manuals.isEmpty { lines.append("write \(counted(manuals.count, "file")) in \(ProgramFiles.share)") }
+        if starts { lines.append(restarts ? "restart the agent" : "start the agent") }
+        if !starts, !node.isStarted { lines.append("leave the agent stopped") }
+        return lines + (enables ? ["enable the unit"] : [])
+    }
+
+    /// What happens to running groups when all agents have the new files. Empty if they continue.
+    /// A new program alone can change the deployment, because it contains the published profiles.
+    func effectOnGroups() throws -> [String] {
+        guard restarts, try !node.engines().isEmpty else { return [] }
+        let job = try node.start(["ask", program, "plan", "--json", "--diff", configuration])
+        guard job.succeeds() else { return ["the effect is not known: \(try job.complaint())"] }
+        let view = DifferenceView(answer: try DeploymentDifference(json: JSONValue(parsing: job.output())))
+        return view.groups(.ends).map { "\($0) would end" } + (view.groups(.restarts).isEmpty ? [] : view.summary)
+    }
+
+    /// Installs the new files. The node goes back by itself if its agent does not reach this health.
+    func start(expecting health: RemoteNode.Health, within limit: Duration) throws -> ShellJob {
+        try node.start(
+            ["keep_old", stage] + paths,
+            starts ? activation("new", or: "old", health, limit) : ["place", "\(stage)/new"] + paths,
+            enables ? ["systemctl", "enable", "--quiet", "glm-agent"] : [])
+    }
+
+    func startUndo(expecting health: RemoteNode.Health, within limit: Duration) throws -> ShellJob {
+        try node.start(starts ? activation("old", or: "new", health, limit) : ["place", "\(stage)/old"] + paths)
+    }
+
+    private func activation(_ tree: String, or other: String, _ health: RemoteNode.Health, _ limit: Duration) -> [String] {
+        ["activate", "\(stage)/\(tree)", "\(stage)/\(other)", "\(health.rawValue)", "\(Int(limit.inSeconds))"] + paths
+    }
+}
+
+extension RemoteNode {
+    /// The status as plain JSON, because the agent may have another version. Nil if the agent does not answer.
+    func status() throws -> JSONValue? {
+        let job = try start(["ask", "glm-agent", "status", "--json"])
+        if job.wait() == .exited(code: 255) { try job.value() }
+        let answers = job.succeeds() || job.wait() == .exited(code: ExitCode.notReady.rawValue)
+        return answers ? try JSONValue(parsing: job.output()) : nil
+    }
+
+    /// The groups that have processes, such as `decode-0 generation 3`.
+    func engines(onlyServing: Bool = false) throws -> [String] {
+        try (status()?["groups"]?.arrayValue ?? []).compactMap { group in
+            let runs = (group["ranks"]?.arrayValue ?? []).contains { $0["pid"]?.integerValue != nil }
+            guard runs, !onlyServing || group["serving"] == true else { return nil }
+            return "\(group["name"]?.stringValue ?? "") generation \(group["generation"]?.integerValue ?? 0)"
+        }
+    }
+}

@@ -1,0 +1,58 @@
+// The program, its unit and its manual for a node. They come from an archive, or else from the running program.
+
+import EventLoop
+
+struct ProgramFiles {
+    static let program = "/usr/local/bin/glm-agent"
+    static let unit = "/etc/systemd/system/glm-agent.service"
+    static let share = "/usr/local/share"
+    /// The place of the program in a .deb or an .rpm.
+    static let packaged = "/usr/bin/glm-agent"
+
+    private let invocation: Invocation
+    private var byArchitecture: [String: [String: NodeFile]] = [:]
+
+    init(_ invocation: Invocation) { self.invocation = invocation }
+
+    /// The files by their paths on the node.
+    mutating func files(for node: RemoteNode) throws -> [String: NodeFile] {
+        let files = try byArchitecture[node[.architecture]] ?? load(for: node)
+        byArchitecture[node[.architecture]] = files
+        return files
+    }
+
+    private func load(for node: RemoteNode) throws -> [String: NodeFile] {
+        let (archives, architecture) = (invocation.arguments.positionals, node[.architecture])
+        let suffix = "-linux-\(architecture).tar.gz"
+        let fitting = archives.filter { $0.hasSuffix(suffix) }
+        if fitting.count == 1 { return try unpack(fitting[0], node.loop) }
+        let own = try ShellJob(node.loop, "this machine", command: "uname -m").value()
+        guard archives.isEmpty, own == architecture + "\n" else {
+            throw invocation.misuse(
+                "\(node.name) is \(architecture): name exactly one archive glm-agent-VERSION\(suffix)")
+        }
+        let parser = ArgumentParser.glmAgent
+        return [
+            Self.program: NodeFile(try Files.read(ownExecutable()), mode: "755"),
+            Self.unit: NodeFile(PackageResources.glm_agent_service),
+            "\(Self.share)/man/man8/glm-agent.8": NodeFile(parser.manualPage(version: programVersion).utf8),
+            "\(Self.share)/bash-completion/completions/glm-agent": NodeFile(parser.completions(for: .bash).utf8),
+        ]
+    }
+
+    private func unpack(_ archive: String, _ loop: Loop) throws -> [String: NodeFile] {
+        let directory = try makeTemporaryDirectory("glm-agent")
+        defer { try? Files.removeTree(directory) }
+        let tar = shellLine(["tar", "-xzf", archive, "-C", directory, "--strip-components=1"])
+        let find = shellLine(["find", "\(directory)/share", "-type", "f", "-printf", "%P\\n"])
+        let shared = try ShellJob(loop, archive, command: "\(tar) && \(find)").value()
+        var files = [
+            Self.program: NodeFile(try Files.read("\(directory)/bin/glm-agent"), mode: "755"),
+            Self.unit: NodeFile(try Files.read("\(directory)/lib/systemd/system/glm-agent.service")),
+        ]
+        for name in shared.split(separator: "\n") {
+            files["\(Self.share)/\(name)"] = NodeFile(try Files.read("\(directory)/share/\(name)"))
+        }
+        return files
+    }
+}

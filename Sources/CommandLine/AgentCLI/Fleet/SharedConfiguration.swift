@@ -1,0 +1,168 @@
+// The configuration that all nodes share: agent.yaml, and the secret and the profile that it names. This code reads only
+// the fields that it needs. The program of each node checks the rest, because it may have another version.
+
+import AgentRuntime
+import Base
+import EventLoop
+import YAML
+
+/// The lines of an agent.yaml. Changes keep the comments of the operator.
+struct ConfigurationText {
+    private(set) var lines: [String]
+    /// Where the text comes from, for messages.
+    let origin: String
+
+    init(_ text: String, origin: String) {
+        lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).map(String.init)
+        if lines.last == "" { lines.removeLast() }
+        self.origin = origin
+    }
+
+    init(file: String) throws {
+        self.init(String(decoding: try Files.read(file), as: UTF8.self), origin: file)
+    }
+
+    func value(_ field: String) throws -> YAMLNode? {
+        try YAMLNode(parsing: lines.text, file: origin)[field]
+    }
+
+    func nodes() throws -> [(name: String, address: String)] {
+        try (value("nodes")?.elements ?? []).compactMap { entry in
+            (entry["address"] ?? entry).scalarText.map { (entry["name"]?.scalarText ?? $0, $0) }
+        }
+    }
+
+    /// The file that a field names, if agent.yaml is at `place`.
+    func path(_ field: String, beside place: String = defaultConfiguration) throws -> String? {
+        guard let path = try value(field)?.scalarText else { return nil }
+        guard !path.hasPrefix("/"), let slash = place.lastIndex(of: "/") else { return path }
+        return place[...slash] + path
+    }
+
+    /// Adds a line `FIELD: VALUE`. It replaces the field if the text has it.
+    mutating func set(_ line: String) {
+        let field = line.prefix { $0 != ":" } + ":"
+        guard let start = lines.firstIndex(where: { $0.hasPrefix(field) }) else {
+            return lines.append(line)
+        }
+        let rest = lines[(start + 1)...].prefix { $0.hasPrefix(" ") || $0.hasPrefix("- ") }
+        lines.replaceSubrange(start..<rest.endIndex, with: [line])
+    }
+
+    /// The lines that belong to one node. They are neither compared nor copied.
+    var ownLines: [String] {
+        lines.filter {
+            $0.hasPrefix("node:") || $0.hasPrefix("join:")
+                || ($0.first?.isLetter == true && $0.hasSuffix("# only this node"))
+        }
+    }
+
+    /// This text with the own lines of a node instead of its own. The text of the node is returned if only the
+    /// places of these lines would change.
+    func adapted(to node: ConfigurationText?) -> ConfigurationText {
+        var result = shared
+        guard let node else { return result }
+        for line in node.ownLines { result.set(line) }
+        return result.shared.lines == node.shared.lines ? node : result
+    }
+
+    private var shared: ConfigurationText {
+        var result = self
+        let own = ownLines
+        result.lines.removeAll { own.contains($0) }
+        return result
+    }
+}
+
+struct SharedConfiguration {
+    var text: ConfigurationText
+    var secret: NodeFile?
+    var profile: NodeFile?
+
+    /// The files that a node should have, by their paths. `current` is what the node has now.
+    func files(replacing current: SharedConfiguration?, adding lines: [String] = []) throws -> [String: NodeFile] {
+        var own = text.adapted(to: current?.text)
+        for line in lines { own.set(line) }
+        var files = [defaultConfiguration: NodeFile(own.lines.text.utf8, mode: "640")]
+        for (field, file, mode) in [("secret_file", secret, "600"), ("profile_file", profile, "640")] {
+            if let file, let path = try own.path(field) { files[path] = NodeFile(file.bytes, mode: mode) }
+        }
+        return files
+    }
+
+    /// How the configuration of a node differs from this one. The secret is never shown.
+    func differences(of node: SharedConfiguration?) -> [String] {
+        guard let node else { return ["there is no \(defaultConfiguration)"] }
+        let inProfile = changedLines(from: node.profile?.text ?? "", to: profile?.text ?? "")
+        return changedLines(from: node.text.lines.text, to: text.adapted(to: node.text).lines.text)
+            + (inProfile.isEmpty ? [] : ["in the profile file:"] + inProfile)
+            + (node.secret?.key == secret?.key ? [] : ["the secret is different"])
+    }
+
+    /// Takes the files that this machine does not have from the first node that has them.
+    mutating func complete(from nodes: [SharedConfiguration?]) throws {
+        for case let node? in nodes {
+            secret = secret ?? node.secret
+            if profile == nil, node.profile != nil, try node.text.path("profile_file") == text.path("profile_file") {
+                profile = node.profile
+            }
+        }
+    }
+}
+
+extension SharedConfiguration {
+    /// Reads a configuration on this machine.
+    init(file: String) throws {
+        let text = try ConfigurationText(file: file)
+        func read(_ field: String) throws -> NodeFile? {
+            guard let path = try text.path(field, beside: file), Files.exists(path) else { return nil }
+            return NodeFile(try Files.read(path))
+        }
+        try self.init(text: text, secret: read("secret_file"), profile: read("profile_file"))
+    }
+
+    /// Reads the configuration of a node. Nil if the node has none.
+    init?(of node: RemoteNode) throws {
+        guard let text = try node.configurationText() else { return nil }
+        // A file with a syntax error names no other files. `config push` must be able to replace it.
+        let (secret, profile) = (try? text.path("secret_file"), try? text.path("profile_file"))
+        let files = try node.files([secret, profile].compactMap { $0 })
+        self.init(text: text, secret: secret.flatMap { files[$0] }, profile: profile.flatMap { files[$0] })
+    }
+
+    /// The example configuration with these nodes.
+    init(forNew nodes: [RemoteNode]) {
+        var text = ConfigurationText(ConfigurationReference.text, origin: "the new configuration")
+        let entries = nodes.map { node in
+            let name = node.name.looksLikeAddress ? "" : "name: \(node.name), "
+            return "\n  - {\(name)address: \"\(node.address)\"}"
+        }
+        text.set("nodes:" + entries.joined())
+        self.init(text: ConfigurationText(text.lines.text, origin: text.origin))
+    }
+}
+
+extension RemoteNode {
+    func configurationText() throws -> ConfigurationText? {
+        try files([defaultConfiguration])[defaultConfiguration].map {
+            ConfigurationText($0.text, origin: "\(name):\(defaultConfiguration)")
+        }
+    }
+}
+
+extension NodeFile {
+    /// The content as a secret. The agent ignores white space around it.
+    var key: [ArraySlice<UInt8>] { bytes.split { " \t\r\n".utf8.contains($0) } }
+}
+
+/// The removed lines with `-`, and the added lines with `+`, each with its number.
+func changedLines(from old: String, to new: String) -> [String] {
+    let sides = [old, new].map { $0.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline) }
+    let difference = sides[1].difference(from: sides[0])
+    return (difference.removals + difference.insertions).map { change in
+        switch change {
+        case .remove(let offset, let line, _): "- \(offset + 1): \(line.printable)"
+        case .insert(let offset, let line, _): "+ \(offset + 1): \(line.printable)"
+        }
+    }
+}

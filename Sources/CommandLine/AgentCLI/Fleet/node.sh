@@ -1,0 +1,202 @@
+# shellcheck shell=bash
+# The steps that `install`, `upgrade`, `config` and `weights copy` run on a node, as root. Bash reads this text from
+# its standard input, followed by the calls. The arguments are two variables of ssh that sudo removes.
+set -euo pipefail
+umask 022
+export LC_ALL=C PATH=/usr/local/bin:/usr/bin:/usr/sbin:/bin:/sbin:$PATH SSH_CONNECTION=$1 SSH_AUTH_SOCK=$2
+configuration=/etc/glm-agent/agent.yaml
+lock=/run/glm-agent-install.lock
+
+# --- The state of the node
+
+unit() { TZ=UTC systemctl show --value --property "$1" glm-agent; }
+
+# ask PROGRAM ARGUMENT… runs a command that talks to the agent of this node.
+ask() (
+    cd "${configuration%/*}" || exit
+    socket=$(sed -nE "s/^control_socket: *[\"']?([^\"' ]*).*/\1/p" $configuration)
+    GLM_AGENT_SOCKET=$socket timeout 20 "$@"
+)
+
+# Prints 0 if no agent answers, 1 if it answers, 2 if a majority confirms the answer, 3 if everything is ready too.
+health() {
+    local code=0
+    ask glm-agent members &>/dev/null || { echo 0 && return; }
+    ask glm-agent status --confirmed &>/dev/null || code=$?
+    case $code in 0) echo 3 ;; 3) echo 2 ;; *) echo 1 ;; esac
+}
+
+# show_status SECONDS waits for a leader, and prints the status. It fails if there is no leader.
+show_status() {
+    until [ "$(health)" -ge 2 ] || [ $SECONDS -ge "$1" ]; do sleep 1; done
+    ask glm-agent status || [ $? = 3 ]
+    ask glm-agent members --confirmed >/dev/null
+}
+
+# Prints one line NAME=VALUE for each fact.
+survey() {
+    local address port
+    read -r _ _ address port <<<"$SSH_CONNECTION"
+    printf '%s\n' "address=$address" "port=$port" "user=${SUDO_USER:-root}" "architecture=$(uname -m)" \
+        "program=$(command -v glm-agent)" "version=$(glm-agent version)" "rsync=$(command -v rsync)"
+    [ -d /run/systemd/system ] || return 0
+    printf '%s\n' "unit=$(unit ActiveState)" "enabled=$(unit UnitFileState)" \
+        "started=$(date +%s -d "$(unit ExecMainStartTimestamp)")"
+}
+
+# describe PATH… prints a line for each file: mode, time of change, SHA-256, and a small content in hexadecimal.
+describe() {
+    local path
+    for path; do
+        if [ ! -e "$path" ]; then echo missing && continue; fi
+        printf '%s %s ' "$(stat -L -c '%a %Y' "$path")" "$(sha256sum <"$path" | cut -c-64)"
+        if [ "$(stat -L -c %s "$path")" -le 1048576 ]; then od -An -v -tx1 "$path" | tr -d ' \n'; fi
+        echo
+    done
+}
+
+# --- Changing files. A stage is a directory that has the new files below `new`, and the replaced ones below `old`.
+
+# make_stage STAGE also removes the stages of commands that were interrupted more than a day ago.
+make_stage() {
+    install -d -m 700 "$1"
+    find "${1%/*}" -maxdepth 1 -name 'glm-agent-stage-*' -mtime +0 -exec rm -r {} +
+}
+
+# remove_stage STAGE waits until `activate` no longer needs the files.
+remove_stage() { flock $lock rm -rf "$1"; }
+
+# put PATH MODE SIZE writes the next bytes of the standard input into a file.
+put() {
+    mkdir -p "${1%/*}"
+    dd of="$1" bs=1M count="$3" iflag=count_bytes,fullblock status=none
+    chmod "$2" "$1"
+}
+
+# check STAGE PROGRAM CONFIGURATION prints the version and the warnings. Messages name the final paths.
+check() {
+    local report
+    "$2" version || { echo "the program does not start here; use an archive for $(uname -m)" >&2 && exit 1; }
+    report=$("$2" check --config "$3" 2>&1 >/dev/null | sed "s|$1/check||g; s/^glm-agent: //") ||
+        { echo "$report" >&2 && exit 1; }
+    echo "$report"
+}
+
+# keep_old STAGE PATH… saves the installed files. Each new file gets the owner of the file that it replaces.
+keep_old() {
+    local path
+    for path in "${@:2}"; do
+        [ -e "$path" ] || continue
+        mkdir -p "$1/old${path%/*}"
+        cp -pP "$path" "$1/old$path"
+        chown --reference="$path" "$1/new$path"
+    done
+}
+
+# place TREE PATH… installs files. It removes those that the tree does not have.
+place() {
+    local path
+    for path in "${@:2}"; do
+        if [ -e "$1$path" ] || [ -L "$1$path" ]; then
+            mkdir -p "${path%/*}" && cp -pP "$1$path" "$path.glm-new" && sync "$path.glm-new" &&
+                mv "$path.glm-new" "$path"
+        else
+            rm -f "$path"
+        fi || { rm -f "$path.glm-new" && return 1; }
+    done
+    systemctl daemon-reload
+}
+
+# await HEALTH SECONDS waits until one process of the agent has had this health five times in a row.
+await() {
+    local end=$((SECONDS + $2)) count=0 pid last=
+    while [ $count -lt 5 ]; do
+        sleep 1
+        pid=$(unit MainPID)
+        if [ "$(health)" -ge "$1" ] && [ "$pid" = "$last" ]; then
+            count=$((count + 1))
+        elif [ $SECONDS -ge $end ] || [ "$(unit NRestarts)" -ge 3 ]; then
+            return 1
+        else
+            count=0
+        fi
+        last=$pid
+    done
+}
+
+restart() { systemctl stop glm-agent && systemctl start --no-block glm-agent && await "$@"; }
+
+# activate TREE FALLBACK HEALTH SECONDS PATH… installs files and restarts the agent. If the agent does not reach the
+# health, the node goes back to the fallback. The exit code is then 10, or 11 if that has not helped.
+# The node completes these steps even if the connection breaks.
+activate() {
+    local before since code=10
+    trap '' HUP PIPE
+    exec 9>$lock
+    flock 9
+    before=$(unit ActiveState) since=$(date +%s)
+    if place "$1" "${@:5}" && restart "$3" "$4"; then return; fi
+    set +e
+    journalctl --unit glm-agent --since "@$since" --lines 12 --output cat --quiet >&2
+    systemctl stop glm-agent
+    place "$2" "${@:5}" || code=11
+    case $before in inactive | failed) ;; *) restart "$3" "$4" || code=11 ;; esac
+    exit $code
+}
+
+# --- Weights. A file stays in a hidden directory PARTIAL until it is verified.
+
+# Ends all processes of this connection when it breaks. Without a terminal, sshd does not end them.
+end_with_connection() {
+    (
+        trap '' PIPE
+        while sleep 1 && kill -0 $$ 2>/dev/null; do echo >&2 || kill 0; done
+    ) </dev/null &
+}
+
+# list_weights DIRECTORY prints nothing if the directory does not exist.
+list_weights() { [ ! -e "$1" ] || glm-agent weights --json --model "$1"; }
+
+free_bytes() { if [ -e "$1" ]; then df -B1 --output=avail "$1" | tr -dc 0-9; else free_bytes "$(dirname "$1")"; fi; }
+
+# sizes PARTIAL and checksums DIRECTORY NAME… print `VALUE  NAME` and a zero byte for each file.
+sizes() { [ ! -e "$1" ] || find "$1" -type f -printf '%s  %P\0'; }
+checksums() { [ $# = 1 ] || { cd "$1" && printf '%s\0' "${@:2}" | xargs -0 -n1 -P8 sha256sum --zero --; }; }
+
+host_keys() { find /etc/ssh -maxdepth 1 -name 'ssh_host_*_key.pub' -exec cat {} +; }
+
+# meet USER ADDRESS PORT HOST_KEYS sets `peer` to the ssh command for another node. It uses the keys of the user
+# who has logged in, and it accepts only the given keys of the other host.
+meet() {
+    known=$(mktemp /run/glm-agent-hosts-XXXXXX)
+    trap 'rm "$known"' EXIT
+    chmod 644 "$known"
+    printf '%s' "$4" | sed 's/^/* /' >"$known"
+    peer="runuser -u ${SUDO_USER:-root} -- ssh -l $1 -o HostName=$2 -p $3 -o UserKnownHostsFile=$known"
+    peer+=" -o StrictHostKeyChecking=yes -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15 -o LogLevel=ERROR"
+}
+
+# send_with_rsync DIRECTORY HOST:PARTIAL RSYNC_OF_PEER NAME…
+send_with_rsync() {
+    printf './%s\0' "${@:4}" |
+        rsync --rsh "$peer" --rsync-path "$3" --protect-args --copy-links --append --from0 --files-from - "$1/" "$2/"
+}
+
+# make_parents DIRECTORY NAME…
+make_parents() {
+    local name
+    for name in "${@:2}"; do mkdir -p "$(dirname "$1/$name")"; done
+}
+
+# accept PARTIAL NAME… moves verified files to their place, and removes all others.
+accept() {
+    local name directory=${1%/*}
+    make_parents "$directory" "${@:2}"
+    for name in "${@:2}"; do
+        chown --reference="$directory" "$1/$name"
+        chmod 644 "$1/$name"
+        sync "$1/$name"
+        mv -T "$1/$name" "$directory/$name"
+    done
+    rm -r "$1"
+}
