@@ -168,10 +168,18 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         NodeFault(.limits, .unknown, "inventory.locked_memory", gap, "gave no answer"),
         NodeFault(.weights, .error, "inventory.weights.config_sha256", "def", "config.json: def"),
         NodeFault(
-            .weights, .error, "inventory.weights.files.1.bytes", 99, "b.safetensors: 99 bytes, while most have 100 bytes"),
-        NodeFault(.weights, .error, "inventory.weights.files.1.fingerprint", "cc", "b.safetensors: fingerprint cc, while most have fingerprint bb"),
-        NodeFault(.weights, .error, "inventory.weights.files.1.name", "c.safetensors", "b.safetensors (also different: c.safetensors): no such file"),
-        NodeFault(.weights, .unknown, "inventory.weights.files.1", ["name": "b.safetensors", "bytes": 100], "the content of b.safetensors was not compared"),
+            .weights, .error, "inventory.weights.files.1.bytes", 99,
+            "b.safetensors: 99 bytes, while most have 100 bytes"),
+        NodeFault(
+            .weights, .error, "inventory.weights.files.1.fingerprint", "cc",
+            "b.safetensors: fingerprint cc, while most have fingerprint bb"),
+        NodeFault(
+            .weights, .error, "inventory.weights.files.1.name", "c.safetensors",
+            "b.safetensors (also different: c.safetensors): no such file"),
+        NodeFault(
+            .weights, .unknown, "inventory.weights.files.1",
+            ["name": "b.safetensors", "bytes": 100], "the content of b.safetensors was not compared"
+        ),
         NodeFault(.weights, .unknown, "inventory.weights", gap, "gave no answer"),
         NodeFault(
             .weights, .error, "inventory.weights", missing,

@@ -99,8 +99,11 @@ enum Healthy {
                 ],
             ],
             "weights": [
-                "path": "/data/glm-5.1", 
-"files": [["name": "a.safetensors", "bytes": 100, "fingerprint": "aa"], ["name": "b.safetensors", "bytes": 100, "fingerprint": "bb"]],
+                "path": "/data/glm-5.1",
+                "files": [
+                    ["name": "a.safetensors", "bytes": 100, "fingerprint": "aa"],
+                    ["name": "b.safetensors", "bytes": 100, "fingerprint": "bb"],
+                ],
                 "config_sha256": "abc",
             ],
             "environment": environment,

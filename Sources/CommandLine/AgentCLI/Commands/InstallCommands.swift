@@ -14,12 +14,15 @@ func installNodes(_ invocation: Invocation) throws -> ExitCode {
     var advice: [String] = []
     let changes = try zip(nodes, current).map { node, current in
         var own: [String] = []
-        if current == nil, let entry = entries.first(where: { $0.name == node.name || $0.address == node.address }) {
+        if current == nil,
+            let entry = entries.first(where: { $0.name == node.name || $0.address == node.address })
+        {
             // Every host has all loopback addresses, so such an address does not identify a node.
             if entry.address.hasPrefix("127.") { own.append("node: \(entry.name)") }
             if members?.contains(entry.address) == false {
                 own.append("join: true")
-                advice.append("to add the new node: glm-agent members add \(entry.name) \(entry.address)")
+                advice.append(
+                    "to add the new node: glm-agent members add \(entry.name) \(entry.address)")
             }
         }
         var files = try shared.files(replacing: current, adding: own)
@@ -50,7 +53,9 @@ private func configurationToInstall(
             "the nodes have different configurations",
             whatToDo: "`glm-agent config diff` shows them. Name the right file with --config.")
     }
-    for (option, field) in [(OptionSpec.publishedProfile, "profile"), (.model, "model_path"), (.engine, "engine")] {
+    for (option, field) in [
+        (OptionSpec.publishedProfile, "profile"), (.model, "model_path"), (.engine, "engine"),
+    ] {
         if let value = arguments[option] { shared.text.set("\(field): \(value)") }
     }
     if existing.isEmpty {
@@ -71,11 +76,14 @@ private func complete(
     _ shared: inout SharedConfiguration, _ nodes: [RemoteNode], _ current: [SharedConfiguration?]
 ) throws {
     try shared.complete(from: current)
-    let others = zip(nodes, current).filter { $1?.secret != nil && $1?.secret?.key != shared.secret?.key }
+    let others = zip(nodes, current).filter {
+        $1?.secret != nil && $1?.secret?.key != shared.secret?.key
+    }
     guard others.isEmpty else {
         throw CommandFailure(
             "the secret is different on " + others.map(\.0.name).joined(separator: ", "),
-            whatToDo: "Nothing was changed. Check that all nodes belong to this cluster. Then remove "
+            whatToDo:
+                "Nothing was changed. Check that all nodes belong to this cluster. Then remove "
                 + "the wrong secret file, on the nodes or beside your configuration.")
     }
 }
@@ -87,7 +95,8 @@ func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
             throw CommandFailure(
                 "\(node.name) has no \(ProgramFiles.program)",
                 whatToDo: node[.program] == ProgramFiles.packaged
-                    ? "Its program comes from a package. Upgrade it with apt or dnf." : "Use `glm-agent install`.")
+                    ? "Its program comes from a package. Upgrade it with apt or dnf."
+                    : "Use `glm-agent install`.")
         }
         return try NodeChange(node, wanted: programs.files(for: node))
     }
@@ -109,16 +118,22 @@ func showConfiguration(_ invocation: Invocation) throws -> ExitCode {
 }
 
 func compareConfigurations(_ invocation: Invocation) throws -> ExitCode {
-    let file = invocation.arguments.positional(0) ?? (Files.exists(defaultConfiguration) ? defaultConfiguration : nil)
+    let file =
+        invocation.arguments.positional(0)
+        ?? (Files.exists(defaultConfiguration) ? defaultConfiguration : nil)
     let nodes = try RemoteNode.connect(invocation, file: file)
     let current = try nodes.map(SharedConfiguration.init(of:))
-    guard var shared = try file.map(SharedConfiguration.init(file:)) ?? current.compactMap({ $0 }).first else {
+    guard
+        var shared = try file.map(SharedConfiguration.init(file:))
+            ?? current.compactMap({ $0 }).first
+    else {
         throw CommandFailure("no node has \(defaultConfiguration)")
     }
     try shared.complete(from: current)
     let differences = current.map(shared.differences)
     invocation.console.out("- is on the node, + is in \(shared.text.origin)")
-    invocation.console.show(byNode(zip(nodes, differences).map { ($0.name, $1.isEmpty ? ["no difference"] : $1) }))
+    invocation.console.show(
+        byNode(zip(nodes, differences).map { ($0.name, $1.isEmpty ? ["no difference"] : $1) }))
     return differences.allSatisfy(\.isEmpty) ? .success : .notReady
 }
 
@@ -129,28 +144,37 @@ func pushConfiguration(_ invocation: Invocation) throws -> ExitCode {
     try nodes.requireProgram()
     let current = try nodes.map(SharedConfiguration.init(of:))
     try complete(&shared, nodes, current)
-    let changes = try zip(nodes, current).map { try NodeChange($0, wanted: shared.files(replacing: $1)) }
+    let changes = try zip(nodes, current).map {
+        try NodeChange($0, wanted: shared.files(replacing: $1))
+    }
     return try FleetUpdate(invocation, changes).run()
 }
 
 extension [RemoteNode] {
     func requireProgram() throws {
         guard let node = first(where: { $0[.program].isEmpty }) else { return }
-        throw CommandFailure("\(node.name) has no glm-agent", whatToDo: "Run `glm-agent install` first.")
+        throw CommandFailure(
+            "\(node.name) has no glm-agent", whatToDo: "Run `glm-agent install` first.")
     }
 }
 
 extension OptionSpec {
     static let hosts = OptionSpec(
-        "nodes", value: "A,B,…", "[USER@]HOST[=ADDRESS] of each node (default: as in the configuration)")
-    static let ssh = OptionSpec("ssh", value: "COMMAND", "ssh with your options, such as 'ssh -l admin -p 2222'")
-    static let onlyShow = OptionSpec("dry-run", "check the nodes and show the steps; change nothing")
-    static let restartGroups = OptionSpec("restart-groups", "continue even if the new files restart running groups")
+        "nodes", value: "A,B,…",
+        "[USER@]HOST[=ADDRESS] of each node (default: as in the configuration)")
+    static let ssh = OptionSpec(
+        "ssh", value: "COMMAND", "ssh with your options, such as 'ssh -l admin -p 2222'")
+    static let onlyShow = OptionSpec(
+        "dry-run", "check the nodes and show the steps; change nothing")
+    static let restartGroups = OptionSpec(
+        "restart-groups", "continue even if the new files restart running groups")
     fileprivate static let installedConfig = OptionSpec(
-        "config", value: "FILE", completion: .file, "the configuration (default: that of the nodes, or a new one)")
+        "config", value: "FILE", completion: .file,
+        "the configuration (default: that of the nodes, or a new one)")
     fileprivate static let publishedProfile = OptionSpec(
         "profile", value: "NAME", completion: .profile, "the published profile to run")
-    fileprivate static let engine = OptionSpec("engine", value: "VALUE", "the setting `engine` of the configuration")
+    fileprivate static let engine = OptionSpec(
+        "engine", value: "VALUE", "the setting `engine` of the configuration")
     fileprivate static let updating: [OptionSpec] = [
         .hosts, .ssh, .yes, .onlyShow, .restartGroups,
         OptionSpec("timeout", value: "DURATION", "how long to wait for each agent (default: 2m)"),
@@ -167,7 +191,8 @@ extension PositionalSpec {
 
 extension CommandSpec {
     static let install = CommandSpec(
-        name: "install", run: installNodes, summary: "install and start glm-agent on all nodes, over ssh",
+        name: "install", run: installNodes,
+        summary: "install and start glm-agent on all nodes, over ssh",
         discussion: """
             This command checks every node, shows its steps, and asks for confirmation. It installs the program,
             the configuration, the secret and the systemd unit. It ends with the status when the cluster has a
@@ -178,31 +203,39 @@ extension CommandSpec {
         positionals: [.archives], ownExitCodes: [.notReady],
         examples: [
             "glm-agent install --nodes a,b,c,d --model /data/glm-5.1": "make a new cluster",
-            "glm-agent install --config agent.yaml glm-agent-*.tar.gz": "use your own file, on any architecture",
+            "glm-agent install --config agent.yaml glm-agent-*.tar.gz":
+                "use your own file, on any architecture",
         ])
 
     static let upgrade = CommandSpec(
-        name: "upgrade", run: upgradeNodes, summary: "install another version node by node, over ssh",
+        name: "upgrade", run: upgradeNodes,
+        summary: "install another version node by node, over ssh",
         discussion: """
             The engines continue to run. Each agent must become as healthy as it was before the next one restarts.
             If an agent does not come back, its node and the nodes before it get their old program again.
             """,
-        options: [.config] + OptionSpec.updating, positionals: [.archives], ownExitCodes: [.notReady],
+        options: [.config] + OptionSpec.updating, positionals: [.archives],
+        ownExitCodes: [.notReady],
         examples: ["glm-agent upgrade --nodes a,b,c,d glm-agent-*.tar.gz": "upgrade four nodes"])
 
     static let configuration = CommandSpec(
-        name: "config", run: showConfiguration, summary: "print the configuration file of this node",
+        name: "config", run: showConfiguration,
+        summary: "print the configuration file of this node",
         examples: ["glm-agent config > new.yaml": "begin a change"])
 
     static let configurationShow = CommandSpec(
-        name: "config show", run: showConfiguration, summary: "print the configuration file of a node",
+        name: "config show", run: showConfiguration,
+        summary: "print the configuration file of a node",
         options: [.hosts, .ssh],
         positionals: [
-            PositionalSpec("NODE", optional: true, completion: .node, "the node (default: the first of --nodes, or this node)")
+            PositionalSpec(
+                "NODE", optional: true, completion: .node,
+                "the node (default: the first of --nodes, or this node)")
         ], examples: ["glm-agent config show node-2": "print the file of node-2"])
 
     static let configurationDiff = CommandSpec(
-        name: "config diff", run: compareConfigurations, summary: "compare the configuration of all nodes, over ssh",
+        name: "config diff", run: compareConfigurations,
+        summary: "compare the configuration of all nodes, over ssh",
         discussion: """
             This command compares agent.yaml, the profile file and the secret. It never shows the secret. If this
             machine has no file, it compares with the first node. The exit code is 3 if something differs.
@@ -211,7 +244,8 @@ extension CommandSpec {
         examples: ["glm-agent config diff new.yaml": "show the lines that a push would change"])
 
     static let configurationPush = CommandSpec(
-        name: "config push", run: pushConfiguration, summary: "copy a configuration to all nodes, over ssh",
+        name: "config push", run: pushConfiguration,
+        summary: "copy a configuration to all nodes, over ssh",
         discussion: """
             Every node checks the file first. Then the agents restart one after the other. If an agent does not
             come back, the nodes get their old files again. Each node keeps its lines `node` and `join`, and every

@@ -6,7 +6,9 @@ import Host
 import YAML
 
 func listWeights(_ invocation: Invocation) throws -> ExitCode {
-    let directory = try invocation.weightsDirectory { try ConfigurationText(file: defaultConfiguration) }
+    let directory = try invocation.weightsDirectory {
+        try ConfigurationText(file: defaultConfiguration)
+    }
     let files = try weightFiles(in: directory, recursive: true)
     return invocation.show(files) { screen in
         var table = Table("FILE", "BYTES#", "FINGERPRINT")
@@ -30,25 +32,32 @@ func copyWeights(_ invocation: Invocation) throws -> ExitCode {
 }
 
 extension Invocation {
-    fileprivate func weightsDirectory(in configuration: () throws -> ConfigurationText?) throws -> String {
-        guard let path = try arguments[.model] ?? configuration()?.value("model_path")?.scalarText, path.hasPrefix("/")
+    fileprivate func weightsDirectory(in configuration: () throws -> ConfigurationText?) throws
+        -> String
+    {
+        guard let path = try arguments[.model] ?? configuration()?.value("model_path")?.scalarText,
+            path.hasPrefix("/")
         else { throw misuse("name the directory of the weights with --model and an absolute path") }
         return path
     }
 }
 
 extension OptionSpec {
-    fileprivate static let sourceNode = OptionSpec("from", value: "NODE", completion: .node, "the node that has the right weights")
-    static let checksum = OptionSpec("checksum", "compare all bytes of existing files, not only their fingerprints")
+    fileprivate static let sourceNode = OptionSpec(
+        "from", value: "NODE", completion: .node, "the node that has the right weights")
+    static let checksum = OptionSpec(
+        "checksum", "compare all bytes of existing files, not only their fingerprints")
 }
 
 extension CommandSpec {
     static let weights = CommandSpec(
-        name: "weights", run: listWeights, summary: "list the weights of this node, with their fingerprints",
+        name: "weights", run: listWeights,
+        summary: "list the weights of this node, with their fingerprints",
         options: [.model, .json], examples: ["glm-agent weights": "list the files in model_path"])
 
     static let weightsCopy = CommandSpec(
-        name: "weights copy", run: copyWeights, summary: "copy missing and different weights to all nodes, over ssh",
+        name: "weights copy", run: copyWeights,
+        summary: "copy missing and different weights to all nodes, over ssh",
         discussion: """
             The source sends directly if it can log in to the other node, with rsync if both have it. Otherwise the
             data passes through this machine. A file gets its name only after its SHA-256 is verified. After an

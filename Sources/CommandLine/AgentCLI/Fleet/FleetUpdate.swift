@@ -17,7 +17,9 @@ struct FleetUpdate {
         self.invocation = invocation
         nodes = changes.map(\.node)
         // A node whose file was edited in place cannot go back. So the other nodes try the file first.
-        self.changes = changes.filter { !$0.paths.isEmpty } + changes.filter { $0.paths.isEmpty && !$0.isEmpty }
+        self.changes =
+            changes.filter { !$0.paths.isEmpty }
+            + changes.filter { $0.paths.isEmpty && !$0.isEmpty }
         limit = try invocation.waitLimit(or: .seconds(120))
     }
 
@@ -30,18 +32,22 @@ struct FleetUpdate {
         defer { removeStages() }
         try checkAndShow()
         if isDry { return .success }
-        guard try invocation.confirms("this changes \(counted(changes.count, "node"))") else { return .failure }
+        guard try invocation.confirms("this changes \(counted(changes.count, "node"))") else {
+            return .failure
+        }
         // New agents start together, because they need each other for a majority.
         let isNew = { (change: NodeChange) in change.starts && !change.restarts }
         try changes.filter(isNew).map { try $0.start(expecting: .answers, within: limit) }.values(
-            whatToDo: "The agent does not start there. Remove the cause, and run this command again.")
+            whatToDo:
+                "The agent does not start there. Remove the cause, and run this command again.")
         try roll(changes.filter { !isNew($0) })
         return try showStatus()
     }
 
     private func checkAndShow() throws {
         console.out("checking \(counted(changes.count, "node"))")
-        let reports = try changes.map { try $0.startCheck() }.values(whatToDo: "Nothing was changed.")
+        let reports = try changes.map { try $0.startCheck() }.values(
+            whatToDo: "Nothing was changed.")
         let steps = zip(changes, reports).map { change, report in
             let lines = report.split(separator: "\n")
             let warnings = lines.dropFirst().map(\.printable)
@@ -77,7 +83,9 @@ struct FleetUpdate {
             if let lost = serving.first(where: { !running.contains($0) }) {
                 throw CommandFailure(
                     "\(lost) has ended during the change of \(node.name), so no further node is changed",
-                    whatToDo: "`glm-agent why GROUP` shows the cause. Run this command again to continue.")
+                    whatToDo:
+                        "`glm-agent why GROUP` shows the cause. Run this command again to continue."
+                )
             }
             console.out("\(node.name): done")
             done.append((change, health))
@@ -91,7 +99,8 @@ struct FleetUpdate {
         guard job.wait() == .exited(code: 10) else {
             let what =
                 job.wait() == .exited(code: 11)
-                ? "has failed, and going back to its old files has failed too" : "has not reported a result"
+                ? "has failed, and going back to its old files has failed too"
+                : "has not reported a result"
             let kept = done.map { "; \($0.change.node.name) keeps the new files" }.joined()
             return CommandFailure("\(job.subject) \(what)\(kept)", whatToDo: advice)
         }
@@ -102,7 +111,8 @@ struct FleetUpdate {
             console.out("\(change.node.name): has its old files again")
         }
         return CommandFailure(
-            "the agent of \(job.subject) did not come back, so the change was undone", whatToDo: advice)
+            "the agent of \(job.subject) did not come back, so the change was undone",
+            whatToDo: advice)
     }
 
     private func removeStages() {
@@ -115,7 +125,8 @@ struct FleetUpdate {
 
     /// Waits for a leader, but not for the engines. They may load for half an hour.
     private func showStatus() throws -> ExitCode {
-        guard let node = nodes.first(where: \.isStarted) ?? changes.first(where: \.starts)?.node else {
+        guard let node = nodes.first(where: \.isStarted) ?? changes.first(where: \.starts)?.node
+        else {
             console.out("no agent runs; `glm-agent install` starts the agents")
             return .notReady
         }

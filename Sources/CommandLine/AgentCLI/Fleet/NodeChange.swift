@@ -32,7 +32,8 @@ struct NodeChange {
         let all = wanted.keys.sorted()
         let found = try node.files(all)
         let paths = all.filter { path in
-            let isExposed = wanted[path]?.mode == "600" && found[path]?.mode.hasSuffix("00") == false
+            let isExposed =
+                wanted[path]?.mode == "600" && found[path]?.mode.hasSuffix("00") == false
             return found[path]?.checksum != wanted[path]?.checksum || isExposed
         }
         // An operator may have edited a file on the node after the agent has read it.
@@ -69,7 +70,9 @@ struct NodeChange {
             for field in ["secret_file", "profile_file"] {
                 guard let path = try text.path(field), let named = wanted[path] else { continue }
                 put(named, "\(stage)/check\(path)")
-                if try text.value(field)?.scalarText == path { text.set("\(field): \(stage)/check\(path)") }
+                if try text.value(field)?.scalarText == path {
+                    text.set("\(field): \(stage)/check\(path)")
+                }
             }
             put(NodeFile(text.lines.text.utf8), configuration)
         }
@@ -90,7 +93,9 @@ struct NodeChange {
                 lines += changedLines(from: old.text, to: new.text).map { "  " + $0 }
             }
         }
-        if !manuals.isEmpty { lines.append("write \(counted(manuals.count, "file")) in \(ProgramFiles.share)") }
+        if !manuals.isEmpty {
+            lines.append("write \(counted(manuals.count, "file")) in \(ProgramFiles.share)")
+        }
         if starts { lines.append(restarts ? "restart the agent" : "start the agent") }
         if !starts, !node.isStarted { lines.append("leave the agent stopped") }
         return lines + (enables ? ["enable the unit"] : [])
@@ -102,24 +107,34 @@ struct NodeChange {
         guard restarts, try !node.engines().isEmpty else { return [] }
         let job = try node.start(["ask", program, "plan", "--json", "--diff", configuration])
         guard job.succeeds() else { return ["the effect is not known: \(try job.complaint())"] }
-        let view = DifferenceView(answer: try DeploymentDifference(json: JSONValue(parsing: job.output())))
-        return view.groups(.ends).map { "\($0) would end" } + (view.groups(.restarts).isEmpty ? [] : view.summary)
+        let view = DifferenceView(
+            answer: try DeploymentDifference(json: JSONValue(parsing: job.output())))
+        return view.groups(.ends).map { "\($0) would end" }
+            + (view.groups(.restarts).isEmpty ? [] : view.summary)
     }
 
     /// Installs the new files. The node goes back by itself if its agent does not reach this health.
     func start(expecting health: RemoteNode.Health, within limit: Duration) throws -> ShellJob {
         try node.start(
             ["keep_old", stage] + paths,
-            starts ? activation("new", or: "old", health, limit) : ["place", "\(stage)/new"] + paths,
+            starts
+                ? activation("new", or: "old", health, limit) : ["place", "\(stage)/new"] + paths,
             enables ? ["systemctl", "enable", "--quiet", "glm-agent"] : [])
     }
 
     func startUndo(expecting health: RemoteNode.Health, within limit: Duration) throws -> ShellJob {
-        try node.start(starts ? activation("old", or: "new", health, limit) : ["place", "\(stage)/old"] + paths)
+        try node.start(
+            starts
+                ? activation("old", or: "new", health, limit) : ["place", "\(stage)/old"] + paths)
     }
 
-    private func activation(_ tree: String, or other: String, _ health: RemoteNode.Health, _ limit: Duration) -> [String] {
-        ["activate", "\(stage)/\(tree)", "\(stage)/\(other)", "\(health.rawValue)", "\(Int(limit.inSeconds))"] + paths
+    private func activation(
+        _ tree: String, or other: String, _ health: RemoteNode.Health, _ limit: Duration
+    ) -> [String] {
+        [
+            "activate", "\(stage)/\(tree)", "\(stage)/\(other)", "\(health.rawValue)",
+            "\(Int(limit.inSeconds))",
+        ] + paths
     }
 }
 
@@ -135,9 +150,12 @@ extension RemoteNode {
     /// The groups that have processes, such as `decode-0 generation 3`.
     func engines(onlyServing: Bool = false) throws -> [String] {
         try (status()?["groups"]?.arrayValue ?? []).compactMap { group in
-            let runs = (group["ranks"]?.arrayValue ?? []).contains { $0["pid"]?.integerValue != nil }
+            let runs = (group["ranks"]?.arrayValue ?? []).contains {
+                $0["pid"]?.integerValue != nil
+            }
             guard runs, !onlyServing || group["serving"] == true else { return nil }
-            return "\(group["name"]?.stringValue ?? "") generation \(group["generation"]?.integerValue ?? 0)"
+            return
+                "\(group["name"]?.stringValue ?? "") generation \(group["generation"]?.integerValue ?? 0)"
         }
     }
 }

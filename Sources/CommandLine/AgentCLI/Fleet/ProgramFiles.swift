@@ -29,14 +29,17 @@ struct ProgramFiles {
         let own = try ShellJob(node.loop, "this machine", command: "uname -m").value()
         guard archives.isEmpty, own == architecture + "\n" else {
             throw invocation.misuse(
-                "\(node.name) is \(architecture): name exactly one archive glm-agent-VERSION\(suffix)")
+                "\(node.name) is \(architecture): name exactly one archive glm-agent-VERSION\(suffix)"
+            )
         }
         let parser = ArgumentParser.glmAgent
         return [
             Self.program: NodeFile(try Files.read(ownExecutable()), mode: "755"),
             Self.unit: NodeFile(PackageResources.glm_agent_service),
-            "\(Self.share)/man/man8/glm-agent.8": NodeFile(parser.manualPage(version: programVersion).utf8),
-            "\(Self.share)/bash-completion/completions/glm-agent": NodeFile(parser.completions(for: .bash).utf8),
+            "\(Self.share)/man/man8/glm-agent.8": NodeFile(
+                parser.manualPage(version: programVersion).utf8),
+            "\(Self.share)/bash-completion/completions/glm-agent": NodeFile(
+                parser.completions(for: .bash).utf8),
         ]
     }
 
@@ -48,7 +51,8 @@ struct ProgramFiles {
         let shared = try ShellJob(loop, archive, command: "\(tar) && \(find)").value()
         var files = [
             Self.program: NodeFile(try Files.read("\(directory)/bin/glm-agent"), mode: "755"),
-            Self.unit: NodeFile(try Files.read("\(directory)/lib/systemd/system/glm-agent.service")),
+            Self.unit: NodeFile(
+                try Files.read("\(directory)/lib/systemd/system/glm-agent.service")),
         ]
         for name in shared.split(separator: "\n") {
             files["\(Self.share)/\(name)"] = NodeFile(try Files.read("\(directory)/share/\(name)"))

@@ -103,7 +103,9 @@ extension RemoteNode {
             guard Files.exists(file) else {
                 throw invocation.misuse("there is no \(file), so name the nodes with --nodes")
             }
-            return try ConfigurationText(file: file).nodes().map { ($0.name, $0.address, $0.address) }
+            return try ConfigurationText(file: file).nodes().map {
+                ($0.name, $0.address, $0.address)
+            }
         }
         return try list.split(separator: ",").map { entry in
             let destination = String(entry.prefix { $0 != "=" })

@@ -13,7 +13,8 @@ struct ConfigurationText {
     let origin: String
 
     init(_ text: String, origin: String) {
-        lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).map(String.init)
+        lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).map(
+            String.init)
         if lines.last == "" { lines.removeLast() }
         self.origin = origin
     }
@@ -80,12 +81,18 @@ struct SharedConfiguration {
     var profile: NodeFile?
 
     /// The files that a node should have, by their paths. `current` is what the node has now.
-    func files(replacing current: SharedConfiguration?, adding lines: [String] = []) throws -> [String: NodeFile] {
+    func files(replacing current: SharedConfiguration?, adding lines: [String] = []) throws
+        -> [String: NodeFile]
+    {
         var own = text.adapted(to: current?.text)
         for line in lines { own.set(line) }
         var files = [defaultConfiguration: NodeFile(own.lines.text.utf8, mode: "640")]
-        for (field, file, mode) in [("secret_file", secret, "600"), ("profile_file", profile, "640")] {
-            if let file, let path = try own.path(field) { files[path] = NodeFile(file.bytes, mode: mode) }
+        for (field, file, mode) in [
+            ("secret_file", secret, "600"), ("profile_file", profile, "640"),
+        ] {
+            if let file, let path = try own.path(field) {
+                files[path] = NodeFile(file.bytes, mode: mode)
+            }
         }
         return files
     }
@@ -103,7 +110,9 @@ struct SharedConfiguration {
     mutating func complete(from nodes: [SharedConfiguration?]) throws {
         for case let node? in nodes {
             secret = secret ?? node.secret
-            if profile == nil, node.profile != nil, try node.text.path("profile_file") == text.path("profile_file") {
+            if profile == nil, node.profile != nil,
+                try node.text.path("profile_file") == text.path("profile_file")
+            {
                 profile = node.profile
             }
         }
@@ -115,7 +124,9 @@ extension SharedConfiguration {
     init(file: String) throws {
         let text = try ConfigurationText(file: file)
         func read(_ field: String) throws -> NodeFile? {
-            guard let path = try text.path(field, beside: file), Files.exists(path) else { return nil }
+            guard let path = try text.path(field, beside: file), Files.exists(path) else {
+                return nil
+            }
             return NodeFile(try Files.read(path))
         }
         try self.init(text: text, secret: read("secret_file"), profile: read("profile_file"))
@@ -127,7 +138,9 @@ extension SharedConfiguration {
         // A file with a syntax error names no other files. `config push` must be able to replace it.
         let (secret, profile) = (try? text.path("secret_file"), try? text.path("profile_file"))
         let files = try node.files([secret, profile].compactMap { $0 })
-        self.init(text: text, secret: secret.flatMap { files[$0] }, profile: profile.flatMap { files[$0] })
+        self.init(
+            text: text, secret: secret.flatMap { files[$0] }, profile: profile.flatMap { files[$0] }
+        )
     }
 
     /// The example configuration with these nodes.
@@ -157,7 +170,9 @@ extension NodeFile {
 
 /// The removed lines with `-`, and the added lines with `+`, each with its number.
 func changedLines(from old: String, to new: String) -> [String] {
-    let sides = [old, new].map { $0.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline) }
+    let sides = [old, new].map {
+        $0.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+    }
     let difference = sides[1].difference(from: sides[0])
     return (difference.removals + difference.insertions).map { change in
         switch change {

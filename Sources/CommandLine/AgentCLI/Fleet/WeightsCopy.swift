@@ -28,29 +28,37 @@ struct WeightsCopy {
         let lists = try list([source] + nodes)
         let wanted = lists[0]
         guard !wanted.isEmpty else {
-            throw CommandFailure("\(source.name) has no files in \(directory)", whatToDo: "Check --from and --model.")
+            throw CommandFailure(
+                "\(source.name) has no files in \(directory)", whatToDo: "Check --from and --model."
+            )
         }
         var targets: [Target] = []
         var replaced = 0
         for (node, found) in zip(nodes, lists.dropFirst()) {
-            let target = Target(node: node, files: wanted.filter { $0.fingerprint == nil || !found.contains($0) })
+            let target = Target(
+                node: node, files: wanted.filter { $0.fingerprint == nil || !found.contains($0) })
             let different = found.map(\.name).filter(Set(target.names).contains)
             let surplus = Set(found.map(\.name)).subtracting(wanted.map(\.name)).sorted()
-            console.out("\(node.name) needs \(counted(target.files.count, "file")), \(size(target.bytes))")
+            console.out(
+                "\(node.name) needs \(counted(target.files.count, "file")), \(size(target.bytes))")
             for name in different { console.out("  \(name.printable) differs") }
-            for name in surplus { console.out("  \(name.printable) is not on \(source.name), and stays") }
+            for name in surplus {
+                console.out("  \(name.printable) is not on \(source.name), and stays")
+            }
             replaced += different.count
             if !target.files.isEmpty { targets.append(target) }
         }
         for target in targets { try checkSpace(target) }
         if invocation.arguments.has(.onlyShow) { return .success }
-        guard try replaced == 0 || invocation.confirms("this replaces \(counted(replaced, "file"))") else { return .failure }
+        guard try replaced == 0 || invocation.confirms("this replaces \(counted(replaced, "file"))")
+        else { return .failure }
         // The first attempt may continue a part of an older file. The second one begins with the first byte.
         for _ in 1...2 where !targets.isEmpty { targets = try copy(to: targets) }
         guard targets.isEmpty else {
             throw CommandFailure(
                 "some files arrived twice with a wrong checksum",
-                whatToDo: "Check that nothing changes the files on \(source.name), and check the disks.")
+                whatToDo:
+                    "Check that nothing changes the files on \(source.name), and check the disks.")
         }
         console.out("every node has the \(counted(wanted.count, "file")) of \(source.name)")
         return .success
@@ -64,13 +72,17 @@ struct WeightsCopy {
             .map { try [File](json: JSONValue(parsing: $0.or("[]"))) }
         guard invocation.arguments.has(.checksum) else { return lists }
         console.out("reading all files on \(counted(nodes.count, "node"))")
-        let jobs = try zip(nodes, lists).map { try checksums($1.map(\.name), in: directory, on: $0) }
+        let jobs = try zip(nodes, lists).map {
+            try checksums($1.map(\.name), in: directory, on: $0)
+        }
         return try zip(lists, jobs.values().map(byName)).map { files, sums in
             files.map { File(name: $0.name, bytes: $0.bytes, fingerprint: sums[$0.name]) }
         }
     }
 
-    private func checksums(_ names: [String], in place: String, on node: RemoteNode) throws -> ShellJob {
+    private func checksums(_ names: [String], in place: String, on node: RemoteNode) throws
+        -> ShellJob
+    {
         try node.start(["end_with_connection"], ["checksums", place] + names)
     }
 
@@ -82,7 +94,9 @@ struct WeightsCopy {
 
     private func checkSpace(_ target: Target) throws {
         let needed = try target.bytes - arrived(at: target).reduce(0, +)
-        guard let free = Int(try target.node.start(["free_bytes", directory]).value()), free < needed else { return }
+        guard let free = Int(try target.node.start(["free_bytes", directory]).value()),
+            free < needed
+        else { return }
         throw CommandFailure(
             "\(target.node.name) needs \(size(needed)) in \(directory), but only \(size(free)) are free",
             whatToDo: "Nothing was copied. Make room, or leave this node out with --nodes.")
@@ -106,7 +120,8 @@ struct WeightsCopy {
             let right = target.names.filter { sums[$0] != nil && sums[$0] == expected[$0] }
             try target.node.start(["accept", partial] + right).value()
             let wrong = target.files.filter { !right.contains($0.name) }
-            console.warn(wrong.map { "\(target.node.name): \($0.name.printable) has a wrong checksum" })
+            console.warn(
+                wrong.map { "\(target.node.name): \($0.name.printable) has a wrong checksum" })
             if !wrong.isEmpty { rest.append(Target(node: target.node, files: wrong)) }
         }
         try jobs.values(whatToDo: "Run this command again. It continues where it has stopped.")
@@ -122,11 +137,15 @@ struct WeightsCopy {
         let isDirect = login.succeeds()
         let usesRsync = isDirect && !source[.rsync].isEmpty && !node[.rsync].isEmpty
         let way = isDirect ? "directly with \(usesRsync ? "rsync" : "ssh")" : "through this machine"
-        console.out("\(node.name): copying \(way); \(size(offsets.reduce(0, +))) have already arrived")
+        console.out(
+            "\(node.name): copying \(way); \(size(offsets.reduce(0, +))) have already arrived")
         if !isDirect { console.out("  the direct login fails on \(try login.complaint())") }
         var lines = zip(target.files, offsets).map { file, offset in
             let read = ["tail", "-c", "+\(offset + 1)", "\(directory)/\(file.name)"]
-            let dd = ["dd", "of=\(partial)/\(file.name)", "bs=1M", "seek=\(offset)", "oflag=seek_bytes", "status=none"]
+            let dd = [
+                "dd", "of=\(partial)/\(file.name)", "bs=1M", "seek=\(offset)", "oflag=seek_bytes",
+                "status=none",
+            ]
             let write = shellQuoted(node.asRoot(dd))
             return isDirect
                 ? "\(shellLine(read)) | \(peer) \(write)"
@@ -134,13 +153,20 @@ struct WeightsCopy {
         }
         if usesRsync {
             let host = node.name.contains(":") ? "[\(node.name)]" : node.name
-            lines = [shellLine(["send_with_rsync", directory, "\(host):\(partial)", node.asRoot([node[.rsync]])] + target.names)]
+            lines = [
+                shellLine(
+                    [
+                        "send_with_rsync", directory, "\(host):\(partial)",
+                        node.asRoot([node[.rsync]]),
+                    ] + target.names)
+            ]
         }
         let script = "{\n\(lines.text)} </dev/null\n"
         let job =
             try isDirect
             ? source.start(script: "end_with_connection; \(meet); \(script)".utf8)
-            : ShellJob(node.loop, node.name, command: "bash -eo pipefail", input: Array(script.utf8))
+            : ShellJob(
+                node.loop, node.name, command: "bash -eo pipefail", input: Array(script.utf8))
         job.subject = "from \(source.name) to \(node.name)"
         return job
     }
@@ -156,7 +182,8 @@ struct WeightsCopy {
             var line = "\(bytes * 100 / total)%, \(size(bytes)) of \(size(total))"
             if let first, bytes > first.bytes {
                 let speed = Double(bytes - first.bytes) / (currentInstant() - first.time).inSeconds
-                line += ", \(size(Int(speed)))/s, \(shortDuration(.seconds(Double(total - bytes) / speed))) left"
+                line +=
+                    ", \(size(Int(speed)))/s, \(shortDuration(.seconds(Double(total - bytes) / speed))) left"
             }
             first = first ?? (currentInstant(), bytes)
             if console.isTerminal { console.redraw(line) } else { console.out(line) }

@@ -132,25 +132,35 @@ extension Checker {
     }
 
     /// Names the files that differ. Files that differ between the same nodes make one finding.
-    private mutating func compareFiles(_ digests: [(node: NodeID, value: WeightsDigest)], remedy: String) {
+    private mutating func compareFiles(
+        _ digests: [(node: NodeID, value: WeightsDigest)], remedy: String
+    ) {
         for (node, digest) in digests {
             guard let file = digest.files.first(where: { $0.fingerprint == nil }) else { continue }
             report(
                 .unknown, node, "the content of \(file.name) was not compared",
                 remedy: "make the file readable, or upgrade the agent of this node")
         }
-        let lists = digests.map { (node: $0.node, files: Dictionary(grouping: $0.value.files, by: \.name)) }
+        let lists = digests.map {
+            (node: $0.node, files: Dictionary(grouping: $0.value.files, by: \.name))
+        }
         func values(_ name: String) -> [(node: NodeID, value: String)] {
             let files = lists.map { (node: $0.node, file: $0.files[name]?.first) }
-            let sizes = files.map { ($0.node, $0.file.map { "\($0.bytes) bytes" } ?? "no such file") }
+            let sizes = files.map {
+                ($0.node, $0.file.map { "\($0.bytes) bytes" } ?? "no such file")
+            }
             guard Common(sizes).isEqual else { return sizes }
-            return files.compactMap { node, file in file?.fingerprint.map { (node, "fingerprint \($0)") } }
+            return files.compactMap { node, file in
+                file?.fingerprint.map { (node, "fingerprint \($0)") }
+            }
         }
         let files = Set(lists.flatMap(\.files.keys)).subtracting(["config.json"]).sorted()
             .map { (name: $0, parties: Common(values($0)).parties.map(\.nodes)) }
         for parties in files.map(\.parties).uniqued {
             let names = files.filter { $0.parties == parties }.map(\.name)
-            let others = names.dropFirst().prefix(3).joined(separator: ", ") + (names.count > 4 ? " and \(names.count - 4) more" : "")
+            let others =
+                names.dropFirst().prefix(3).joined(separator: ", ")
+                + (names.count > 4 ? " and \(names.count - 4) more" : "")
             let subject = names[0] + (others.isEmpty ? "" : " (also different: \(others))")
             compare(.error, subject, values(names[0]), remedy: remedy)
         }
