@@ -115,7 +115,9 @@ extension EndToEnd {
                 # Of the published words the first is the interpreter.
                 if [ "$3" = sglang_router.launch_router ]; then
                     shift
-                    exec \(PythonEnvironment.python) "$@"
+                    # By default the metrics port is opened on all addresses, also on those of other tests.
+                    host=$(echo "$*" | sed 's/.* --host \\([^ ]*\\).*/\\1/')
+                    exec \(PythonEnvironment.python) "$@" --prometheus-host "$host"
                 fi
                 exec \(Command.program) rehearsal-engine "$@"
 

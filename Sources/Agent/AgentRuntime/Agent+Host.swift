@@ -76,17 +76,12 @@ extension Agent {
         guard let python = spec.routerPython, let own = RouterProgram(command: spec.argv) else {
             fatalError("\(shard) is asked for its router, and is started by \(spec.argv)")
         }
-<<<<<<< HEAD
         let others = SGLang.known.routers.filter { $0.name != own.name }.map {
             ($0.name, $0.isModule)
         }
         let routers = [(own.isModule ? own.name : spec.argv[0], own.isModule)] + others
-        SGLangFinder(loop, environment: environment).findRouter(
-            among: routers, python: python, source: spec.source, within: Self.sglangLimit
-=======
         SGLangFinder(loop, environment: environment, in: container).findRouter(
-            python: python, source: spec.source, within: Self.sglangLimit
->>>>>>> containers
+            among: routers, python: python, source: spec.source, within: Self.sglangLimit
         ) { [weak self] answer in
             let finding: RouterFinding =
                 switch answer {

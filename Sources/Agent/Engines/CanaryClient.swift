@@ -6,6 +6,7 @@ import Base
 public import EventLoop
 public import HTTP
 import Host
+import Profiles
 public import Supervision
 
 /// Carries out the calls of the canary over HTTP.
@@ -26,8 +27,8 @@ public final class CanaryClient {
         for route in call.routes {
             let body = TestRequest(bootstrap: route.prefill?.bootstrap).json
             for engine in route.engines {
-                let request = HTTPClientRequest.json(
-                    .post, "http://\(engine.http)/generate", body, timeout: nil)
+                let url = "http://\(engine.http)\(SGLang.Endpoint.generate.paths[0])"
+                let request = HTTPClientRequest.json(.post, url, body, timeout: nil)
                 let take: HTTPClient.Completion = replies.awaiting {
                     answer.replies[route, default: [:]][engine] = Self.reply($0)
                 }
@@ -62,9 +63,8 @@ public final class CanaryClient {
 
     /// The load is nil if the engine does not report it in a known form. The canary then restarts nothing, and says so.
     private func readLoad(_ engine: CanaryEngine, completion: @escaping (EngineLoad?) -> Void) {
-        client.send(
-            HTTPClientRequest(.get, "http://\(engine.http)/v1/loads", timeout: .seconds(10))
-        ) {
+        let url = "http://\(engine.http)\(SGLang.Endpoint.queues.paths[0])"
+        client.send(HTTPClientRequest(.get, url, timeout: .seconds(10))) {
             completion(try? Loads(json: JSONValue(parsing: $0.get().body)).sum)
         }
     }

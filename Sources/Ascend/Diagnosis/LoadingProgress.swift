@@ -94,7 +94,6 @@ public struct LoadingReader: Hashable, Sendable {
         /// The index of the matching text. It distinguishes the start of a phase from its end.
         let mark: Int
 
-<<<<<<< HEAD
         /// The log texts of loading.yaml and the phase that each one shows.
         private static let marks: PatternSet<LoadingProgress.Phase> = {
             let text = String(decoding: PackageResources.loading_yaml, as: UTF8.self)
@@ -107,30 +106,6 @@ public struct LoadingReader: Hashable, Sendable {
                     return texts.compactMap(\.scalarText).map { ($0, phase) }
                 })
         }()
-=======
-        /// Log texts of SGLang and the phase that each one shows.
-        private static let marks = PatternSet<LoadingProgress.Phase>([
-            "Init torch distributed begin": .meeting,
-            "Init torch distributed ends": .weights,
-            "Init parallel begin": .meeting,
-            "Init parallel ends": .weights,
-            "Load weight begin": .weights,
-            "Loading safetensors checkpoint shards": .weights,
-            "Loading pt checkpoint shards": .weights,
-            "Loading np_cache checkpoint shards": .weights,
-            "Multi-thread loading": .weights,
-            "Load weight end": .memory,
-            "KV Cache is allocated": .memory,
-            "Memory pool end": .memory,
-            "graph begin": .graphs,
-            "Capturing batches": .graphs,
-            "Capturing prefill": .graphs,
-            "graph end": .graphs,
-            "Uvicorn running on": .warmup,
-            "disaggregation warmup": .warmup,
-            "The server is fired up and ready to roll!": .ready,
-        ])
->>>>>>> real
 
         init?(_ line: LogLine) {
             guard let found = Self.marks.first(in: line.text) else { return nil }

@@ -140,12 +140,8 @@ extension Worker {
         launchQuestions[shard] = nil
         let engine = state.deployment?.engine ?? .sglang
         switch finding {
-<<<<<<< HEAD
-        case .installed: actions.append(.launch(shard, spec, .sglang))
-        case .other(let command): launchRouter(shard, command, isBuiltIn: false)
-=======
         case .installed: actions.append(.launch(shard, spec, engine))
->>>>>>> containers
+        case .other(let command): launchRouter(shard, command, isBuiltIn: false)
         case .missing:
             runsBuiltIn(shard)
             launchRouter(shard, Self.builtInRouterCommand, isBuiltIn: true)

@@ -17,7 +17,8 @@ extension InventoryCollector {
 
     /// The half that runs in the container: `glm-agent image-inventory`.
     public func collectInside(
-        _ request: InventoryRequest, completion: @escaping (ImageInventory) -> Void
+        _ request: InventoryRequest, routers: [(name: String, isModule: Bool)],
+        completion: @escaping (ImageInventory) -> Void
     ) {
         collect(request) { [self] inventory in
             let files = NodeFiles(root: runner.root)
@@ -27,11 +28,11 @@ extension InventoryCollector {
             found.facts.isDriverCompatible = inventory.software.cann.first.flatMap(
                 SoftwareReader(files: files, environment: environment).isDriverCompatible)
             SGLangFinder(runner.loop, environment: environment).findRouter(
-                python: request.python, source: [], within: Self.imageLimit
+                among: routers, python: request.python, source: [], within: Self.imageLimit
             ) {
                 switch $0 {
                 case .success(let router):
-                    found.facts.router = .known(router ? "sglang_router" : "none")
+                    found.facts.router = .known(router ?? "none")
                 case .failure(let error):
                     found.facts.router = .unknown(Gap(.refused, "the router", "\(error)"))
                 }

@@ -51,7 +51,10 @@ public final class SGLangFinder {
         ask(python, question, source, limit, completion) { result in
             if result.exit == .exited(code: Self.missingCode) { return .some(nil) }
             guard result.exit == .exited(code: 0) else { return nil }
-            return String(result.text.split(separator: "\n").last ?? "")
+            // Python or the container runtime may print warnings beside the answer.
+            return result.text.split(separator: "\n").map(String.init).first { line in
+                routers.contains { line == $0.name || line.hasSuffix("/\($0.name)") }
+            }.map { .some($0) }
         }
     }
 

@@ -1,11 +1,12 @@
 // The commands that agents and shims use to start this program: the shim, its exec stage, and the built-in engine.
 
-import Host
-import EventLoop
-import Base
 import AgentRuntime
+import Base
 import Engines
+import EventLoop
 import Glibc
+import Host
+import Profiles
 import RehearsalEngine
 
 func runShim(_ invocation: Invocation) -> ExitCode {
@@ -24,7 +25,10 @@ func showImageInventory(_ invocation: Invocation) throws -> ExitCode {
         weights: words[0], python: words[1], sources: Array(words[2...]), scope: .image)
     let loop = try Loop()
     let collector = InventoryCollector(loop, environment: currentEnvironment())
-    let found: ImageInventory = try loop.result { collector.collectInside(request, completion: $0) }
+    let routers = SGLang.known.routers.map { (name: $0.name, isModule: $0.isModule) }
+    let found: ImageInventory = try loop.result {
+        collector.collectInside(request, routers: routers, completion: $0)
+    }
     invocation.console.outRaw(found.json.compact + "\n")
     return .success
 }

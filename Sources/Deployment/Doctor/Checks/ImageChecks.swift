@@ -68,7 +68,7 @@ extension Checker {
             guard let first = image.missingWeights.first else { continue }
             report(
                 .error, node,
-                "the container lacks \(counted(image.missingWeights.count, "file")) of the weights, such as \(first)",
+                "the container lacks \(image.missingWeights.count) of the files of the weights, such as \(first)",
                 remedy:
                     "if the files are links, add the directory of their targets to engine.mounts")
         }
