@@ -2,7 +2,6 @@
 // one step of the machine. Its actions go to the peer streams, the store, the shims and the probes, and their results
 // are new inputs.
 
-import Planning
 public import Base
 public import ClusterState
 import Consensus
