@@ -98,7 +98,7 @@ def make_image_files():
     for directory in ("tmp", "opt/rehearsal"):
         (root / directory).mkdir(parents=True)
     run("cp", "-L", "--parents", *programs, *{path for name in programs for path in libraries(name)}, root)
-    run("cp", "-a", "--parents", standard, root)
+    shutil.copytree(standard, root / standard[1:], symlinks=True, ignore=shutil.ignore_patterns("config-*"))
     run("cp", "-L", *libraries(PROGRAM), root / "opt/rehearsal")
     shutil.copy(PROGRAM, root / "opt/rehearsal/engine")
     make_node(node, "cann=9.0.0", "sglang=0.5.23")
@@ -131,9 +131,11 @@ class Runtime:
                       "--events-backend none",
         }
         write(self.home / "containers.conf", "[containers]\ndefault_ulimits = ['nofile=1024:1024', 'nproc=4096:4096']\n")
-        # The client records its arguments. It omits those that need more rights than a test machine gives.
+        # The client records its arguments. It omits those that need more rights than a test machine gives. It
+        # always prints a warning, which the agent must not take for an answer.
         write(self.home / "bin" / name, f"""#!/bin/bash
 echo "$*" >>{self.home}/calls
+echo "WARNING: this client warns about every command" >&2
 for word; do
     shift
     case $word in --privileged | --ulimit=*) ;; *) set -- "$@" "$word" ;; esac

@@ -80,9 +80,8 @@ public struct Container: Hashable, Sendable {
             $0.split(separator: ":").dropFirst().first
         }
         var targets = Set(own.map { $0.split(separator: "/") })
-        return mounts.filter { access($0.source, F_OK) == 0 }
-            .filter { targets.insert($0.target.split(separator: "/")).inserted }
-            .map { "--volume=\($0.source):\($0.target)" + ($0.isWritable ? "" : ":ro") }
+        return mounts.filter { targets.insert($0.target.split(separator: "/")).inserted }
+            .map { "--volume-if-exists=\($0.source):\($0.target)" + ($0.isWritable ? "" : ":ro") }
     }
 
     // MARK: - Commands
@@ -108,7 +107,17 @@ public struct Container: Hashable, Sendable {
         ["/bin/sh", "-c", Self.script, image.name] + arguments
     }
 
+    /// The script checks which paths exist. Some are created just before the start, and a network file system may hang.
     private static let script = """
+        for word; do
+            shift
+            case $word in --volume-if-exists=*)
+                volume=${word#*=}
+                [ -e "${volume%%:*}" ] || continue
+                word=--volume=$volume
+            esac
+            set -- "$@" "$word"
+        done
         errors=
         for runtime in docker podman nerdctl; do
             command -v $runtime >/dev/null || continue
