@@ -166,8 +166,14 @@ exec {name} {options[name]} "$@"
             self.daemon.terminate()
             self.daemon.wait(60)
 
-    def load(self, name=IMAGE):
-        self("import", "--change", "ENV PATH=/usr/local/bin:/usr/bin:/bin", HOME / "image.tar", name)
+    def load(self):
+        self("import", "--change", "ENV PATH=/usr/local/bin:/usr/bin:/bin", HOME / "image.tar", IMAGE)
+
+    def derive(self, name, python_code, *options):
+        """Makes another image by running code in the first one."""
+        self("run", "--name=patch", "--network=host", *options, IMAGE, "python3", "-c", python_code)
+        self("commit", "patch", name)
+        self("rm", "patch")
 
     def containers(self):
         return self("ps", "--all", "--format", "{{.Names}}").split()

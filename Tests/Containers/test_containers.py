@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Real agents with real container runtimes. `Tests/run containers` provides the runtimes.
 
-The tests run in their own namespaces for network, mounts and processes, so nothing of them remains on the machine.
+The tests run in their own namespaces for network, mounts and processes, so no process or image remains on the machine.
 The arguments are those of unittest. The exit code is 77 if nothing failed but a runtime could not start.
 """
 
@@ -118,11 +118,21 @@ class Docker(EveryRuntime, unittest.TestCase):
             self.assertTrue(Path(f"/proc/{engine}/root/{path}").exists(), path)
         self.assertTrue(list(node.home.glob(f"state/shards/*/ascend/debug/plog/plog-{engine}_*")))
         doctor = node("doctor")
-        self.assertIn("SGLang 0.5.23, CANN 9.0.0, router sglang_router", doctor)
+        self.assertIn("SGLang 0.5.23, CANN 9.0.0, router sglang_router.launch_router\n", doctor)
         self.assertNotRegex(doctor, r"error \[|warning \[7|lacks")
         self.assertIn("the parser of the image got 0.25", node("doctor", "--preflight"))
         self.assertIn("7.25", node("bench", "--json"))
         self.stop()
+
+    def test_an_image_with_only_sgl_router_gets_that_router(self):
+        patch = ("import shutil, sglang_router; shutil.rmtree(sglang_router.__path__[0]); "
+                 "shutil.copy('/stand-in/sgl-router', '/usr/bin')")
+        self.runtime.derive("localhost/sgl-router:1", patch, f"--volume={lab.REPOSITORY}/Tests/StandInRouter:/stand-in:ro")
+        node, _ = self.serve(ROUTED | {"engine": {"image": "localhost/sgl-router:1"}})
+        self.expect_containers(5)
+        self.assertIn('"choices"', lab.ask("http://127.0.0.1:6688"))
+        self.assertIn("GET /readyz", node("logs", "router"))
+        self.assertIn("router /usr/bin/sgl-router\n", node("doctor"))
 
     def test_another_image_is_rolled_out_by_apply(self):
         node, group = self.serve()
@@ -159,8 +169,7 @@ class Docker(EveryRuntime, unittest.TestCase):
         self.addCleanup(other.stop)
         other.start()
         other.load()
-        other("run", "--name=patch", "--network=host", IMAGE, "sh", "-c", "echo >/patched")
-        other("commit", "patch", IMAGE)
+        other.derive(IMAGE, "open('/patched', 'w')")
         node.set_driver("24.1.0", "V100R001C19")
         self.start()
         doctor = node.expect("image ID", "doctor")
@@ -188,6 +197,7 @@ class Docker(EveryRuntime, unittest.TestCase):
         node = self.make()
         container, _ = [self.start_inside(each) for each in self.nodes]
         group = node.ready()
+        self.assertIn("mixed-0", self.runtime("exec", container, "glm-agent", "status"))
         first = int(self.runtime("inspect", "--format", "{{.State.Pid}}", container))
         (agent,) = children(first)
         self.runtime("exec", container, "sh", "-c", "sleep 600 >/dev/null 2>&1 &")
