@@ -4,6 +4,7 @@
 import Base
 import EventLoop
 import Node
+import YAML
 
 struct NodeChange {
     let node: RemoteNode
