@@ -29,6 +29,8 @@ public enum NodeInput: Sendable {
     case logFound(ShardID, [LogFinding])
     /// The leader probed the engine of a group on another node. This is the result.
     case masterProbed(GroupName, ProbeResult)
+    /// The result of `callCanary`.
+    case canaryAnswered(CanaryAnswer)
     /// The answer of this node's router process to `callRouter`.
     case routerAnswered(ShardID, RouterAnswer)
     /// The result of the `examineGroup` with the same number.
@@ -75,8 +77,19 @@ public enum OperatorRequest: Hashable, Sendable {
 /// Whether the published router is installed on a node.
 public enum RouterFinding: Hashable, Sendable {
     case installed, missing
+    /// Only another router is installed. This command starts it.
+    case other([String])
     /// The check failed for this reason.
     case unknown(String)
+}
+
+extension RouterFinding {
+    /// Reads the answer of the router's Python: the name of a module, or the path of an executable.
+    public init(found name: String, by python: String, wanted: RouterProgram) {
+        let command = name.contains("/") ? [name] : [python, "-m", name]
+        let found = RouterProgram(command: command) ?? wanted
+        self = found.name == wanted.name ? .installed : .other(command)
+    }
 }
 
 /// The SGLang version that is installed on a node.
@@ -133,6 +146,7 @@ public enum NodeAction: Sendable {
     /// This shard is no longer needed. Its logs may be kept for a while.
     case forget(ShardID)
     case probeMaster(GroupName, ProbeTarget)
+    case callCanary(CanaryCall)
     case callRouter(ShardID, Endpoint, RouterCall)
     /// Read all new log lines of this shard now, including CANN's own logs. `sighted` returns the findings.
     case consultLogs(ShardID)

@@ -17,15 +17,17 @@ import Testing
 
     @Test func `published profiles are rehearsed with a version that accepts them`() throws {
         for profile in ProfileCatalog.published {
-            #expect(try versions(profile) == ["0.5.12.post1"])
+            let grammar = CommandGrammar.engines[
+                ProfileCatalog.firstPage.contains(profile.name) ? 0 : 1]
+            #expect(try versions(profile) == [grammar.version.description])
             for argument in profile.roles.flatMap(profile.arguments(of:)) {
-                #expect(CommandGrammar.engines[0].refusal(of: argument.flag) == nil)
+                #expect(grammar.refusal(of: argument.flag) == nil)
             }
         }
     }
 
     @Test(arguments: [
-        ("sglang: '>=0.5.22'", ["0.5.23"]), ("sglang: '>=0.5.9'", []), ("sglang: null", []),
+        ("sglang: '>=0.5.22 <1'", ["0.5.23"]), ("sglang: '>=0.5.9'", []), ("sglang: null", []),
         ("environment: {GLM_REHEARSAL_SGLANG: 0.5.23}", ["0.5.23"]),
     ])
     func `the profile selects the version`(change: String, expected: [String]) throws {

@@ -162,13 +162,17 @@ extension AgentConfiguration {
         case .command(let words):
             guard let problem = words.first.flatMap(problemOfProgram) else { return }
             findings.errors.append(diagnostic("engine", problem))
+        case .container(let image):
+            findings.warnings += image.mounts.filter { FileStatus($0) == nil }.map {
+                diagnostic("engine", "\($0) does not exist on this host, so it is not mounted")
+            }
         case .sglang:
             // The profile may set its own `PATH` when the engine starts, so these are only warnings.
             let root = HostRoot(hostRoot)
             let scripts = sources.filter { AscendEnvironment.place(of: $0, on: root) == nil }
             let missing = [
                 profile.command.first.flatMap(problemOfProgram),
-                NPUTool.isInstalled(on: root)
+                VendorTool.Program.npuSMI.isInstalled(on: root)
                     ? nil : "there is no npu-smi on this host: install the driver",
                 scripts.isEmpty
                     ? nil

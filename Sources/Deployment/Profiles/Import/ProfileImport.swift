@@ -81,8 +81,15 @@ extension Profile {
             conditions.append(">\(oldest.version)")
         }
         let removed = flags.filter { newest.refusal(of: $0) != nil }
-        let rules = DialectTable.rules.filter { $0.rule.names.contains(where: removed.contains) }
-        if let end = rules.map(\.from).min() { conditions.append("<\(end)") }
+        let ends = removed.compactMap { flag in
+            SGLang.known.releases.last { $0.rules.flatMap(\.names).contains(flag) }?.version
+        }
+        if let end = ends.min() {
+            conditions.append("<\(end)")
+        } else if !conditions.isEmpty {
+            // A range without an end would prevent the translation for all future versions.
+            conditions.append("<=\(newest.version)")
+        }
         return VersionRange(conditions.joined(separator: " "))
     }
 
