@@ -58,6 +58,9 @@ func system(_ name: String, pkgConfig: String, debian: String) -> Target {
         providers: [.apt([debian])])
 }
 
+/// Swift 6.2 is very slow to check the types of a long chain of `+`.
+func join(_ lists: [Target]...) -> [Target] { lists.flatMap { $0 } }
+
 let cLibraries: [Target] = [
     // The loop, TCP, Unix sockets, processes, signals and files: one library provides all of them.
     system("CLibuv", pkgConfig: "libuv", debian: "libuv1-dev"),
@@ -74,47 +77,47 @@ let cLibraries: [Target] = [
 ]
 
 // Time, randomness and byte formats.
-let primitives =
-    module("Base", in: "Primitives", [], settings: optimized)
-    + module("CBOR", in: "Primitives", ["Base", "CLibcbor"], settings: optimized)
-    + module("YAML", in: "Primitives", ["Base", "CLibyaml"], settings: optimized)
+let primitives = join(
+    module("Base", in: "Primitives", [], settings: optimized),
+    module("CBOR", in: "Primitives", ["Base", "CLibcbor"], settings: optimized),
+    module("YAML", in: "Primitives", ["Base", "CLibyaml"], settings: optimized))
 
 // What a node with NPUs is, and what the logs of its engines say.
-let ascend =
-    module("Ascend", in: "Ascend", ["Base", "COpenSSL"], testExclude: ["Fixtures"])
-    + module(
+let ascend = join(
+    module("Ascend", in: "Ascend", ["Base", "COpenSSL"], testExclude: ["Fixtures"]),
+    module(
         "Diagnosis", in: "Ascend", ["Base", "YAML"],
         resources: [.embedInCode("faults.yaml"), .embedInCode("loading.yaml")],
-        settings: optimized)
+        settings: optimized))
 
 // Profiles, planning, checks and supervision.
-let deployment =
+let deployment = join(
     module(
         "Profiles", in: "Deployment", ["Base", "YAML"],
         resources: [
             .embedInCode("Published"), .embedInCode("Parsers"),
             .embedInCode("Dialects/sglang.yaml"),
-        ], settings: optimized)
-    + module(
+        ], settings: optimized),
+    module(
         "Planning", in: "Deployment", ["Base", "Ascend", "Profiles"], testExclude: ["Published"],
-        settings: optimized)
-    + module(
-        "Doctor", in: "Deployment", ["Base", "YAML", "Ascend", "Profiles"])
-    + module("Supervision", in: "Deployment", ["Base", "Diagnosis"], settings: optimized)
+        settings: optimized),
+    module(
+        "Doctor", in: "Deployment", ["Base", "YAML", "Ascend", "Profiles"]),
+    module("Supervision", in: "Deployment", ["Base", "Diagnosis"], settings: optimized))
 
 // Membership, consensus and the replicated state.
-let cluster =
-    module("Membership", in: "Cluster", ["Base"], settings: optimized)
-    + module("Consensus", in: "Cluster", ["Base"], settings: optimized)
-    + module(
+let cluster = join(
+    module("Membership", in: "Cluster", ["Base"], settings: optimized),
+    module("Consensus", in: "Cluster", ["Base"], settings: optimized),
+    module(
         "ClusterState", in: "Cluster",
-        ["Base", "YAML", "Diagnosis", "Planning", "Supervision"], settings: optimized)
-    + module(
+        ["Base", "YAML", "Diagnosis", "Planning", "Supervision"], settings: optimized),
+    module(
         "WireProtocol", in: "Cluster",
         [
             "Base", "CBOR", "Ascend", "Membership", "Consensus", "Diagnosis", "Supervision",
             "Planning", "ClusterState", "Doctor",
-        ], settings: optimized)
+        ], settings: optimized))
 
 // One node as a pure machine.
 let node = module(
@@ -125,36 +128,36 @@ let node = module(
     ], tests: ["Simulation"], settings: optimized)
 
 // The program on a node: it runs what the machine decides, on one loop thread.
-let agent =
-    [.target(name: "CSystem", path: path("CSystem", in: "Primitives"))]
-    + module("EventLoop", in: "Agent", ["Base", "CLibuv"])
-    + module("HTTP", in: "Agent", ["Base", "EventLoop", "CMicrohttpd", "CCurl"])
-    + module("Transport", in: "Agent", ["Base", "CBOR", "EventLoop", "COpenSSL"])
-    + module(
+let agent = join(
+    [.target(name: "CSystem", path: path("CSystem", in: "Primitives"))],
+    module("EventLoop", in: "Agent", ["Base", "CLibuv"]),
+    module("HTTP", in: "Agent", ["Base", "EventLoop", "CMicrohttpd", "CCurl"]),
+    module("Transport", in: "Agent", ["Base", "CBOR", "EventLoop", "COpenSSL"]),
+    module(
         "Storage", in: "Agent", ["Base", "CBOR", "EventLoop", "Consensus", "WireProtocol"],
-        tests: ["StorageTestHelper"])
-    + module(
-        "Host", in: "Agent", ["Base", "EventLoop", "CSystem", "Ascend"], tests: ["PretendNode"])
-    + module(
+        tests: ["StorageTestHelper"]),
+    module(
+        "Host", in: "Agent", ["Base", "EventLoop", "CSystem", "Ascend"], tests: ["PretendNode"]),
+    module(
         "Engines", in: "Agent",
         [
             "Base", "EventLoop", "HTTP", "Diagnosis", "Supervision", "Profiles", "Planning", "Host",
             "CSystem", "Doctor",
         ],
-        tests: ["EnginesTestHelper"])
-    + module(
+        tests: ["EnginesTestHelper"]),
+    module(
         "ControlAPI", in: "Agent",
         [
             "Base", "HTTP", "EventLoop", "Membership", "Node", "ClusterState", "Planning",
             "Profiles", "Diagnosis", "Supervision", "WireProtocol", "YAML",
-        ])
-    + module(
+        ]),
+    module(
         "AgentRuntime", in: "Agent",
         [
             "Base", "YAML", "EventLoop", "Transport", "HTTP", "Storage", "Engines", "Host",
             "ControlAPI", "Node", "Profiles", "Planning", "ClusterState", "Supervision",
             "Consensus", "Membership", "WireProtocol", "Ascend", "Doctor", "Diagnosis",
-        ], tests: ["PretendNode"], resources: [.embedInCode("agent.yaml")])
+        ], tests: ["PretendNode"], resources: [.embedInCode("agent.yaml")]))
 
 // A simulator for many nodes, and an engine that needs no NPU.
 let simulation = module(
@@ -167,7 +170,7 @@ let rehearsalEngine = module(
     "RehearsalEngine", in: "Laboratory", ["Base", "EventLoop", "HTTP", "CSystem", "Profiles"])
 
 // The command line.
-let commandLine =
+let commandLine = join(
     module(
         "AgentCLI", in: "CommandLine",
         [
@@ -175,12 +178,12 @@ let commandLine =
             "RehearsalEngine", "Profiles", "Planning", "ClusterState", "Supervision", "Node",
             "CSystem", "Ascend", "Doctor", "Diagnosis",
         ], tests: ["PretendNode"],
-        resources: [.embedInCode("Fleet/node.sh"), .embedInCode("Fleet/glm-agent.service")])
-    + [
+        resources: [.embedInCode("Fleet/node.sh"), .embedInCode("Fleet/glm-agent.service")]),
+    [
         .executableTarget(
             name: "glm-agent", dependencies: ["AgentCLI"],
             path: path("glm-agent", in: "CommandLine"), swiftSettings: strict)
-    ]
+    ])
 
 // Tests of the program and of the repository, and the programs that tests need.
 let tests: [Target] = [
@@ -210,10 +213,10 @@ let tests: [Target] = [
 ]
 
 /// The targets without I/O: Tests/Mutations builds a copy of them.
-let cores = primitives + ascend + deployment + cluster + node + simulation
+let cores = join(primitives, ascend, deployment, cluster, node, simulation)
 
 let package = Package(
     name: "glm-agent",
     products: [.executable(name: "glm-agent", targets: ["glm-agent"])],
-    targets: cLibraries + cores + agent + rehearsalEngine + commandLine + tests
+    targets: join(cLibraries, cores, agent, rehearsalEngine, commandLine, tests)
 )
