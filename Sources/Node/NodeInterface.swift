@@ -77,7 +77,7 @@ public enum OperatorRequest: Hashable, Sendable {
 /// Whether the published router is installed on a node.
 public enum RouterFinding: Hashable, Sendable {
     case installed, missing
-    /// Only another router is installed. This command starts it.
+    /// This command starts the installed router: another module, or the full path of an executable.
     case other([String])
     /// The check failed for this reason.
     case unknown(String)
@@ -88,7 +88,7 @@ extension RouterFinding {
     public init(found name: String, by python: String, wanted: RouterProgram) {
         let command = name.contains("/") ? [name] : [python, "-m", name]
         let found = RouterProgram(command: command) ?? wanted
-        self = found.name == wanted.name ? .installed : .other(command)
+        self = found.name == wanted.name && wanted.isModule ? .installed : .other(command)
     }
 }
 

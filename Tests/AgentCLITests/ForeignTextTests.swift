@@ -82,6 +82,10 @@ import Testing
             "--admin-api-key: abc": "--admin-api-key: <secret>",
             "\"HF_TOKEN\": \"abc\"": "\"HF_TOKEN\": <secret>",
             "Authorization: Bearer abc": "Authorization: Bearer <secret>",
+            "\"--api-key\": \"abc\"": "\"--api-key\": \"<secret>",
+            "--api-key: {value: abc, after: --port}": "--api-key: <secret>",
+            "token=abc X_SK=abc": "token=<secret> X_SK=<secret>",
+            "rank_192.0.2.1_60000": "rank_<address-1>_60000",
             unchanged: unchanged,
         ]
         for (text, expected) in table {

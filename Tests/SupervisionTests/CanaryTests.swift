@@ -15,6 +15,8 @@ private enum Behaviour {
     case busy
     /// It computes, and the request waits for room.
     case full
+    /// It computes, and the request waits for its handshake.
+    case unmet
     /// It computes one long prompt that is in no queue.
     case chunks
     /// Its queues are empty at each reading, and its counter grows.
@@ -43,6 +45,7 @@ private enum Behaviour {
         case .waits: load.waiting = 1
         case .busy: load.computing = 5
         case .full: (load.computing, load.waiting) = (5, 1)
+        case .unmet: (load.computing, load.waiting, load.inHandshake) = (5, 1, 1)
         case .chunks: load.usedTokens = 60_000
         case .counts: load.work = 1000 * round
         case .frozen: (load.computing, load.work) = (5, 1000)
@@ -120,6 +123,8 @@ private func run(_ groups: [String: Behaviour], suspects: Set<GroupName> = []) -
             (["p0": .busy, "p1": .busy, "d": .busy], [], 0),
             (["p0": .busy, "p1": .waits, "d": .busy], ["p1"], 3),
             (["p0": .busy, "p1": .waits, "d": .full], [], 10),
+            (["p0": .busy, "p1": .waits, "d": .unmet], ["p1"], 3),
+            (["p": .swallows, "d0": .busy, "d1": .fails], ["p"], 6),
             (["p0": .busy, "p1": .waits, "d": .waits], [], 20),
             (["p0": .waits, "p1": .swallows, "d": .waits], ["p1"], 6),
         ]

@@ -102,8 +102,16 @@ private struct Loads: Decodable {
         let decodeMoments: [Double]?
     }
 
-    struct Queues: Decodable { let waiting: Int }
-    struct Transfers: Decodable { let prefillInflightQueueReqs, decodeTransferQueueReqs: Int }
+    struct Queues: Decodable {
+        let waiting: Int
+        /// The requests of a decode group that have made their handshake and wait for room. Older versions lack it.
+        let preallocReady: Int?
+    }
+
+    struct Transfers: Decodable {
+        let prefillInflightQueueReqs, decodeTransferQueueReqs: Int
+        let decodePreallocQueueReqs: Int?
+    }
 
     let loads: [Rank]
 
@@ -115,6 +123,11 @@ private struct Loads: Decodable {
             sum.computing += rank.numRunningReqs + rank.queues.waiting
             sum.waiting += rank.numWaitingReqs - expected
             sum.transferring += expected + (rank.disaggregation?.prefillInflightQueueReqs ?? 0)
+            if let all = rank.disaggregation?.decodePreallocQueueReqs,
+                rank.queues.preallocReady == 0
+            {
+                sum.inHandshake += all
+            }
             sum.usedTokens += rank.numUsedTokens
             sum.work += (rank.totalPrefillUncachedTokens ?? 0) + (steps ?? 0)
         }

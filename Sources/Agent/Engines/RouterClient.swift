@@ -70,7 +70,8 @@ public final class RouterClient {
         for sample in SGLang.Metric.routerWorkerHealth.samples(in: response.bodyText) {
             if let url = sample.labels["worker_url"] { admits[url] = sample.value != 0 }
         }
-        if !admits.isEmpty { return .fixed(admits: admits) }
+        // Without a registered worker, the metrics have no series of health.
+        if !admits.isEmpty || response.bodyText.hasPrefix("# ") { return .fixed(admits: admits) }
         guard let list = (try? JSONValue(parsing: response.body))?["workers"]?.arrayValue else {
             return .failed("its list of workers cannot be read: \(response.bodyText.prefix(200))")
         }

@@ -46,6 +46,8 @@ client-gone:
   remedy: nothing, unless clients wait too long for their answers
   finds: |
     Aborted by AbortReq
+    Aborted by decode-side abort notification
+    Aborted by a requested abort
     Request is disconnected from the client side
   samples: |
     [2026-05-06 07:08:09 TP0] KVTransferError(bootstrap_room=7): Aborted by AbortReq.
@@ -563,6 +565,12 @@ weights-memory:
       title: another process holds most of the memory of the die
       meaning: little memory was free even before the weights were loaded, so none is left for the KV cache
       remedy: find the other process (`glm-agent doctor`, npu-smi info) and end it
+    - when: free at start = 25-55
+      title: the free memory of the die is too small for this --mem-fraction-static
+      meaning: a die with 64 GB has about 60 GB free at the start. This one had less, so another process may use it
+      remedy: >-
+        run npu-smi info before the next launch. If the die is not nearly empty, end the process that holds it. If it is,
+        raise --mem-fraction-static, at most to about 0.9
     - when: memory fraction = 0-0.85
       title: --mem-fraction-static is too small
       meaning: >-
@@ -1112,6 +1120,8 @@ bootstrap-unreachable:
   finds: |
     Error fetching prefill parallel info from bootstrap
     Error fetching prefill info from bootstrap
+    Error fetching prefill server info from bootstrap
+    Failed to get prefill server info
     Failed to get prefill … bootstrap
   samples: |
     [2026-05-29 11:56:51 TP0 EP0] Error fetching prefill parallel info from bootstrap: HTTPConnectionPool(host='192.0.2.31', port=8998): Max retries exceeded

@@ -16,6 +16,8 @@ public struct Canary: Hashable, Sendable {
 
     /// The number of failed requests in a row that ends a generation.
     static let missLimit = 3
+    /// A forward pass that takes longer also fails the health check.
+    private static let longestPass = Duration.seconds(25)
 
     public private(set) var findings: [CanaryEngine: Finding] = [:]
     private var engines: [CanaryEngine] = []
@@ -84,9 +86,10 @@ public struct Canary: Hashable, Sendable {
 
     private var prefills: [CanaryEngine] { engines.filter { $0.role == .prefill } }
 
-    /// A decode group that works has got its requests from a prefill group. If there are several, that one works too.
+    /// A decode group that works has got its requests from a prefill group. It may be finishing long answers while
+    /// that group hangs. So with several routes both must work, or another decode group would be blamed.
     private func servesUsers(_ route: CanaryRoute) -> Bool {
-        prefills.count > 1
+        routes.count > 1
             ? route.engines.allSatisfy(working.contains) : working.contains(route.generator)
     }
 
@@ -122,11 +125,19 @@ public struct Canary: Hashable, Sendable {
         }
         // Load explains a delay, but no internal error.
         if isError { return nil }
-        if let prefill = route.prefill, working.contains(prefill) {
+        // The counters stand still during a forward pass, which can be longer than a short interval.
+        if answer.call.limit < Self.longestPass,
+            let engine = route.engines.first(where: { loads[$0]?.hasWork(as: $0.role) == true })
+        {
+            return "\(engine.group) is busy"
+        }
+        if let prefill = route.prefill, working.contains(prefill),
+            answer.replies[route]?[prefill] != .answered
+        {
             return "\(prefill.group) is busy"
         }
         // Requests from other prefill groups may fill the decode group.
-        let isFull = !working.isEmpty && loads[route.generator]?.waiting != 0
+        let isFull = !working.isEmpty && loads[route.generator]?.mayBeFull == true
         return isFull ? "\(route.generator.group) is busy" : nil
     }
 

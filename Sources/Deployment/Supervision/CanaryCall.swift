@@ -69,6 +69,8 @@ public struct EngineLoad: Hashable, Sendable {
     public var computing = 0
     /// The requests that wait for their turn, for room in the cache, or for the handshake of their pair.
     public var waiting = 0
+    /// The part of `waiting` that is known to wait for the handshake.
+    public var inHandshake = 0
     /// The requests whose cache is expected or is being sent.
     public var transferring = 0
     public var usedTokens = 0
@@ -81,12 +83,17 @@ public struct EngineLoad: Hashable, Sendable {
     public init() {}
 
     var isEmpty: Bool { computing + waiting + transferring == 0 }
+    var mayBeFull: Bool { waiting != inHandshake }
+
+    /// A prompt that is computed in chunks is in no queue. Only its tokens show it.
+    func hasWork(as role: Role) -> Bool {
+        computing > 0 || (role == .prefill && usedTokens > Self.ownTokens.cached)
+    }
 
     /// Whether the engine works for users. An engine with requests to compute passes a health check only after a forward
     /// pass. So it works, unless its counter proves that it stands still.
     func showsWork(since before: EngineLoad?, as role: Role) -> Bool {
-        // A prompt that is computed in chunks is in no queue. Only its tokens show it.
-        let hasWork = computing > 0 || (role == .prefill && usedTokens > Self.ownTokens.cached)
+        let hasWork = hasWork(as: role)
         guard let before, work > 0 else { return hasWork }
         if hasWork { return work != before.work || usedTokens != before.usedTokens }
         return work - before.work > (role == .prefill ? Self.ownTokens.computed : 0)

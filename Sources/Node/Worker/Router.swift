@@ -66,6 +66,7 @@ extension Worker {
         if let call = router?.machine.answered(answer, at: now) {
             actions.append(.callRouter(shard, http, call))
         }
+        if case .failed = answer { return }
         var notes: [String] = []
         if case .fixed(let admits) = answer { notes = fixedRouterNotes(of: shard, admits) }
         for note in notes where router?.notes.contains(note) == false {

@@ -98,7 +98,8 @@ struct BenchmarkRun {
             argv: command.argv, profile: target.deployed, resultFile: file, container: container)
         let metrics = try serving.run(keepsOutput: invocation.isJSON)
         let setup = BenchmarkSetup(
-            client: "sglang.bench_serving \(version)", argv: command.argv,
+            client: "\(interpreted.benchmark?.command.last ?? "SGLang") \(version)",
+            argv: command.argv,
             deviations: command.deviations,
             load: repaired.profile.benchmark.flatMap { try? BenchmarkLoad($0) },
             publishedLoad: try? BenchmarkLoad(target.benchmark()))

@@ -13,9 +13,9 @@ func redacted(_ text: String, hosts: [String]) -> String {
     }
     let address =
         #/
-        \b (?:
-            \d{1,3} (?: \. \d{1,3} ){3}                                    # IPv4
-          | [0-9a-f]{1,4} (?: : [0-9a-f]{1,4} )* :: [0-9a-f] [0-9a-f:]*    # short IPv6
+        \d{1,3} (?: \. \d{1,3} ){3}                                        # IPv4
+        | \b (?:
+            [0-9a-f]{1,4} (?: : [0-9a-f]{1,4} )* :: [0-9a-f] [0-9a-f:]*    # short IPv6
           | [0-9a-f]{1,4} (?: : [0-9a-f]{1,4} ){5,7}                       # IPv6 and MAC
         ) \b
         /#
@@ -32,12 +32,13 @@ private func withoutSecrets(_ text: String) -> String {
     let named =
         #/
         (
-            (?: api_?key | [_\-]key | [_\-]token | secret | passw(?:or)?d | credentials? | authorization )
+            (?: api_?key | [_\-]key(?:s|_b)? | -?token | _(?:pass|pwd|ak|sk)
+              | secret | passw(?:or)?d | credentials? | authorization )
             ["'\\]* \h* [=:] \h* (?: bearer\h | basic\h )?
-          | -- [\w\-]* (?: key | token | secret | password ) ["',\\\h]+
+          | -- [\w\-]* (?: key(?:s|-b)? | token | secret | password ) ["',:=\\\s]+
           | bearer \h
         )
-        ( "[^"\n]*" | '[^'\n]*' | [^\s,]+ )
+        ( \{[^}]*\} | \[[^\]]*\] | [>|][+\-]?\n[^\n]* | "[^"\n]*" | '[^'\n]*' | [^\s,]+ )
         /#
     var secrets: [Substring] = []
     var text = text.replacing(named.ignoresCase()) { match -> String in

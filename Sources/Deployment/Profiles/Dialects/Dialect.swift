@@ -121,7 +121,8 @@ extension Profile {
 
     /// This profile with the benchmark module of a version of SGLang. A benchmark that is not SGLang's stays.
     public func withBenchmark(of version: Version, by table: SGLang = .known) -> Profile {
-        guard let module = releases(upTo: version, in: table).compactMap(\.benchmark).last,
+        let releases = table.releases.filter { $0.version <= version }
+        guard let module = releases.compactMap(\.benchmark).last,
             let place = benchmark?.command.firstIndex(where: table.benchmarks.contains)
         else { return self }
         var profile = self
@@ -131,7 +132,13 @@ extension Profile {
 
     /// The versions whose changes apply to this profile.
     private func releases(upTo version: Version, in table: SGLang) -> [SGLang.Release] {
-        sglang?.contains(version) == true ? [] : table.releases.filter { $0.version <= version }
+        isWritten(for: version) ? [] : table.releases.filter { $0.version <= version }
+    }
+
+    /// A range without an end says nothing about the versions that came after the profile.
+    private func isWritten(for version: Version) -> Bool {
+        guard let sglang else { return false }
+        return sglang.contains(version) && !sglang.contains(Version(known: "9999"))
     }
 
     /// A warning if the translation for that version may be incomplete. Nil if it is reliable.

@@ -82,10 +82,14 @@ extension Profile {
     /// This profile with the router that `command` starts. A router that glm-agent does not know is never replaced.
     public func withRouter(_ command: [String]) throws(DialectRefusal) -> Profile {
         guard let router, let old = RouterProgram(command: router.command),
-            let new = RouterProgram(command: command), old.name != new.name
+            let new = RouterProgram(command: command)
         else { return self }
-        let translated = try new.translate(router.arguments)
         var profile = self
+        guard old.name != new.name else {
+            if !new.isModule { profile.router?.command.replaceSubrange(0...0, with: command) }
+            return profile
+        }
+        let translated = try new.translate(router.arguments)
         profile.router?.command = command
         profile.router?.arguments = translated.arguments
         profile.router?.translations = translated.translations

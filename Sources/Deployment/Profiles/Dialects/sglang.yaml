@@ -132,6 +132,8 @@ routers:
     changes:
       - {removed: --worker-urls, why: --prefill and --decode name the workers}
       - {removed: --model-id --no-tokenizer --chat-routing --stale-request-timeout-secs, why: only sgl-router needs it}
+      - {removed: --stream-idle-timeout-secs --log-format, why: only sgl-router has it}
+      - {refused: --worker-api-key --model-alias, why: only sgl-router has it}
       - {renamed: --retry-max-attempts, to: --retry-max-retries *}
       - {renamed: --cb-threshold, to: --cb-failure-threshold *}
       - {renamed: --cb-cool-down-secs, to: --cb-timeout-duration-secs *}
@@ -142,6 +144,8 @@ routers:
     has_fixed_workers: true
     changes:
       - {removed: --pd-disaggregation --prefill --decode, why: sgl-router asks each worker of --worker-urls for its role}
+      - {changed: --policy, with: --mini-lb, to: --policy random, why: --mini-lb ignores the policy and chooses at random}
+      - {refused: --max-payload-size, why: set the variable SGLANG_ROUTER_MAX_BODY_BYTES instead}
       - {removed: --policy, with: --prefill-policy, why: the policy of sgl-router chooses only the prefill worker}
       - {refused: --policy --prefill-policy, if: manual bucket prefix_hash consistent_hashing, why: it lacks this policy}
       - {renamed: --prefill-policy, to: --policy *}

@@ -81,13 +81,20 @@ extension Profile {
             conditions.append(">\(oldest.version)")
         }
         let removed = flags.filter { newest.refusal(of: $0) != nil }
-        let ends = removed.compactMap { flag in
+        var ends = removed.compactMap { flag in
             SGLang.known.releases.last { $0.rules.flatMap(\.names).contains(flag) }?.version
+        }
+        for release in SGLang.known.releases {
+            let rules = release.rules.filter { $0.condition != nil }
+            let changesValue = roles.map(\.arguments).contains { all in
+                all.contains { one in rules.contains { $0.applies(to: one, among: all) } }
+            }
+            if changesValue { ends.append(release.version) }
         }
         if let end = ends.min() {
             conditions.append("<\(end)")
         } else if !conditions.isEmpty {
-            // A range without an end would prevent the translation for all future versions.
+            // Only a range with an end keeps the arguments as they are written.
             conditions.append("<=\(newest.version)")
         }
         return VersionRange(conditions.joined(separator: " "))
