@@ -226,9 +226,25 @@ class ServingCluster(NodesTest):
         self.assertRegex(report, r"node-3.*\s+b.safetensors: 5 bytes")
         self.glm(*copy, code=1, says=["this replaces 2 files"])
         self.glm(*copy, "-y", says=["node-4 needs 0 files"])
-        self.assertNotIn("safetensors", self.nodes[0].sh("glm-agent doctor", check=False))
+        wait_until("the doctor agrees", lambda: "safetensors" not in self.nodes[0].sh("glm-agent doctor", check=False))
         self.glm(*copy, "-y", "--checksum", says=["node-4 needs 1 file"])
         self.assert_same_weights()
+
+    def interrupt_copy(self, source, target, entry):
+        """Presses Ctrl-C during a copy over a slow link."""
+        def arrived():
+            return int(target.sh(f"stat -c %s {PARTIAL}/a.safetensors", check=False) or 0)
+
+        source.sh("tc qdisc add dev lo root tbf rate 6mbit burst 256k latency 200ms")
+        try:
+            with self.start("weights", "copy", "--from", source.name, nodes=f"{source.name},{entry}") as process:
+                wait_until("a part has arrived", lambda: arrived() > 1 << 16)
+                os.killpg(process.pid, signal.SIGINT)
+            for node in source, target:
+                wait_until("the copy has ended", lambda: not node.sh("pgrep -x 'rsync|tail|ssh|dd'", check=False))
+        finally:
+            source.sh("tc qdisc delete dev lo root")
+        self.assertLess(arrived(), 8 << 20)
 
     def test_weights_continue_after_an_interruption_and_are_verified_on_every_way(self):
         source, targets = self.nodes[1], [self.nodes[0], *self.nodes[2:]]
@@ -236,20 +252,10 @@ class ServingCluster(NodesTest):
         self.give_key(source, "deployer")
         self.temporarily(self.nodes[2], "mv /usr/bin/rsync /tmp", "mv /tmp/rsync /usr/bin")
         command = ["weights", "copy", "--from", "node-2"]
-        nodes = "deployer@node-1,node-2,deployer@node-3,deployer@node-4=127.0.0.9"  # No sshd has that address.
-
-        def arrived():
-            return [int(node.sh(f"stat -c %s {PARTIAL}/a.safetensors", check=False) or 0) for node in targets]
-
-        source.sh("tc qdisc add dev lo root tbf rate 16mbit burst 256k latency 200ms")
-        try:
-            with self.start(*command, nodes=nodes) as process:
-                wait_until("a part has arrived", lambda: min(arrived()) > 1 << 18)
-                os.killpg(process.pid, signal.SIGINT)
-            wait_until("the senders have ended", lambda: not source.sh("pgrep -x 'rsync|tail|ssh'", check=False))
-        finally:
-            source.sh("tc qdisc delete dev lo root")
-        self.assertLess(max(arrived()), 8 << 20)
+        entries = ["deployer@node-1", "deployer@node-3", "deployer@node-4=127.0.0.9"]  # No sshd has that address.
+        nodes = ",".join(["node-2", *entries])
+        for node, entry in zip(targets, entries):
+            self.interrupt_copy(source, node, entry)
         # A wrong first byte is noticed only if the copy continues and verifies.
         for node in targets:
             node.sh(f"test ! -e /data/model/a.safetensors; echo damage | dd of={PARTIAL}/a.safetensors conv=notrunc")
