@@ -66,7 +66,9 @@ class NewNodes(NodesTest):
         fifth.path(unit).write_text(first.path(unit).read_text().replace("/usr/local/", "/usr/"))
         text = self.glm("config", "show").replace("\nnodes:\n", "\nnodes:\n  - {name: node-5, address: 198.18.0.5}\n")
         add = "glm-agent members add node-5 198.18.0.5"
-        self.glm("install", "-y", "--config", self.write("five.yaml", text), says=["node-5 keeps the program", add])
+        command = ["install", "-y", "--config", self.write("five.yaml", text)]
+        self.glm(*command, nodes="node-5", code=1, says=["no secret was created"])
+        self.glm(*command, says=["node-5 keeps the program", add])
         self.assertIn("\njoin: true", fifth.sh(f"cat {FILE}"))
         first.sh(add)
         wait_until("node-5 has joined", lambda: fifth.status()["ready"])
@@ -190,7 +192,9 @@ class ServingCluster(NodesTest):
 
     def test_config_push_is_undone_if_the_agent_runs_but_finds_no_majority(self):
         before, file = self.everywhere(INSTALLED), self.write("new.yaml", self.shown() + "peer_port: 7700\n")
-        self.glm("config", "push", "-y", "--timeout", "20s", file, code=1, says=["the change was undone"])
+        output = self.glm("config", "push", "-y", "--timeout", "20s", file, code=1, says=["the change was undone"])
+        self.assertRegex(output, r"ends with:\n +\d{4}-")
+        self.assertNotIn("remains running", output)
         self.assertEqual(self.everywhere(INSTALLED), before)
 
     def test_config_push_restarts_groups_only_with_permission(self):
@@ -265,7 +269,7 @@ class ServingCluster(NodesTest):
 
         for node in targets:
             node.sh(f"mkdir {PARTIAL}; mv /data/model/a.safetensors {PARTIAL}; truncate -s 3145729 {PARTIAL}/*")
-        output = self.glm(*command, nodes=nodes, says=["3.0 MiB have already arrived", "MiB of 24.0 MiB"])
+        output = self.glm(*command, nodes=nodes, says=["3.0 MiB have already arrived", "100%, 24.0 MiB of 24.0 MiB"])
         self.assertNotIn("wrong checksum", output)
         self.assert_same_weights()
 

@@ -64,6 +64,12 @@ private func configurationToInstall(
     }
     try complete(&shared, nodes, current)
     if shared.secret == nil, !nodes.contains(where: \.isStarted) {
+        guard try nodes.count >= shared.text.nodes().count else {
+            throw CommandFailure(
+                "no secret was created, because a node that --nodes omits may already have one",
+                whatToDo: "Name all nodes of the configuration. Or create the file that "
+                    + "`secret_file` names on this machine.")
+        }
         // The default generator uses getrandom(2).
         let digits = (0..<64).map { _ in String(Int.random(in: 0..<16), radix: 16) }
         shared.secret = NodeFile((digits.joined() + "\n").utf8)

@@ -175,7 +175,9 @@ struct WeightsCopy {
         let total = max(1, targets.reduce(0) { $0 + $1.bytes })
         var counts = targets.map { _ in 0 }
         var first: (time: Instant, bytes: Int)?
-        repeat {
+        var hasEnded = false
+        while !hasEnded {
+            hasEnded = source.loop.run(within: .seconds(5)) { jobs.allSatisfy(\.hasEnded) }
             // If a node does not answer, its last count stays. Its job reports the error.
             counts = zip(targets, counts).map { (try? arrived(at: $0))?.reduce(0, +) ?? $1 }
             let bytes = counts.reduce(0, +)
@@ -187,7 +189,7 @@ struct WeightsCopy {
             }
             first = first ?? (currentInstant(), bytes)
             if console.isTerminal { console.redraw(line) } else { console.out(line) }
-        } while !source.loop.run(within: .seconds(5), until: { jobs.allSatisfy(\.hasEnded) })
+        }
         console.redraw("")
     }
 }

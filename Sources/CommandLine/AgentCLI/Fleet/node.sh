@@ -137,7 +137,9 @@ activate() {
     before=$(unit ActiveState) since=$(date +%s)
     if place "$1" "${@:5}" && restart "$3" "$4"; then return; fi
     set +e
-    journalctl --unit glm-agent --since "@$since" --lines 12 --output cat --quiet >&2
+    echo "the unit is $(unit ActiveState) after $(unit NRestarts) restarts; the log of the agent ends with:" >&2
+    # With --unit, the messages of systemd about each process of the engines would hide those of the agent.
+    journalctl --identifier glm-agent --since "@$since" --output cat --quiet | tail -n 12 >&2
     systemctl stop glm-agent
     place "$2" "${@:5}" || code=11
     case $before in inactive | failed) ;; *) restart "$3" "$4" || code=11 ;; esac
