@@ -63,7 +63,10 @@ public struct AgentConfiguration: Sendable {
 
     /// The operator's deployment in its replicated form.
     public var deployment: Deployment {
-        Deployment(
+        // Older agents reject the date of the publication, and no launch depends on it.
+        var profile = profile
+        profile.published?.date = nil
+        return Deployment(
             profileName: profile.name, profileYAML: profile.yaml, modelPath: modelPath,
             engine: engine)
     }

@@ -69,7 +69,7 @@ public struct Publication: Hashable, Sendable {
     public let tpot: String
     public let configuration: String
     /// The date of the page, as exactly as it is known: `2026-12-19` or `2026`.
-    public let date: String?
+    public var date: String?
 }
 
 public struct RoleProfile: Hashable, Sendable {
