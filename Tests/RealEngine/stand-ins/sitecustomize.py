@@ -6,8 +6,9 @@ These packages have no CPU wheel, or they are large. Python loads this file in e
 import importlib.abc
 import importlib.machinery
 import sys
+import types
 
-PACKAGES = {"sgl_kernel", "torchvision"}
+PACKAGES = {"sgl_kernel"}
 
 
 class Missing(type):
@@ -37,3 +38,5 @@ class Finder(importlib.abc.MetaPathFinder, importlib.abc.Loader):
 
 
 sys.meta_path.append(Finder())
+# The kernels of torchvision need torch for CUDA. Only this module fails without them.
+sys.modules["torchvision._meta_registrations"] = types.ModuleType("empty")
