@@ -39,12 +39,17 @@ model_path: /data/glm-5.1-w4a8
 # The program that serves: sglang, or rehearsal, the built-in engine that needs no NPU, or your own command.
 # Your command gets the published command as its arguments, and the published environment.
 # engine: sglang
-# engine: {command: [/usr/local/bin/in-container, --name, sglang]}
+# engine: {command: [/usr/local/bin/start-engine, --verbose]}
+
+# With an image, SGLang runs in containers of docker, podman or nerdctl. The image must be on every node. The
+# list docker_options replaces the published devices, mounts and settings. The list mounts adds paths of the host.
+# engine: {image: "ascend/sglang:cann9.0.0-a3-v0.5.16"}
+# engine: {image: my-sglang, docker_options: [--privileged, --ipc=host], mounts: [/root/.cache]}
 
 # Changes of the profile for this cluster, in the format of a profile: the environment, arguments and ports,
 # for all roles or for one role. The value null removes an entry of the profile.
 # overrides:
-#   source: []               # run no set_env.sh, for example if the engine is in a container
+#   source: []               # run no set_env.sh, for example if your own command does it
 #   environment:
 #     SGLANG_SET_CPU_AFFINITY: 0
 #   roles:
@@ -103,6 +108,7 @@ model_path: /data/glm-5.1-w4a8
 #   obstacle_limit: 5m       # how long an error may delay a start before status asks for an operator
 #   stable_view: 15s         # how long a node must be gone before its group restarts
 #   unresponsive_after: 60s  # how long a serving engine may fail its probes before its group restarts
+#   canary_interval: 60s     # how often a test request checks groups that serve no user; or off
 #   backoff_initial: 5s      # the pause before the first restart; each further failure doubles it
 #   backoff_limit: 10m       # the longest pause before a restart
 #   restart_budget: 5        # after this number of failures in a row, a group waits for an operator

@@ -45,7 +45,7 @@ extension Worker {
     /// The ports of the shard are free. Starts the next check, or launches the shard if none is needed.
     mutating func prepareLaunch(of shard: ShardID) {
         prepare(shard) { worker, group, profile, deployment in
-            guard deployment.engine == .sglang, group.role.isEngine else {
+            guard deployment.engine.isSGLang, group.role.isEngine else {
                 return try worker.launch(shard, of: group, profile, deployment)
             }
             let asWritten = LaunchSpec.make(
@@ -107,19 +107,21 @@ extension Worker {
     private mutating func launch(
         _ shard: ShardID, of group: PlannedGroup, _ profile: Profile, _ deployment: Deployment
     ) throws {
+        let isBuiltInRouter = group.role == .router && deployment.engine == .rehearsal
+        let profile = isBuiltInRouter ? try profile.withRouter(Self.builtInRouterCommand) : profile
         var spec = try LaunchSpec.make(
             profile: profile, modelPath: deployment.modelPath, group: group, rank: shard.rank,
             interface: configuration.interface,
-            sglang: deployment.engine == .sglang ? sglang : nil)
+            sglang: deployment.engine.isSGLang ? sglang : nil)
         if deployment.engine == .rehearsal { spec.selectRehearsedVersion(of: profile) }
-        if let sglang, !spec.translations.isEmpty {
+        if let sglang, group.role.isEngine, !spec.translations.isEmpty {
             let told = spec.translations.map(\.summary).joined(separator: "; ")
             actions.append(
                 .log(
                     .info,
                     "\(shard) is launched with arguments translated for SGLang \(sglang): \(told)"))
         }
-        guard deployment.engine == .sglang, spec.routerPython != nil else {
+        guard deployment.engine.isSGLang, spec.routerPython != nil else {
             return actions.append(.launch(shard, spec, deployment.engine))
         }
         launchQuestions[shard] = .router(spec)
@@ -128,23 +130,46 @@ extension Worker {
 
     // MARK: - The installed router
 
-    /// Launches the router. The package sglang-router may be missing on a node with a complete engine. The built-in
-    /// router then serves instead, but only if Python clearly reports that the package is missing.
+    /// The built-in router accepts the arguments of this router.
+    private static let builtInRouterCommand = ["python3", "-m", "sglang_router.launch_router"]
+
+    /// Launches the router of the profile, or else another installed one. The built-in router serves only if Python
+    /// clearly reports that none is installed.
     mutating func routerFound(_ shard: ShardID, _ finding: RouterFinding) {
         guard case .router(let spec) = launchQuestions[shard] else { return }
         launchQuestions[shard] = nil
+        let engine = state.deployment?.engine ?? .sglang
         switch finding {
-        case .installed: actions.append(.launch(shard, spec, .sglang))
+        case .installed: actions.append(.launch(shard, spec, engine))
+        case .other(let command): launchRouter(shard, command, isBuiltIn: false)
         case .missing:
             runsBuiltIn(shard)
-            actions.append(.launch(shard, spec, .rehearsal))
+            launchRouter(shard, Self.builtInRouterCommand, isBuiltIn: true)
         case .unknown(let why):
             actions.append(
                 .log(
                     .warning,
-                    "router: whether sglang_router is installed could not be found out, so it is "
+                    "router: which router is installed could not be found out, so it is "
                         + "launched as published: \(why)"))
-            actions.append(.launch(shard, spec, .sglang))
+            actions.append(.launch(shard, spec, engine))
+        }
+    }
+
+    private mutating func launchRouter(_ shard: ShardID, _ command: [String], isBuiltIn: Bool) {
+        prepare(shard) { worker, group, profile, deployment in
+            let spec = LaunchSpec.make(
+                profile: try profile.withRouter(command), modelPath: deployment.modelPath,
+                group: group, rank: shard.rank, interface: worker.configuration.interface)
+            if !spec.translations.isEmpty {
+                let changes = spec.translations.map(\.summary).joined(separator: "; ")
+                let program = command.joined(separator: " ")
+                worker.actions.append(
+                    .log(
+                        .info,
+                        "\(shard) is launched with arguments translated for \(program): \(changes)")
+                )
+            }
+            worker.actions.append(.launch(shard, spec, isBuiltIn ? .rehearsal : deployment.engine))
         }
     }
 

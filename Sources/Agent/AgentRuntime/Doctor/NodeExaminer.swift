@@ -27,6 +27,8 @@ public final class NodeExaminer {
     private var inventory: (found: NodeInventory, at: Instant)?
     private var waiting: [(NodeInventory) -> Void] = []
     private var idle = IdleMemory()
+    /// The image of the current deployment.
+    var image: () -> ContainerImage? = { nil }
     let listeners: PlannedListeners
 
     /// The largest age of a cached inventory. Several doctors within this time get the same one.
@@ -99,9 +101,11 @@ public final class NodeExaminer {
     private func request(
         _ weights: String?, _ scope: InventoryRequest.Scope
     ) -> InventoryRequest {
-        InventoryRequest(
+        var request = InventoryRequest(
             weights: weights, python: python, sources: sources,
             maxAge: scope == .whole ? Self.maxAge : .zero, scope: scope)
+        request.image = image()
+        return request
     }
 
     private func takeInventory(
@@ -130,6 +134,8 @@ public final class NodeExaminer {
     /// The initial environment of engines, limited to the variables that the doctor checks.
     private var inherited: [Variable] {
         let families = ["HCCL_", "ASCEND_", "GLOO_", "TP_", "SGLANG_", "PYTORCH_", "PYTHORCH_"]
+        // A container inherits nothing from the agent.
+        guard image() == nil else { return [] }
         let agents = [Variable](byName: environment)
         return (engines.current?.value?.variables ?? agents).filter { variable in
             families.contains { variable.name.hasPrefix($0) }
@@ -222,20 +228,17 @@ public final class NodeExaminer {
         join.then { completion(answer) }
     }
 
-    /// Pings in batches, with as many parallel pings as the tool allows. When the time is over, the rest is skipped, as
-    /// a late answer would be useless.
+    /// Pings one target after the other. When the time is over, the rest is skipped, as a late answer would be useless.
     private func ping(
         _ targets: ArraySlice<PingTarget>, from own: ConfiguredNode, until deadline: Instant,
         completion: @escaping ([FabricProbe]) -> Void
     ) {
-        let batch = targets.prefix(FabricTool.width)
-        guard !batch.isEmpty, loop.now < deadline else { return loop.soon { completion([]) } }
-        batch.gather { target, done in
-            collector.fabric.ping(from: DieID(target.die), to: target.address, completion: done)
-        } then: { [self] (facts: [Fact<FabricPing>]) in
-            let probes = zip(batch, facts).map { FabricProbe(from: own.node, $0, $1) }
-            ping(targets.dropFirst(batch.count), from: own, until: deadline) {
-                completion(probes + $0)
+        guard let target = targets.first, loop.now < deadline else {
+            return loop.soon { completion([]) }
+        }
+        collector.fabric.ping(from: DieID(target.die), to: target.address) { [self] fact in
+            ping(targets.dropFirst(), from: own, until: deadline) {
+                completion([FabricProbe(from: own.node, target, fact)] + $0)
             }
         }
     }

@@ -1,9 +1,10 @@
 // Runs one benchmark and makes its report.
 
+import Planning
+import Host
 import Base
 import ControlAPI
 import EventLoop
-import Planning
 import Profiles
 
 /// A run against a target.
@@ -37,10 +38,12 @@ struct BenchmarkRun {
         case published(String)
     }
 
+    private var container: Container? { target.engine.image.map { Container($0) } }
+
     /// The client to use. If the engine is SGLang but bench_serving is not installed, the user is told.
     private func client() throws -> Client {
         if target.isRehearsal { return .builtIn(isRehearsal: true) }
-        if let version = try BenchServing.installedVersion(for: target.deployed) {
+        if let version = try BenchServing.installedVersion(for: target.deployed, in: container) {
             return .published(version)
         }
         console.complain(
@@ -53,14 +56,17 @@ struct BenchmarkRun {
     /// Shows what the benchmark would do. Without an agent, this is always the command of bench_serving.
     func showDryRun() throws -> ExitCode {
         _ = try target.benchmark()
-        if target.plan != nil, case .builtIn(let isRehearsal) = try client() {
+        let chosen = target.plan == nil ? nil : try client()
+        if case .builtIn(let isRehearsal) = chosen {
             struct Head: Encodable { let profile: String }
             let (_, setup, text) = try builtInLoad(isRehearsal: isRehearsal)
             return invocation.show(JSONValue(merging: Head(profile: profile.name), setup)) { _ in
                 text
             }
         }
-        let repaired = RepairedBenchmark(profile, options, resultFile: nil)
+        var shown = profile
+        if case .published(let version) = chosen { shown = translatedProfile(for: version) }
+        let repaired = RepairedBenchmark(shown, options, resultFile: nil)
         console.warn(repaired.warnings)
         let command = target.command(of: repaired)
         return invocation.show(command) { _ in command.line + command.deviations.comments }
@@ -68,11 +74,16 @@ struct BenchmarkRun {
 
     // MARK: - sglang.bench_serving
 
+    /// The profile with the benchmark module of the installed SGLang.
+    private func translatedProfile(for version: String) -> Profile {
+        Version(version).map { profile.withBenchmark(of: $0) } ?? profile
+    }
+
     private func published(version: String) throws -> BenchmarkReport {
         let directory = try makeTemporaryDirectory("glm-bench")
         defer { try? Files.removeTree(directory) }
         let file = "\(directory)/result.jsonl"
-        var interpreted = profile
+        var interpreted = translatedProfile(for: version)
         // The running engines determine the Python interpreter, even if the target comes from another profile.
         interpreted.command = target.deployed.command
         let repaired = RepairedBenchmark(interpreted, options, resultFile: file)
@@ -80,7 +91,11 @@ struct BenchmarkRun {
         let command = target.command(of: repaired)
         invocation.prose?.outRaw(command.line)
         invocation.prose?.show(command.deviations.comments)
-        let serving = BenchServing(argv: command.argv, profile: target.deployed, resultFile: file)
+        var container = container
+        container?.share(directory)
+        container?.shareExisting([target.modelPath] + command.argv.dropFirst())
+        let serving = BenchServing(
+            argv: command.argv, profile: target.deployed, resultFile: file, container: container)
         let metrics = try serving.run(keepsOutput: invocation.isJSON)
         let setup = BenchmarkSetup(
             client: "sglang.bench_serving \(version)", argv: command.argv,

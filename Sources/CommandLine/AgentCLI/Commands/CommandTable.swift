@@ -8,8 +8,10 @@ extension ArgumentParser {
             .membersDemote, .membersLead, .recover, .plan, .why, .explain, .profiles, .profilesList,
             .profilesShow, .profilesValidate, .profilesImport, .render, .rehearse, .bench, .logs,
             .events, .restart, .stop, .start, .apply, .wait, .drill, .drain, .cordon, .uncordon,
+            .install, .upgrade, .configuration, .configurationShow, .configurationDiff,
+            .configurationPush, .weights, .weightsCopy,
             .doctor, .inventory, .rankTable, .untune, .version, .help, .completions, .manual,
-            .names, .shim, .shimStage, .rehearsalEngine,
+            .names, .shim, .shimStage, .imageInventory, .rehearsalEngine,
         ], defaultCommand: "help")
 }
 
@@ -86,12 +88,11 @@ extension CommandSpec {
     static let why = CommandSpec(
         name: "why", run: showWhy, summary: "show why a group failed or waits, and what to do",
         discussion: """
-            This command shows what the group waits for, and why its last generation ended. It names the
-            rank, the node and the die that failed first, according to the logs of all ranks. It shows the
-            time, the log line, the usual cause and the remedy. Then it shows what the other ranks
-            reported. A failure that only followed from another one is marked as a consequence.
+            This command answers in three lines: what failed first and where, why, and what to do. It uses
+            the logs of all ranks. A group that has not failed shows what it waits for. The file of --bundle
+            has the evidence, the status, the events, the profile, and the end of the log of each rank.
             """,
-        options: [.socket, .json],
+        options: [.socket, .json, .evidence, .bundle, .bundleFile],
         positionals: [
             PositionalSpec("GROUP", completion: .group, "the group, as status names it; or router")
         ],
@@ -348,6 +349,10 @@ extension CommandSpec {
         name: "shim-exec", run: runShimStage, summary: "the last steps before a shard's engine",
         isHidden: true,
         takesAnything: true)
+
+    static let imageInventory = CommandSpec(
+        name: "image-inventory", run: showImageInventory,
+        summary: "the inventory inside a container", isHidden: true, takesAnything: true)
 
     static let rehearsalEngine = CommandSpec(
         name: "rehearsal-engine", run: runRehearsalEngine,

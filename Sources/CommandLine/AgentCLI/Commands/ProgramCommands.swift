@@ -1,8 +1,12 @@
 // The commands that agents and shims use to start this program: the shim, its exec stage, and the built-in engine.
 
 import AgentRuntime
+import Base
 import Engines
+import EventLoop
 import Glibc
+import Host
+import Profiles
 import RehearsalEngine
 
 func runShim(_ invocation: Invocation) -> ExitCode {
@@ -11,6 +15,22 @@ func runShim(_ invocation: Invocation) -> ExitCode {
 
 func runShimStage(_ invocation: Invocation) -> ExitCode {
     exit(ExecStage.run(arguments: invocation.arguments.positionals))
+}
+
+/// `image-inventory WEIGHTS PYTHON SCRIPT…`
+func showImageInventory(_ invocation: Invocation) throws -> ExitCode {
+    let words = invocation.arguments.positionals
+    guard words.count >= 2 else { throw invocation.misuse("expected WEIGHTS PYTHON SCRIPT…") }
+    let request = InventoryRequest(
+        weights: words[0], python: words[1], sources: Array(words[2...]), scope: .image)
+    let loop = try Loop()
+    let collector = InventoryCollector(loop, environment: currentEnvironment())
+    let routers = SGLang.known.routers.map { (name: $0.name, isModule: $0.isModule) }
+    let found: ImageInventory = try loop.result {
+        collector.collectInside(request, routers: routers, completion: $0)
+    }
+    invocation.console.outRaw(found.json.compact + "\n")
+    return .success
 }
 
 func runRehearsalEngine(_ invocation: Invocation) -> ExitCode {
