@@ -21,6 +21,8 @@ PREFILL = f"http://{ADDRESSES[0]}:18000"
 BOOTSTRAP = f"http://{ADDRESSES[0]}:18998"
 DECODE = f"http://{ADDRESSES[1]}:18001"
 DECODE_RANK_1 = f"http://{ADDRESSES[2]}:18001"
+FIRST_MASTERS = ["prefill-0.g1.r0", "decode-0.g1.r0"]
+CANARY_SECONDS = 4
 
 # The status of GET on rank 0 and on rank 1.
 ENDPOINTS = {
@@ -30,6 +32,7 @@ ENDPOINTS = {
     "/metrics": (200, 200),
     "/model_info": (200, 404),
     "/server_info": (200, 404),
+    "/v1/loads": (200, 404),
     "/v1/models": (200, 404),
 }
 START_LINES = [
@@ -73,7 +76,7 @@ def chat(agents, request):
 
 
 def check_start(agents):
-    for shard in ("prefill-0.g1.r0", "decode-0.g1.r0"):
+    for shard in FIRST_MASTERS:
         expect_lines(agents, shard, START_LINES)
     schedulers = agents.record("decode-0.g1.r1", "schedulers")["schedulers"]
     expect("schedulers of rank 1", [scheduler["ranks"] for scheduler in schedulers], ["TP1"])
@@ -91,6 +94,28 @@ def check_requests_without_router():
     with concurrent.futures.ThreadPoolExecutor() as pool:
         codes = list(pool.map(lambda url: ask(url, request)[0], urls))
     expect("one token through the pair", codes, [200, 200])
+
+
+def check_canary(agents, request):
+    """Only SGLang has an access log. Chats use another path than the test requests of the leader."""
+    def answered():
+        return min(agents.log(shard).count('"POST /generate HTTP/1.1" 200') for shard in FIRST_MASTERS)
+
+    def chat_for(rounds):
+        end = time.monotonic() + rounds * CANARY_SECONDS
+        while time.monotonic() < end:
+            chat(agents, request)
+
+    before = answered()
+    wait_for("five answered test requests", lambda: answered() >= before + 5)
+    groups = [(group["generation"], group["why"]) for group in agents.status()["groups"]]
+    expect("generations and notes after five test requests", groups, [(1, ""), (1, "")])
+
+    # The leader omits its requests only if it understands the answer to /v1/loads.
+    chat_for(rounds=1)
+    before = answered()
+    chat_for(rounds=3)
+    expect("test requests while a user is served", answered() - before, 0)
 
 
 def check_killed_shard(agents):
@@ -132,11 +157,13 @@ def main(program, engine, model):
     known = json.loads((model / "chat.json").read_text())
     directory = pathlib.Path(tempfile.mkdtemp(prefix="glm-real-"))
     print(f"    the logs are in {directory}", flush=True)
-    with Agents(program, directory, {"engine": engine, "model_path": str(model)}) as agents:
+    settings = {"engine": engine, "model_path": str(model), "timing": {"canary_interval": f"{CANARY_SECONDS}s"}}
+    with Agents(program, directory, settings) as agents:
         wait_until_ready(agents, decode_generation=1)
         answer = chat(agents, known["request"])
         if engine == "sglang":
             expect("the answer that Transformers gives", answer, known["answer"])
+            check_canary(agents, known["request"])
         check_start(agents)
         check_requests_without_router()
         check_killed_shard(agents)

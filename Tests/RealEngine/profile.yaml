@@ -3,13 +3,15 @@ profile: tiny-on-cpu
 model: a tiny Llama with random weights
 hardware: CPU
 cards: 3
-sglang: ">=0.5.23"
+sglang: ">=1.0"
 command: [python3, -m, sglang.launch_server]
 environment:
   GLOO_SOCKET_IFNAME: "{interface}"
   HCCL_SOCKET_IFNAME: "={interface}"
   HF_HUB_OFFLINE: 1
   OMP_NUM_THREADS: 1
+  # With cached bytecode, the many processes of SGLang start faster.
+  PYTHONDONTWRITEBYTECODE: ""
   SGLANG_CPU_OMP_THREADS_BIND: "0|0"
   SGLANG_EXTERNAL_MODEL_PACKAGE: only_llama
   SGLANG_HOST_IP: "{address}"
@@ -50,6 +52,8 @@ roles:
     ports: {http: 18001, dist_init: 15200, turns: 8}
     arguments:
       --disaggregation-mode: decode
+      # The default needs CUDA.
+      --disaggregation-decode-retraction-backup: cpu_tensor
       --tp-size: 2
 router:
   command: [python3, -m, sglang_router.launch_router]

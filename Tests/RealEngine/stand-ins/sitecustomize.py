@@ -1,6 +1,6 @@
-"""Stand-ins for packages that SGLang imports but does not need for text on the CPU.
+"""Stand-ins for kernels that have no wheel for the CPU. SGLang imports them, and then computes with plain torch.
 
-These packages have no CPU wheel, or they are large. Python loads this file in every process.
+Python loads this file in every process.
 """
 
 import importlib.abc
@@ -8,11 +8,11 @@ import importlib.machinery
 import sys
 import types
 
-PACKAGES = {"sgl_kernel"}
+PACKAGE = "sgl_kernel"
 
 
 class Missing(type):
-    """A name in such a package. It can be imported and inherited from. A call is an error."""
+    """A name in that package. It can be imported and inherited from. A call is an error."""
 
     def __getattr__(cls, name):
         return member(cls.__name__, name)
@@ -29,7 +29,7 @@ def member(owner, name):
 
 class Finder(importlib.abc.MetaPathFinder, importlib.abc.Loader):
     def find_spec(self, name, path, target=None):
-        if name.partition(".")[0] in PACKAGES:
+        if name.partition(".")[0] == PACKAGE:
             return importlib.machinery.ModuleSpec(name, self, is_package=True)
         return None
 
