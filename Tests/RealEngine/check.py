@@ -32,6 +32,7 @@ ENDPOINTS = {
     "/metrics": (200, 200),
     "/model_info": (200, 404),
     "/server_info": (200, 404),
+    "/get_load": (404, 404),
     "/v1/loads": (200, 404),
     "/v1/models": (200, 404),
 }
@@ -87,9 +88,10 @@ def check_start(agents):
 
 
 def check_requests_without_router():
-    request = {"input_ids": [1], "sampling_params": {"max_new_tokens": 1}}
     urls = [f"{PREFILL}/generate", f"{DECODE}/generate"]
-    expect("a request without a room", [ask(url, request)[0] for url in urls], [400, 400])
+    for tokens, codes in ((2, [400, 400]), (1, [200, 400])):
+        request = {"input_ids": [1], "sampling_params": {"max_new_tokens": tokens}}
+        expect(f"a request for {tokens} without a room", [ask(url, request)[0] for url in urls], codes)
     request |= {"bootstrap_host": ADDRESSES[0], "bootstrap_port": 18998, "bootstrap_room": 7}
     with concurrent.futures.ThreadPoolExecutor() as pool:
         codes = list(pool.map(lambda url: ask(url, request)[0], urls))
@@ -112,7 +114,7 @@ def check_canary(agents, request):
     expect("generations and notes after five test requests", groups, [(1, ""), (1, "")])
 
     # The leader omits its requests only if it understands the answer to /v1/loads.
-    chat_for(rounds=1)
+    chat_for(rounds=2)
     before = answered()
     chat_for(rounds=3)
     expect("test requests while a user is served", answered() - before, 0)

@@ -37,6 +37,8 @@ struct EngineSettings: Sendable {
     let faults: [TargetedFault]
     /// Whether rank 0 orders the end of the other ranks after SIGTERM. Older versions of SGLang do not.
     let endsInOrder: Bool
+    /// Whether the selected version of SGLang is at least 1.0.
+    let isAtLeastVersion1: Bool
 
     /// - Throws: a check error if a value is invalid.
     init(_ environment: [String: String]) throws(ArgumentError) {
@@ -66,6 +68,7 @@ struct EngineSettings: Sendable {
         faults = try entries.map(TargetedFault.init)
         let version = environment["GLM_REHEARSAL_SGLANG"].flatMap { Version($0) }
         endsInOrder = version.flatMap { VersionRange(">=0.5.21")?.contains($0) } ?? true
+        isAtLeastVersion1 = version.flatMap { VersionRange(">=1.0")?.contains($0) } ?? false
     }
 }
 

@@ -118,7 +118,7 @@ final class EngineSurface {
         case "/v1/models": .json(models)
         case "/flush_cache": .text("Cache flushed.\n")
         case "/v1/loads": .json(loads)
-        case "/get_load":
+        case "/get_load" where !service.settings.isAtLeastVersion1:
             .json([["dp_rank": 0, "num_reqs": openCount.json, "num_waiting_reqs": 0]])
         case "/metrics" where arguments.flags.has("--enable-metrics"):
             HTTPResponse(

@@ -27,7 +27,9 @@ struct GenerationService {
                 "the request takes \(length) tokens, more than the context length of "
                     + "\(arguments.contextLength)")
         }
-        guard arguments.role == .mixed || generation.bootstrap != nil else {
+        let needsNoDecode =
+            settings.isAtLeastVersion1 && arguments.role == .prefill && generation.tokenLimit <= 1
+        guard arguments.role == .mixed || needsNoDecode || generation.bootstrap != nil else {
             throw .bad("Disaggregated request received without bootstrap room id.")
         }
         return generation
