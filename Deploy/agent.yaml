@@ -38,11 +38,10 @@ model_path: /data/glm-5.1-w4a8
 
 # The program that serves: sglang, or rehearsal, the built-in engine that needs no NPU, or your own command.
 # Your command gets the published command as its arguments, and the published environment.
-# engine: sglang
-# engine: {command: [/usr/local/bin/start-engine, --verbose]}
-
 # With an image, SGLang runs in containers of docker, podman or nerdctl. The image must be on every node. The
 # list docker_options replaces the published devices, mounts and settings. The list mounts adds paths of the host.
+# engine: sglang
+# engine: {command: [/usr/local/bin/start-engine, --verbose]}
 # engine: {image: "ascend/sglang:cann9.0.0-a3-v0.5.16"}
 # engine: {image: my-sglang, docker_options: [--privileged, --ipc=host], mounts: [/root/.cache]}
 

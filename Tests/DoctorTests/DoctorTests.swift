@@ -545,7 +545,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         #expect(try worst(of: .dies, blind) == severity)
         #expect(try diagnosis(blind).unexamined == (severity == .error ? [] : [NodeID("node-1")]))
         let bare = blind.setting("inventory.device_files".split(separator: ".")[...], to: [])
-        #expect(try worst(of: .dies, bare) == .unknown)
+        #expect(try worst(of: .dies, bare) == .warning, "the bus still shows the dies")
         #expect(try diagnosis(bare).unexamined.isEmpty)
         #expect(try diagnosis(Healthy.node(1).json).unexamined.isEmpty)
     }
