@@ -52,7 +52,7 @@ def wait(what, condition, details=str, seconds=120):
     while not (value := condition()):
         if time.monotonic() > deadline:
             raise TimeoutError(f"waited {seconds} s for {what}\n{details()}")
-        time.sleep(0.3)
+        time.sleep(0.5)
     return value
 
 
@@ -95,11 +95,12 @@ def make_image_files():
 
     programs = ["/bin/bash", "/bin/sh", "/usr/bin/env", "/usr/bin/timeout", "/usr/bin/sleep", "/usr/bin/python3"]
     standard = run("/usr/bin/python3", "-c", "import os; print(os.path.dirname(os.__file__))").strip()
-    for directory in ("tmp", "opt/rehearsal"):
+    for directory in ("tmp", "run", "opt/rehearsal"):
         (root / directory).mkdir(parents=True)
     run("cp", "-L", "--parents", *programs, *{path for name in programs for path in libraries(name)}, root)
     shutil.copytree(standard, root / standard[1:], symlinks=True, ignore=shutil.ignore_patterns("config-*"))
     run("cp", "-L", *libraries(PROGRAM), root / "opt/rehearsal")
+    (root / "usr/bin/python").symlink_to("python3")
     shutil.copy(PROGRAM, root / "opt/rehearsal/engine")
     make_node(node, "cann=9.0.0", "sglang=0.5.23")
     shutil.copytree(node / "usr/local/Ascend", root / "usr/local/Ascend", symlinks=True,
@@ -184,7 +185,7 @@ class Node:
 
     def __init__(self, home, number, runtime, settings):
         self.home, self.root, self.runtime, self.agent = home, home / "root", runtime, None
-        self.file = home / "agent.yaml"
+        self.file, self.container = home / "agent.yaml", None
         make_node(self.root, f"server={number}")
         self.set_driver("25.5.2", "V100R001C23")
         for device in (self.root / "dev").iterdir():
@@ -222,13 +223,15 @@ class Node:
             self.agent.wait()
 
     def __call__(self, *words):
+        if self.container:
+            return self.runtime("exec", self.container, "glm-agent", *words, check=False)
         return run(PROGRAM, *words, "--socket", self.home / "agent.sock", check=False, env=self.environment)
 
     def ready(self, after=0):
         """Waits until the cluster is ready, with a later generation of its first group. Returns that group."""
         def group():
             text = self("status", "--json")
-            status = json.loads(text) if text.startswith("{") else {}
+            status = json.JSONDecoder().raw_decode(text)[0] if text.startswith("{") else {}
             return status.get("ready") and status["groups"][0]["generation"] > after and status["groups"][0]
         return wait("a ready cluster", group, lambda: self("status") + self("events"))
 
