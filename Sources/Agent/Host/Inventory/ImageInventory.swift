@@ -52,7 +52,7 @@ extension InventoryCollector {
             container.shareProgram(program) + [
                 "image-inventory", request.weights ?? "", request.python,
             ] + request.sources
-        let format = #"{"id":{{json .Id}},"layers":{{json .RootFS.Layers}}}"#
+        let format = #"{"id":{{json .ID}},"layers":{{json .RootFS.Layers}}}"#
         struct Identity: Decodable, Hashable {
             let id: String
             let layers: [String]

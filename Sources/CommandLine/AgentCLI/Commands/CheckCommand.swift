@@ -68,7 +68,7 @@ extension Invocation {
 }
 
 /// Warns if the engines' Python has no SGLang.
-private func missingSGLang(_ configuration: AgentConfiguration) throws -> [Diagnostic] {
+func missingSGLang(_ configuration: AgentConfiguration) throws -> [Diagnostic] {
     let profile = configuration.profile
     let container = configuration.engine.image.map {
         Container($0, root: HostRoot(configuration.hostRoot))

@@ -38,6 +38,8 @@ extension Invocation {
             path, needsSecret: false,
             ifMissing: "give the path of a configuration file, such as \(defaultConfiguration)")
         console.warn(file.warnings)
+        // A mistyped image would be noticed only after a group has ended.
+        if file.engine.image != nil { console.warn(try missingSGLang(file)) }
         let cluster = try control.status().cluster
         if cluster == file.cluster { return file.deployment }
         // The deployment of another cluster would run here too, but this is certainly a mistake.
