@@ -1,17 +1,18 @@
-"""Stand-ins for packages that SGLang imports but does not need for text on the CPU.
+"""Stand-ins for kernels that have no wheel for the CPU. SGLang imports them, and then computes with plain torch.
 
-These packages have no CPU wheel, or they are large. Python loads this file in every process.
+Python loads this file in every process.
 """
 
 import importlib.abc
 import importlib.machinery
 import sys
+import types
 
-PACKAGES = {"sgl_kernel", "torchvision"}
+PACKAGE = "sgl_kernel"
 
 
 class Missing(type):
-    """A name in such a package. It can be imported and inherited from. A call is an error."""
+    """A name in that package. It can be imported and inherited from. A call is an error."""
 
     def __getattr__(cls, name):
         return member(cls.__name__, name)
@@ -28,7 +29,7 @@ def member(owner, name):
 
 class Finder(importlib.abc.MetaPathFinder, importlib.abc.Loader):
     def find_spec(self, name, path, target=None):
-        if name.partition(".")[0] in PACKAGES:
+        if name.partition(".")[0] == PACKAGE:
             return importlib.machinery.ModuleSpec(name, self, is_package=True)
         return None
 
@@ -37,3 +38,5 @@ class Finder(importlib.abc.MetaPathFinder, importlib.abc.Loader):
 
 
 sys.meta_path.append(Finder())
+# The kernels of torchvision need torch for CUDA. Only this module fails without them.
+sys.modules["torchvision._meta_registrations"] = types.ModuleType("empty")
