@@ -41,7 +41,7 @@ class CommandError(Exception):
 
 
 def run(*words, check=True, **options):
-    result = subprocess.run(words, capture_output=True, text=True, timeout=300, **options)
+    result = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300, **options)
     if check and result.returncode != 0:
         raise CommandError(f"{words}: {result.stdout}{result.stderr}")
     return result.stdout if check else result.stdout + result.stderr

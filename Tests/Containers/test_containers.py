@@ -86,8 +86,12 @@ class EveryRuntime:
         engines = [rank["pid"] for rank in before["ranks"]]
         self.assertEqual([rank["pid"] for rank in node.ready()["ranks"]], engines)
         self.assertTrue(all(map(exists, engines)))
-        self.stop()
-        self.assertFalse(any(map(exists, engines)))
+        # A stop needs no daemon. The containers are removed when it is back.
+        self.runtime.stop()
+        node("stop", "--yes")
+        wait("the end of the engines", lambda: not any(map(exists, engines)))
+        self.runtime.start()
+        self.expect_containers(0)
 
     def test_a_missing_image_is_named_and_the_group_starts_when_it_is_there(self):
         node = self.make(engine={"image": "localhost/later:1"})
@@ -136,9 +140,10 @@ class Docker(EveryRuntime, unittest.TestCase):
 
     def test_another_image_is_rolled_out_by_apply(self):
         node, group = self.serve()
-        self.runtime("tag", IMAGE, "localhost/next:1")
         node.configure(engine={"image": "localhost/next:1"})
-        self.assertIn("localhost/next:1", node("apply", node.file, "--yes"))
+        self.assertIn("the image localhost/next:1 is not available", node("apply", node.file))
+        self.runtime("tag", IMAGE, "localhost/next:1")
+        self.assertIn("every group runs the wanted deployment", node("apply", node.file, "--yes"))
         node.ready(after=group["generation"])
         self.expect_containers(2)
         self.assertEqual(set(self.runtime("ps", "--format", "{{.Image}}").split()), {"localhost/next:1"})
@@ -160,7 +165,7 @@ class Docker(EveryRuntime, unittest.TestCase):
         self.start()
         doctor = node.expect("the container lacks /dev/davinci1, ", "doctor")
         for text in ("/dev/shm has 0 GiB", "the host has driver 25.5.2, but the container has none",
-                     "lacks 1 file of the weights, such as unmounted"):
+                     "lacks 1 of the files of the weights, such as unmounted"):
             self.assertIn(text, doctor)
 
     def test_the_doctor_finds_another_image_of_the_same_name_and_an_old_driver(self):

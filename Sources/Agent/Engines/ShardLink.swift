@@ -317,12 +317,11 @@ final class ShardLink {
         onEvent(event)
     }
 
-    /// The runtime normally removes the container itself. It does not if the client died before the start, and some
-    /// runtimes do not after a reboot. No engine runs in it any more, so nothing waits for this command.
+    /// No engine runs in the container any more, so nothing waits for this command.
     private func removeContainer() {
         guard let image = launch.engine.image else { return }
         do throws(UVError) {
-            _ = try spawn(Container(image).client(["rm", "--force", launch.containerName]))
+            _ = try spawn(Container(image).removal(of: launch.containerName))
         } catch {
             complain("the container \(launch.containerName) may be left: \(error)")
         }

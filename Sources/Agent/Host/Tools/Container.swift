@@ -86,24 +86,40 @@ public struct Container: Hashable, Sendable {
 
     // MARK: - Commands
 
-    /// The command that runs `command` in a new container. The runtime removes the container at its end.
+    /// The command that runs `command` in a new container. The container remains until ``removal(of:)``. With --rm,
+    /// a restart of Docker 20.10 would kill it, even with live-restore.
     public func running(_ command: [String]) -> [String] {
         let devices = NodeFiles(root: root).devices.map { "--device=\(root.path($0)):\($0)" }
         let chosen = image.dockerOptions ?? Self.settings + devices
-        var words = ["run", "--rm", "--label=glm-agent"] + chosen + volumes
+        var words = ["run", "--label=glm-agent"] + chosen + volumes
         // Docker refuses a network that is named twice.
         if !chosen.contains(where: { $0.hasPrefix("--net") }) { words.append("--network=host") }
         words += ["--pid=host", "--user=\(geteuid()):\(getegid())"] + options
         return client(words + ["--entrypoint=\(command[0])", image.name] + command.dropFirst())
     }
 
-    /// A command with a time limit. The limit is enforced inside, because killing the client ends no container.
+    /// A command with a time limit, whose container the runtime removes. The limit is enforced inside, because killing
+    /// the client ends no container.
     func running(_ command: [String], within limit: Duration) -> [String] {
-        running(["timeout", "--signal=KILL", "\(limit.inSeconds)"] + command)
+        var temporary = self
+        temporary.options.append("--rm")
+        return temporary.running(["timeout", "--signal=KILL", "\(limit.inSeconds)"] + command)
+    }
+
+    /// The command that removes a container after its end. It tries for ten minutes, because the runtime may be down.
+    public func removal(of name: String) -> [String] {
+        let script = """
+            for attempt in $(seq 300); do
+                "$@" rm "$0" && exit
+                left=$("$@" ps --all --quiet --filter "name=$0") && [ -z "$left" ] && exit
+                sleep 2
+            done
+            """
+        return ["/bin/sh", "-c", script, name] + client([])
     }
 
     /// The command that calls the first runtime that has the image. So a missing image is never downloaded.
-    public func client(_ arguments: [String]) -> [String] {
+    func client(_ arguments: [String]) -> [String] {
         ["/bin/sh", "-c", Self.script, image.name] + arguments
     }
 
