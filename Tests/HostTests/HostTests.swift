@@ -113,6 +113,10 @@ struct HostTests {
             _ = try? child.kill(SIGKILL)
             loop.run()
         }
+        // The kernel shows the arguments only at the end of the exec.
+        _ = loop.run(within: .seconds(5)) {
+            ProcessEntry(processID: child.pid)?.arguments.contains("-c") == true
+        }
         let line = try #require(ProcessEntry(processID: child.pid)).commandLine
         #expect(line.contains("a b\u{FFFD}[2J") && line.hasSuffix("x…"), "\(line)")
         #expect(line.count == 120)

@@ -54,16 +54,16 @@ import Testing
 
     @Test(
         arguments: [
-            ("true", nil), ("false", "python exited with code 1"),
+            ("true", "python exited with code 0"), ("false", "python exited with code 1"),
             ("/nonexistent/python", "python exited with code 127"),
-        ] as [(String, String?)])
+        ])
     func `an error of the interpreter does not count as a missing router`(
-        python: String, failure: String?
+        python: String, failure: String
     ) throws {
         switch try #require(try hasRouter(python)) {
-        case .success(let found): #expect(found && failure == nil)
+        case .success(let found): Issue.record("the answer is \(found)")
         case .failure(let told):
-            #expect(failure.map { told.description.hasPrefix($0) } == true, "\(told)")
+            #expect(told.description.hasPrefix(failure), "\(told)")
         }
     }
 

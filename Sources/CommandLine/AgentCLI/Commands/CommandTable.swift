@@ -193,7 +193,7 @@ extension CommandSpec {
         name: "profiles import", run: importProfile,
         summary: "make a profile from a published shell recipe",
         discussion: """
-            The recipe is a script or a whole page with the commands of prefill, decode or mixed engines, the
+            The recipe is one deployment of a page, with the commands of prefill, decode or mixed engines, the
             router and the benchmark. Nothing in it is run. The profile goes to standard output. Standard error
             has the lines that were not understood, and what the profile has in addition.
             """,

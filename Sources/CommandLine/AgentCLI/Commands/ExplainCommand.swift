@@ -36,7 +36,10 @@ private func explain(_ text: String, _ invocation: Invocation) throws -> ExitCod
     }
     return invocation.show(Explained(kind)) {
         let title = $0.styled(kind.title, .heading)
-        return ([title + " (\(kind.id))"] + kind.advice + ["Source: \(kind.source)."]).text
+        let source = kind.source.replacing("va#", with: "vllm-project/vllm-ascend#")
+            .replacing("sg#", with: "sgl-project/sglang#")
+            .replacing("gs#", with: "gpustack/gpustack#")
+        return ([title + " (\(kind.id))"] + kind.advice + ["Source: \(source)."]).text
     }
 }
 

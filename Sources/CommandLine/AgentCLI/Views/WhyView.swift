@@ -59,7 +59,7 @@ struct WhyView {
         let next =
             answer.state == "failed"
             ? " The group waits for `glm-agent restart \(answer.group)`." : launch
-        return next.shown + (showsEvidence ? "" : " Add -v to see the log lines.")
+        return next.shown + (showsEvidence ? "" : " Add -v to see the evidence.")
     }
 
     private var state: [String] {
