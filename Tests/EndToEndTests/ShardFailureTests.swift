@@ -31,8 +31,9 @@ extension EndToEnd {
                     known.all.contains(cluster.complete(after))
                 }
                 try cluster.checkAnswers(after, known)
+                // A log finding that arrives late adds the event `diagnosed`.
                 let told = try cluster.events(cluster.nodes[3])
-                    .filter { $0.text("group") == "decode-0" }
+                    .filter { $0.text("group") == "decode-0" && $0.text("kind") != "diagnosed" }
                 #expect(
                     told.map { $0.text("kind") } == [
                         "launched", "ready", "ended", "launched", "ready",
