@@ -235,6 +235,12 @@ def main():
     run("ip", "link", "set", "lo", "up")
     for directory in ("/run", "/dev/shm"):
         run("mount", "-t", "tmpfs", "-o", "size=64G", "tmpfs", directory)
+    # Docker and Podman write into these directories whatever their options say.
+    for directory in ("/etc", "/opt", "/var/lib"):
+        changes = f"/run/changes{directory}"
+        run("mkdir", "-p", f"{changes}/upper", f"{changes}/work")
+        options = f"lowerdir={directory},upperdir={changes}/upper,workdir={changes}/work"
+        run("mount", "-t", "overlay", "-o", options, "overlay", directory)
     lab.make_image_files()
     result = unittest.main(exit=False, verbosity=2).result
     if not result.wasSuccessful():

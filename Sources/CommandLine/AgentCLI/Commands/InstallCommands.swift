@@ -60,7 +60,7 @@ private func configurationToInstall(
     }
     if existing.isEmpty {
         let settings = shared.text.lines.filter { !$0.isEmpty && !$0.hasPrefix("#") }
-        invocation.console.show(byNode([(shared.text.origin, settings)]))
+        invocation.console.show(byNode([(shared.text.origin, settings.map(withoutSecrets))]))
     }
     try complete(&shared, nodes, current)
     if shared.secret == nil, !nodes.contains(where: \.isStarted) {

@@ -32,6 +32,12 @@ struct NodeChange {
         }
         let all = wanted.keys.sorted()
         let found = try node.files(all)
+        for path in all where wanted[path]?.mode == "600" {
+            guard let secret = found[path], secret.key != wanted[path]?.key else { continue }
+            throw CommandFailure(
+                "\(node.name) has another secret in \(path), and a secret is never replaced",
+                whatToDo: "Move that file away if it is not needed, and run this command again.")
+        }
         let paths = all.filter { path in
             let isExposed =
                 wanted[path]?.mode == "600" && found[path]?.mode.hasSuffix("00") == false

@@ -176,8 +176,8 @@ func changedLines(from old: String, to new: String) -> [String] {
     let difference = sides[1].difference(from: sides[0])
     return (difference.removals + difference.insertions).map { change in
         switch change {
-        case .remove(let offset, let line, _): "- \(offset + 1): \(line.printable)"
-        case .insert(let offset, let line, _): "+ \(offset + 1): \(line.printable)"
+        case .remove(let offset, let line, _): "- \(offset + 1): \(withoutSecrets(line.printable))"
+        case .insert(let offset, let line, _): "+ \(offset + 1): \(withoutSecrets(line.printable))"
         }
     }
 }

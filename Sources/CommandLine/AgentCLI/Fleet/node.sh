@@ -63,8 +63,9 @@ make_stage() {
     find "${1%/*}" -maxdepth 1 -name 'glm-agent-stage-*' -mtime +0 -exec rm -r {} +
 }
 
-# remove_stage STAGE waits until `activate` no longer needs the files.
-remove_stage() { flock $lock rm -rf "$1"; }
+# remove_stage STAGE waits until `activate` no longer needs the files. If going back has failed, the stage has the
+# only copy of the old files, so it stays.
+remove_stage() { flock $lock true && { [ -e "$1/keep" ] || rm -rf "$1"; }; }
 
 # put PATH MODE SIZE writes the next bytes of the standard input into a file.
 put() {
@@ -141,7 +142,11 @@ activate() {
     # With --unit, the messages of systemd about each process of the engines would hide those of the agent.
     journalctl --identifier glm-agent --since "@$since" --output cat --quiet | tail -n 12 >&2
     systemctl stop glm-agent
-    place "$2" "${@:5}" || code=11
+    if ! place "$2" "${@:5}"; then
+        code=11
+        touch "${2%/*}/keep"
+        echo "the old files stay in ${2%/*}/old for a day" >&2
+    fi
     case $before in inactive | failed) ;; *) restart "$3" "$4" || code=11 ;; esac
     exit $code
 }

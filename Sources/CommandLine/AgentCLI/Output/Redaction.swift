@@ -28,7 +28,8 @@ func redacted(_ text: String, hosts: [String]) -> String {
         }
 }
 
-private func withoutSecrets(_ text: String) -> String {
+/// Replaces the values of keys, tokens and passwords.
+func withoutSecrets(_ text: String) -> String {
     let named =
         #/
         (
