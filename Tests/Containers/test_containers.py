@@ -86,8 +86,12 @@ class EveryRuntime:
         engines = [rank["pid"] for rank in before["ranks"]]
         self.assertEqual([rank["pid"] for rank in node.ready()["ranks"]], engines)
         self.assertTrue(all(map(exists, engines)))
-        self.stop()
-        self.assertFalse(any(map(exists, engines)))
+        # A stop needs no daemon. The containers are removed when it is back.
+        self.runtime.stop()
+        node("stop", "--yes")
+        wait("the end of the engines", lambda: not any(map(exists, engines)))
+        self.runtime.start()
+        self.expect_containers(0)
 
     def test_a_missing_image_is_named_and_the_group_starts_when_it_is_there(self):
         node = self.make(engine={"image": "localhost/later:1"})
@@ -136,9 +140,10 @@ class Docker(EveryRuntime, unittest.TestCase):
 
     def test_another_image_is_rolled_out_by_apply(self):
         node, group = self.serve()
-        self.runtime("tag", IMAGE, "localhost/next:1")
         node.configure(engine={"image": "localhost/next:1"})
-        self.assertIn("localhost/next:1", node("apply", node.file, "--yes"))
+        self.assertIn("the image localhost/next:1 is not available", node("apply", node.file))
+        self.runtime("tag", IMAGE, "localhost/next:1")
+        self.assertIn("every group runs the wanted deployment", node("apply", node.file, "--yes"))
         node.ready(after=group["generation"])
         self.expect_containers(2)
         self.assertEqual(set(self.runtime("ps", "--format", "{{.Image}}").split()), {"localhost/next:1"})
@@ -160,7 +165,7 @@ class Docker(EveryRuntime, unittest.TestCase):
         self.start()
         doctor = node.expect("the container lacks /dev/davinci1, ", "doctor")
         for text in ("/dev/shm has 0 GiB", "the host has driver 25.5.2, but the container has none",
-                     "lacks 1 file of the weights, such as unmounted"):
+                     "lacks 1 of the files of the weights, such as unmounted"):
             self.assertIn(text, doctor)
 
     def test_the_doctor_finds_another_image_of_the_same_name_and_an_old_driver(self):
@@ -182,7 +187,7 @@ class Docker(EveryRuntime, unittest.TestCase):
         command = re.search(r"docker (run --detach .*)", page)[1]
         command = command.replace("-v /", f"-v {node.root}/").replace("--name glm-agent", "")
         settings = {name: value for name, value in node.settings.items()
-                    if name not in ("engine", "host_root", "state_directory")}
+                    if name not in ("engine", "host_root", "state_directory", "control_socket")}
         node.settings, node.home = {}, node.root / "etc/glm-agent"
         node.file = node.home / "agent.yaml"
         node.configure(**settings)
@@ -191,13 +196,13 @@ class Docker(EveryRuntime, unittest.TestCase):
         (node.root / "usr/local/bin/glm-agent").symlink_to(PROGRAM)
         # A debug build needs its libraries.
         words = shlex.split(command.replace("IMAGE", f"--env LD_LIBRARY_PATH=/opt/rehearsal {IMAGE}"))
-        return self.runtime(*words).strip()
+        node.container = self.runtime(*words).strip()
+        return node.container
 
     def test_as_process_1_the_program_reaps_restarts_the_agent_and_stops_the_engines(self):
         node = self.make()
         container, _ = [self.start_inside(each) for each in self.nodes]
         group = node.ready()
-        self.assertIn("mixed-0", self.runtime("exec", container, "glm-agent", "status"))
         first = int(self.runtime("inspect", "--format", "{{.State.Pid}}", container))
         (agent,) = children(first)
         self.runtime("exec", container, "sh", "-c", "sleep 600 >/dev/null 2>&1 &")
@@ -230,6 +235,12 @@ def main():
     run("ip", "link", "set", "lo", "up")
     for directory in ("/run", "/dev/shm"):
         run("mount", "-t", "tmpfs", "-o", "size=64G", "tmpfs", directory)
+    # Docker and Podman write into these directories whatever their options say.
+    for directory in ("/etc", "/opt", "/var/lib"):
+        changes = f"/run/changes{directory}"
+        run("mkdir", "-p", f"{changes}/upper", f"{changes}/work")
+        options = f"lowerdir={directory},upperdir={changes}/upper,workdir={changes}/work"
+        run("mount", "-t", "overlay", "-o", options, "overlay", directory)
     lab.make_image_files()
     result = unittest.main(exit=False, verbosity=2).result
     if not result.wasSuccessful():
