@@ -190,6 +190,17 @@ class ServingCluster(NodesTest):
         self.glm("config", "push", "-y", "agent.yaml", code=1, says=["the secret is different on node-3"])
         self.assertEqual(self.everywhere(INSTALLED), before)
 
+    def test_config_push_keeps_a_secret_that_only_the_new_file_names(self):
+        node, other = self.nodes[2], f"{SECRET}-2"
+        self.temporarily(node, f"echo another >{other}", f"rm {other}")
+        file = self.write("new.yaml", self.shown().replace(SECRET, other))
+        self.glm("config", "push", "-y", file, code=1, says=["node-3 has another secret"])
+        self.assertEqual(node.sh(f"cat {other}"), "another")
+
+    def test_config_diff_hides_keys(self):
+        file = self.write("new.yaml", self.shown() + "# HF_TOKEN: abcdefgh\n")
+        self.assertNotIn("abcdefgh", self.glm("config", "diff", file, code=3, says=["HF_TOKEN: <secret>"]))
+
     def test_config_push_is_undone_if_the_agent_runs_but_finds_no_majority(self):
         before, file = self.everywhere(INSTALLED), self.write("new.yaml", self.shown() + "peer_port: 7700\n")
         output = self.glm("config", "push", "-y", "--timeout", "20s", file, code=1, says=["the change was undone"])

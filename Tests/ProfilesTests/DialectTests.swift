@@ -141,6 +141,12 @@ import Testing
             old.withBenchmark(of: version, by: table).benchmark?.command.last == "sglang.measure")
     }
 
+    @Test func `a range without an end does not prevent the translation`() throws {
+        let own = try profile("{--cuda-graph-bs: 8}", sglang: ">=0.5.12")
+        let new = try own.translated(own.roles[0], for: Version(known: "0.5.23"))
+        #expect(new.arguments.contains(Argument("--cuda-graph-bs-decode", ["8"])))
+    }
+
     @Test func `every argument that the newest parser has lost has a rule`() {
         let names = CommandGrammar.engines.map { Set($0.arguments.flatMap(\.names)) }
         let lost = Set(names.joined()).subtracting(names.last ?? [])

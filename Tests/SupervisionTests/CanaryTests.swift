@@ -65,15 +65,16 @@ private func engine(_ name: String, generation: Generation = Generation(1)) -> C
         http: Endpoint(host: name, port: 1), bootstrap: nil)
 }
 
-/// Runs one round in each minute, until a group must end or ten minutes are over.
-private func run(_ groups: [String: Behaviour], suspects: Set<GroupName> = []) -> (
-    ended: [String], requests: Int
-) {
+/// Runs rounds until a group must end or ten minutes are over.
+private func run(
+    _ groups: [String: Behaviour], suspects: Set<GroupName> = [],
+    every interval: Duration = .seconds(60)
+) -> (ended: [String], requests: Int) {
     let engines = groups.keys.sorted().map { engine($0) }
     var canary = Canary()
     var requests = 0
     for second in stride(from: 0, through: 600, by: 20) {
-        var next = canary.tick(engines, every: .seconds(60), at: Instant.zero + .seconds(second))
+        var next = canary.tick(engines, every: interval, at: Instant.zero + .seconds(second))
         while let call = next {
             var answer = CanaryAnswer(to: call)
             for engine in engines {
@@ -133,6 +134,11 @@ private func run(_ groups: [String: Behaviour], suspects: Set<GroupName> = []) -
             #expect(
                 result.ended == row.ended && result.requests == row.requests, "\(row): \(result)")
         }
+    }
+
+    @Test func `with a short interval, a counter that stands still may be one forward pass`() {
+        #expect(run(["m": .frozen], every: .seconds(20)).ended == [])
+        #expect(run(["m": .swallows], every: .seconds(20)).ended == ["m"])
     }
 
     @Test func `the logs name the side if the loads do not`() {

@@ -13,10 +13,12 @@ public import Supervision
 public final class CanaryClient {
     private let loop: Loop
     private let client: HTTPClient
+    private let endpoints: EndpointClient
 
     public init(_ loop: Loop, _ client: HTTPClient) {
         self.loop = loop
         self.client = client
+        endpoints = EndpointClient(client, timeLimit: .seconds(10))
     }
 
     /// Makes one call. The completion is called after this function has returned.
@@ -63,8 +65,7 @@ public final class CanaryClient {
 
     /// The load is nil if the engine does not report it in a known form. The canary then restarts nothing, and says so.
     private func readLoad(_ engine: CanaryEngine, completion: @escaping (EngineLoad?) -> Void) {
-        let url = "http://\(engine.http)\(SGLang.Endpoint.queues.paths[0])"
-        client.send(HTTPClientRequest(.get, url, timeout: .seconds(10))) {
+        endpoints.get(SGLang.Endpoint.queues.paths, of: engine.http) {
             completion(try? Loads(json: JSONValue(parsing: $0.get().body)).sum)
         }
     }
