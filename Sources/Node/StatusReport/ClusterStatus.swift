@@ -36,6 +36,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var notes: [String] = []
     /// The rollout under way. Nil if no group runs an outdated deployment.
     public var rollout: Rollout?
+    /// How fast requests are answered, and where they wait. Nil while no engine group serves.
+    public var traffic: TrafficStatus?
 
     /// The progress of a changed deployment.
     public struct Rollout: Codable, Hashable, Sendable {

@@ -1,0 +1,83 @@
+// The part of the status that shows how fast the cluster answers and where requests wait. Deploy/slow.md explains the
+// figures.
+
+public import Base
+
+/// The recent requests of the cluster, according to the metrics of its engines.
+public struct TrafficStatus: Codable, Hashable, Sendable {
+    /// All figures are means over this recent time.
+    public var windowSeconds: Double
+    public var total: Figures
+    /// The places where a request spends its time. Empty if no group has metrics.
+    public var chain: [Link]
+    /// The engine groups, in the plan's order.
+    public var groups: [Group]
+    public var bottleneck: Bottleneck
+    public var targets: Targets
+
+    /// What clients observe. A figure is nil if it was not measured.
+    public struct Figures: JSONInlined, Hashable, Sendable {
+        /// The finished requests.
+        public var requestsPerSecond: Double?
+        /// The generated tokens.
+        public var tokensPerSecond: Double?
+        public var timeToFirstTokenSeconds: Double?
+        public var timePerTokenSeconds: Double?
+    }
+
+    /// A place where a request spends time.
+    public enum Stage: String, Codable, CaseIterable, Sendable {
+        case prefillQueue = "prefill_queue"
+        case prefill, transfer
+        case decodeQueue = "decode_queue"
+        case decode
+    }
+
+    /// The requests in one stage.
+    public struct Link: Codable, Hashable, Sendable {
+        public var stage: Stage
+        /// The name of the stage for people.
+        public var title: String
+        /// The number of requests that are in the stage at the same time.
+        public var requests: Double
+        /// The time that one request spends in the stage. Nil if no request has left it.
+        public var seconds: Double?
+    }
+
+    /// The requests of one engine group.
+    public struct Group: Codable, Hashable, Sendable {
+        public var name: String
+        public var role: String
+        public var figures = Figures()
+        /// The number of requests that the group computes.
+        public var running: Double?
+        /// The number of requests that wait for the group.
+        public var waiting: Double?
+        /// The share of the KV cache in use, from 0 to 1.
+        public var cacheUsage: Double?
+        /// Why the group has no figures. Nil if it has them.
+        public var missing: String?
+    }
+
+    /// What limits the speed of the cluster.
+    public enum Kind: String, Codable, CaseIterable, Sendable {
+        case prefill, decode, memory, network
+        case targetsMet = "none"
+        case idle, unknown
+    }
+
+    /// The answer of `why --slow`.
+    public struct Bottleneck: Codable, Hashable, Sendable {
+        public var kind: Kind
+        /// The stage that is too slow. Nil if there is none, or if it is not known.
+        public var stage: Stage?
+        /// The evidence and what would help.
+        public var sentence: String
+    }
+
+    /// The figures that were published for the deployment. A figure is nil if it was not published.
+    public struct Targets: Codable, Hashable, Sendable {
+        public var timeToFirstTokenSeconds: Double?
+        public var timePerTokenSeconds: Double?
+    }
+}
