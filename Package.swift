@@ -149,14 +149,14 @@ let agent = join(
         "ControlAPI", in: "Agent",
         [
             "Base", "HTTP", "EventLoop", "Membership", "Node", "ClusterState", "Planning",
-            "Profiles", "Diagnosis", "Supervision", "WireProtocol", "YAML",
+            "Profiles", "Diagnosis", "Supervision", "WireProtocol", "YAML", "Ascend",
         ]),
     module(
         "AgentRuntime", in: "Agent",
         [
             "Base", "YAML", "EventLoop", "Transport", "HTTP", "Storage", "Engines", "Host",
             "ControlAPI", "Node", "Profiles", "Planning", "ClusterState", "Supervision",
-            "Consensus", "Membership", "WireProtocol", "Ascend", "Doctor", "Diagnosis",
+            "Consensus", "Membership", "WireProtocol", "Ascend", "Doctor", "Diagnosis", "COpenSSL",
         ], tests: ["PretendNode"], resources: [.embedInCode("agent.yaml")]))
 
 // A simulator for many nodes, and an engine that needs no NPU.

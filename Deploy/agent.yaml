@@ -96,6 +96,13 @@ model_path: /data/glm-5.1-w4a8
 # without contact. Their groups start again when the node is back, or on a spare.
 # isolation: fail-static
 
+# Webhooks that get the events of the cluster. The format is json, slack, feishu or dingtalk. By default, the host
+# of the URL selects it. If Feishu or DingTalk requires a signature, add the field `secret`. The list `events`
+# selects kinds of events. `glm-agent notify` sends a test message.
+# notify:
+#   - {url: "https://…"}
+#   - {url: "https://…", format: slack, events: [failed, lost, leaderless]}
+
 # Only for tests. The agent looks for npu-smi, hccn_tool, versions and host settings below this directory.
 # This does not affect the engines.
 # host_root: /

@@ -27,6 +27,8 @@ struct AppliedLog: Sendable {
     private(set) var endings: [GroupName: LogIndex] = [:]
     /// The index of the last change of the roster.
     private(set) var rosterChangedAt = LogIndex.zero
+    /// The last terms in which this node has led since its start.
+    private var ownTerms: [Term] = []
     private var lastWrite = PersistToken(0)
     private var lastPersisted = PersistToken(0)
     /// The write that contains the last applied entry.
@@ -75,6 +77,12 @@ struct AppliedLog: Sendable {
 
     /// Whether the entry at this index is new to this node, and was not already on its disk at the start.
     func isNews(at index: LogIndex) -> Bool { index > restoredIndex }
+
+    mutating func leads(in term: Term) { ownTerms = ownTerms.suffix(7) + [term] }
+
+    /// Whether this node has written the entry as leader since its start. A term has at most one leader, and a node
+    /// that starts again never leads an earlier term. So this is true at most once for each entry in the whole cluster.
+    func isOwn(_ entry: LogEntry) -> Bool { ownTerms.contains(entry.term) }
 
     mutating func restore(_ snapshot: Snapshot) {
         let epoch = state.epoch

@@ -155,7 +155,8 @@ public enum NodeAction: Sendable {
     case answer(RequestID, PeerAnswer)
     case log(LogLevel, String)
     /// An event of the ledger was committed. It is not news if this node already had it on disk at the start.
-    case ledger(LedgerEvent, isNews: Bool)
+    /// `isOwn` is true on at most one node, and only once. That node posts the event to the webhooks.
+    case ledger(LedgerEvent, isNews: Bool, isOwn: Bool)
 }
 
 /// The address and the kind of a probe.

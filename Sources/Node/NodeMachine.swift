@@ -361,7 +361,9 @@ public struct NodeMachine: Sendable {
         if refusal != nil, let told = command.flatMap({ state.repetition(of: $0.action) }) {
             (refusal, consequence) = (nil, told)
         }
-        actions += events.map { .ledger($0, isNews: agreed.isNews(at: entry.index)) }
+        actions += events.map {
+            .ledger($0, isNews: agreed.isNews(at: entry.index), isOwn: agreed.isOwn(entry))
+        }
         settled(entry.index, entry.term, refusal: refusal, consequence: consequence)
         let length = agreed.index.value - consensus.snapshotIndex.value
         if length >= configuration.logLimit {
@@ -389,6 +391,7 @@ public struct NodeMachine: Sendable {
     private mutating func roleChanged(_ role: RaftRole, _ term: Term, leader: NodeID?) {
         if role == .leader {
             guard controller == nil else { return }
+            agreed.leads(in: term)
             actions.append(.log(.info, "this node leads in term \(term)"))
             controller = Controller(
                 view, term: term, handedOverAt: handedOverAt, lastExamination: examinations,

@@ -68,11 +68,15 @@ final class RememberingAgent: ControlSource {
     var groupState = "ready"
     var wanted = "running"
     var serving: Bool?
+    let httpPort: UInt16? = 7601
+    var webhooks: [WebhookStatus] = []
 
     static let group = PlannedGroup(
         name: GroupName("mixed-0"), role: .mixed, index: 0,
         ranks: [PlannedRank(node: NodeID("a"), address: "10.0.0.1")], distInit: nil,
         http: Endpoint(host: "10.0.0.1", port: 1), bootstrap: nil, store: nil)
+
+    func testWebhooks(completion: @escaping ([WebhookStatus]) -> Void) { completion(webhooks) }
 
     func clockAhead(of node: NodeID) -> Duration? { clocks[node] }
 

@@ -423,20 +423,18 @@ import WireProtocol
         #expect(response.headers["Tail-Bytes"] == "7")
     }
 
-    @Test func `the metrics are valid OpenMetrics text of limited size`() throws {
+    @Test func `the metrics are valid Prometheus text of limited size`() throws {
         let bench = try ControlBench(takesOrders: false)
         bench.agent.launch(generation: 7)
         let response = try bench.send(.get, "/metrics")
         #expect(response.status == .ok)
-        #expect(response.headers["Content-Type"]?.hasPrefix("application/openmetrics-text") == true)
+        #expect(response.headers["Content-Type"]?.hasPrefix("text/plain; version=0.0.4") == true)
         let lines = response.bodyText.split(separator: "\n").map(String.init)
-        #expect(lines.last == "# EOF")
         for line in [
             "glm_agent_build_info{cluster=\"c\",node=\"node-1\",version=\"0\"} 1",
             "glm_agent_ready 0", "glm_agent_term 1", "glm_agent_quorum 0",
             "glm_agent_quorum_voters 1", "glm_agent_members{state=\"dead\"} 0",
-            "glm_agent_group_state{group=\"mixed-0\",role=\"mixed\","
-                + "glm_agent_group_state=\"ready\"} 1",
+            "glm_agent_group_state{group=\"mixed-0\",role=\"mixed\",state=\"ready\"} 1",
             "glm_agent_group_generation{group=\"mixed-0\",role=\"mixed\"} 7",
             "glm_agent_group_restarts_total{group=\"mixed-0\",role=\"mixed\"} 6",
             "glm_agent_group_last_failure_timestamp_seconds{group=\"mixed-0\",role=\"mixed\"} 1.5",
@@ -446,7 +444,7 @@ import WireProtocol
         // Every sample belongs to the metric family above it, and each family occurs once.
         var family = ""
         var families: [String] = []
-        for line in lines where line != "# EOF" {
+        for line in lines {
             if line.hasPrefix("# TYPE ") {
                 family = String(line.split(separator: " ")[2])
                 families.append(family)

@@ -14,7 +14,7 @@ import Planning
 
 /// The subject of a note. Each subject has one set of texts. They are shown in this order.
 enum NoteSubject: Int, CaseIterable {
-    case environment, tuning, directory, socket, disk, memory, processes, abandoned, logs
+    case environment, tuning, directory, socket, disk, memory, processes, abandoned, logs, webhooks
 }
 
 extension Agent {

@@ -99,6 +99,7 @@ public final class Agent: ControlSource {
     /// The queue for reading and writing host settings.
     let tuningQueue: FileQueue
     var control: [ControlServer] = []
+    private(set) var notifier: Notifier?
     /// The environment of this process. Engines inherit it if no scripts are sourced.
     let environment: [String: String]
     var inventoryTimer: LoopTimer?
@@ -189,6 +190,7 @@ public final class Agent: ControlSource {
         store.onRestored = { [weak self] in self?.directoryWasRestored() }
         try openControl()
         do {
+            if !configuration.webhooks.isEmpty { notifier = try Notifier(for: self) }
             let shards = try ShardHost(
                 loop, stateDirectory: configuration.stateDirectory, launcher: launcher,
                 grace: configuration.supervision.stopGrace, endsWithInput: endsWithInput
@@ -260,6 +262,7 @@ public final class Agent: ControlSource {
         abandonedTimer = nil
         for server in control { server.close() }
         control = []
+        notifier.take()?.close()
         logs?.close()
         shards?.close()
         // Wait until the leave message is sent. It needs no reply.
@@ -288,6 +291,7 @@ public final class Agent: ControlSource {
             for action in actions { perform(action) }
         }
         isStepping = false
+        notifier?.hasLeader = machine.consensus.leader != nil
         if let deadline { timer?.arm(at: deadline) }
     }
 
@@ -330,7 +334,8 @@ public final class Agent: ControlSource {
             examineGroup(group, nodes, reaching: served, round: round)
         case .answer(let id, let answer): answers.removeValue(forKey: id)?(answer)
         case .log(let level, let text): log(level, text)
-        case .ledger(let event, let isNews):
+        case .ledger(let event, let isNews, let isOwn):
+            if isOwn { notifier?.post(Notice(event)) }
             for server in control { server.ledgerGrew() }
             if isNews { log(.info, event.logLine(at: loop.wallTime)) }
         }
@@ -443,6 +448,7 @@ public final class Agent: ControlSource {
         node == own.node ? .zero : machine.clockAhead(of: node, at: loop.now)
     }
 
+    public var httpPort: UInt16? { configuration.httpListen?.port }
     public var planNotes: [String] { machine.planNotes }
     public var ownDeployment: Deployment { configuration.deployment }
     public var planExplanation: PlanExplanation? { machine.planExplanation }

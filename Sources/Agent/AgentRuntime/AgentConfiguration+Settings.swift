@@ -1,6 +1,7 @@
 // The settings that a leader takes from its own configuration file. They are not replicated, unlike the deployment and
 // the nodes. So every node publishes its values, and differences between the files become visible.
 
+import Ascend
 import Base
 import Supervision
 import WireProtocol
@@ -36,7 +37,15 @@ extension AgentConfiguration {
                     "timing.canary_interval", supervision.canaryInterval?.asInFile ?? "off"),
                 FileSetting("launch_gate.always", "\(launchGate.gatesCommands)"),
                 FileSetting("preflight", preflight.rawValue),
+                FileSetting("notify", webhooksChecksum),
             ]
+    }
+
+    /// The status shows settings that differ, and it must not show a URL.
+    private var webhooksChecksum: String {
+        let values = webhooks.flatMap { [$0.url, $0.format.rawValue, $0.secret ?? ""] + $0.kinds }
+        return values.isEmpty
+            ? "off" : "checksum \(sha256(values.joined(separator: " ")).prefix(6))"
     }
 }
 

@@ -52,6 +52,7 @@ public struct AgentConfiguration: Sendable {
     /// How long a new leader waits for nodes that the plan needs.
     public var planGrace: Duration { timing.planGrace }
     var timing: Timing
+    var webhooks: [Webhook]
     /// The positions of the fields in the file, by name. The empty name stands for the whole file.
     var places: [String: SourceLocation]
     /// Valid entries that look like mistakes, such as names in the profile that are similar to known ones.

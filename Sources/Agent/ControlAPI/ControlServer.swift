@@ -69,6 +69,7 @@ public final class ControlServer {
             "/v1/why": withReports(why),
             "/v1/doctor": doctor,
             "/v1/inventory": inventory,
+            "/v1/targets": targets,
         ]
     }
 
@@ -77,6 +78,7 @@ public final class ControlServer {
             "/v1/restart": order, "/v1/stop": order, "/v1/start": order, "/v1/apply": order,
             "/v1/cordon": order, "/v1/uncordon": order, "/v1/drain": order,
             "/v1/members": orderMembers, "/v1/drill": drill, "/v1/diff": difference,
+            "/v1/notify": notify,
         ]
     }
 
@@ -128,7 +130,7 @@ public final class ControlServer {
     // MARK: - Questions
 
     private func metrics(_ exchange: Exchange) {
-        let body = Array(Metrics(source.status, source.state).text.utf8)
+        let body = Array(Metrics(source.status, source.state, source.webhooks).text.utf8)
         exchange.responder.respond(
             HTTPResponse(.ok, headers: ["Content-Type": Metrics.contentType], body: body))
     }

@@ -30,6 +30,12 @@ public protocol ControlSource: AnyObject {
     var planNotes: [String] { get }
     /// The reason for the place of every rank. Nil before the first plan.
     var planExplanation: PlanExplanation? { get }
+    /// The port of the read-only listener. Nil if it is turned off.
+    var httpPort: UInt16? { get }
+    /// The webhooks in this node's configuration file.
+    var webhooks: [WebhookStatus] { get }
+    /// Sends a test message to every webhook. `completion` is called when all have answered or failed.
+    func testWebhooks(completion: @escaping ([WebhookStatus]) -> Void)
     /// How far the clock of a node is ahead of this node's clock. Nil if it is unknown.
     func clockAhead(of node: NodeID) -> Duration?
     /// Sends the request to the node machine. `completion` is called exactly once, later.

@@ -1,7 +1,8 @@
-// `GET /metrics`: the status as numbers in the text format of OpenMetrics 1.0, which Prometheus reads. Every label
+// `GET /metrics`: the status as numbers in the text format of Prometheus, which `promtool` checks. Every label
 // value is a name from the configuration or one of a fixed set of words, so the deployment limits the number of lines.
 // Protocols/control.md lists the metric families.
 
+import Ascend
 import Base
 import ClusterState
 import Membership
@@ -10,15 +11,16 @@ import Supervision
 
 /// The answer to one scrape.
 struct Metrics {
-    static let contentType = "application/openmetrics-text; version=1.0.0; charset=utf-8"
+    static let contentType = "text/plain; version=0.0.4; charset=utf-8"
 
     private(set) var text = ""
 
-    init(_ status: ClusterStatus, _ state: ReplicatedState) {
+    init(_ status: ClusterStatus, _ state: ReplicatedState, _ webhooks: [WebhookStatus]) {
         addAgent(status)
-        addMembers(status)
+        addMembers(status, state)
         addGroups(status.allGroups, state)
-        text += "# EOF\n"
+        if let traffic = status.traffic { addTraffic(traffic) }
+        addWebhooks(webhooks)
     }
 
     // MARK: - Families
@@ -27,7 +29,7 @@ struct Metrics {
         let build = [
             ("cluster", status.cluster), ("node", status.node), ("version", status.version),
         ]
-        family("build", "info", "The agent that answers.") { [Sample("_info", build, 1)] }
+        family("build_info", "gauge", "The agent that answers.") { [Sample("", build, 1)] }
         gauge("ready", "Whether everything wanted serves.", status.ready)
         if let serving = status.serving {
             gauge("serving", "Whether a request is answered.", serving)
@@ -45,12 +47,25 @@ struct Metrics {
         }
     }
 
-    private mutating func addMembers(_ status: ClusterStatus) {
+    private mutating func addMembers(_ status: ClusterStatus, _ state: ReplicatedState) {
         family("members", "gauge", "The configured nodes by the state of their agent.") {
             MemberState.allCases.map { state in
                 let count = status.members.count { $0.state == state.rawValue }
                 return Sample("", [("state", state.rawValue)], Double(count))
             }
+        }
+        // Only lost nodes are listed. Otherwise N agents would export N² series.
+        let present = Set(state.present.map(\.name))
+        family("member_lost", "gauge", "A node that the leader has no contact with.") {
+            status.members.filter { !present.contains($0.node) }.map {
+                Sample("", [("member", $0.node), ("cordoned", "\($0.cordon != nil)")], 1)
+            }
+        }
+        let own = status.members.first { $0.node == status.node }?.inventory
+        if let own, own.dieCount != nil {
+            gauge(
+                "unhealthy_dies", "The unhealthy dies of this node.",
+                Double(own.unhealthyDies.count))
         }
     }
 
@@ -66,18 +81,21 @@ struct Metrics {
         }
         func one(_ value: Double?) -> [Sample] { value.map { [Sample("", [], $0)] } ?? [] }
         let tally = { (group: Group) in state.restartLedger.tally(of: GroupName(group.name)) }
-        add("state", "stateset", "The state of each group and of the router.") { group in
+        add("state", "gauge", "The state of each group and of the router.") { group in
             GroupCondition.allCases.map(\.rawValue).map {
-                Sample("", [("glm_agent_group_state", $0)], group.state == $0 ? 1 : 0)
+                Sample("", [("state", $0)], group.state == $0 ? 1 : 0)
             }
         }
-        add("generation", "gauge", "The newest launch.") { one(Double($0.generation)) }
-        add("restarts", "counter", "Launches that were restarts.") {
-            [Sample("_total", [], Double($0.restarts))]
+        add("needs_operator", "gauge", "Whether only an operator can make it serve again.") {
+            one($0.standing.needsOperator || $0.state == GroupCondition.failed.rawValue ? 1 : 0)
         }
-        add("ends", "counter", "Ended generations by cause.") { group in
+        add("generation", "gauge", "The newest launch.") { one(Double($0.generation)) }
+        add("restarts_total", "counter", "Launches that were restarts.") {
+            one(Double($0.restarts))
+        }
+        add("ends_total", "counter", "Ended generations by cause.") { group in
             EndCause.Kind.allCases.map {
-                Sample("_total", [("cause", $0.rawValue)], Double(tally(group).ends(by: $0)))
+                Sample("", [("cause", $0.rawValue)], Double(tally(group).ends(by: $0)))
             }
         }
         let repair = "From a failure or a lost node until the group served again."
@@ -102,6 +120,46 @@ struct Metrics {
         }
     }
 
+    private mutating func addTraffic(_ traffic: TrafficStatus) {
+        let (total, targets) = (traffic.total, traffic.targets)
+        let figures: [(String, String, Double?)] = [
+            ("requests_per_second", "Finished requests.", total.requestsPerSecond),
+            ("tokens_per_second", "Generated tokens.", total.tokensPerSecond),
+            ("time_to_first_token_seconds", "The recent mean.", total.timeToFirstTokenSeconds),
+            ("time_per_token_seconds", "The recent mean.", total.timePerTokenSeconds),
+            (
+                "target_time_to_first_token_seconds", "As published.",
+                targets.timeToFirstTokenSeconds
+            ),
+            ("target_time_per_token_seconds", "As published.", targets.timePerTokenSeconds),
+        ]
+        for case (let name, let help, let value?) in figures { gauge(name, help, value) }
+        let stages = traffic.chain.map { ([("stage", $0.stage.rawValue)], $0) }
+        table(stages, "stage_requests", "The requests in a stage.") { $0.requests }
+        table(stages, "stage_seconds", "The time of one request in a stage.") { $0.seconds }
+        let groups = traffic.groups.map { ([("group", $0.name), ("role", $0.role)], $0) }
+        table(groups, "group_running_requests", "Requests that it computes.") { $0.running }
+        table(groups, "group_waiting_requests", "Requests in its queues.") { $0.waiting }
+        table(groups, "group_cache_usage_ratio", "The used part of its KV cache.") { $0.cacheUsage }
+        let kinds = TrafficStatus.Kind.allCases.map { ([("kind", $0.rawValue)], $0) }
+        table(kinds, "bottleneck", "The answer of why --slow.") {
+            $0 == traffic.bottleneck.kind ? 1 : 0
+        }
+    }
+
+    private mutating func addWebhooks(_ webhooks: [WebhookStatus]) {
+        let webhooks = webhooks.map { ([("webhook", $0.name)], $0) }
+        table(webhooks, "webhook_failing", "Whether the last message failed.") {
+            $0.failure == nil ? 0 : 1
+        }
+        table(webhooks, "webhook_delivered_total", type: "counter", "Accepted events.") {
+            Double($0.deliveredEvents)
+        }
+        table(webhooks, "webhook_dropped_total", type: "counter", "Events that were given up.") {
+            Double($0.droppedEvents)
+        }
+    }
+
     // MARK: - Text
 
     private struct Sample {
@@ -122,6 +180,16 @@ struct Metrics {
 
     private mutating func gauge(_ name: String, _ help: String, _ holds: Bool) {
         gauge(name, help, holds ? 1 : 0)
+    }
+
+    /// Adds a family with one sample for each labelled item that has a value.
+    private mutating func table<Item>(
+        _ items: [([(String, String)], Item)], _ name: String, type: String = "gauge",
+        _ help: String, _ value: (Item) -> Double?
+    ) {
+        family(name, type, help) {
+            items.compactMap { labels, item in value(item).map { Sample("", labels, $0) } }
+        }
     }
 
     private mutating func family(

@@ -398,7 +398,8 @@ public struct ClusterSimulation {
             answers[id] = answer
             invariants.answered(id, answer)
         case .log(_, let text): note("\(nodes[index].node): \(text)")
-        case .ledger(let event, let isNews):
+        case .ledger(let event, let isNews, let isOwn):
+            if isOwn { invariants.posts(event) }
             guard isNews, keepsTranscript else { return }
             let group = event.group?.name ?? ""
             note("\(nodes[index].node): applied \(event.kind) \(group) \(event.text)")

@@ -25,6 +25,11 @@ extension Invariants {
         maintenance.drained = []
     }
 
+    /// A node posts an event to the webhooks.
+    mutating func posts(_ event: LedgerEvent) {
+        if !posted.insert(event).inserted { broken("event \(event.sequence) is posted twice") }
+    }
+
     /// An operator drains a node.
     mutating func drains(_ node: NodeID) { maintenance.drained.insert(node) }
 

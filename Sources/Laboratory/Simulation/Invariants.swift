@@ -57,6 +57,8 @@ struct Invariants {
     private var newest: [NodeID: [GroupName: Generation]] = [:]
     /// Launches for which the nodes of the group were examined without findings.
     private var foundClean: Set<Launch> = []
+    /// The events that a node has posted to the webhooks.
+    var posted: Set<LedgerEvent> = []
     private var stopsAsked: Set<ShardID> = []
     /// When each node last had contact with a majority, or started.
     private var contactAt: [Instant]

@@ -55,6 +55,13 @@ static inline int ccurl_has_connected(CURL *easy) {
     return microseconds > 0;
 }
 
+/// Whether any byte of the request's body was sent.
+static inline int ccurl_has_sent_body(CURL *easy) {
+    curl_off_t bytes = 0;
+    curl_easy_getinfo(easy, CURLINFO_SIZE_UPLOAD_T, &bytes);
+    return bytes > 0;
+}
+
 static inline CURLMcode ccurl_multi_set_socket_function(
     CURLM *multi, curl_socket_callback function, void *context) {
     CURLMcode code = curl_multi_setopt(multi, CURLMOPT_SOCKETFUNCTION, function);

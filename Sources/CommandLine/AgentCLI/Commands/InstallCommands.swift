@@ -59,7 +59,7 @@ private func configurationToInstall(
         if let value = arguments[option] { shared.text.set("\(field): \(value)") }
     }
     if existing.isEmpty {
-        let settings = shared.text.lines.filter { !$0.isEmpty && !$0.hasPrefix("#") }
+        let settings = shared.text.shownLines.filter { !$0.isEmpty && !$0.hasPrefix("#") }
         invocation.console.show(byNode([(shared.text.origin, settings.map(withoutSecrets))]))
     }
     try complete(&shared, nodes, current)
@@ -110,16 +110,20 @@ func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
 }
 
 func showConfiguration(_ invocation: Invocation) throws -> ExitCode {
+    func show(_ text: ConfigurationText) {
+        let lines = invocation.arguments.has(.withSecrets) ? text.lines : text.shownLines
+        invocation.console.outRaw(lines.text)
+    }
     let name = invocation.arguments.positional(0)
     guard name != nil || invocation.arguments.has(.hosts) else {
-        invocation.console.outRaw(try ConfigurationText(file: defaultConfiguration).lines.text)
+        show(try ConfigurationText(file: defaultConfiguration))
         return .success
     }
     let node = try RemoteNode.connect(invocation, only: name)[0]
     guard let text = try node.configurationText() else {
         throw CommandFailure("\(node.name) has no \(defaultConfiguration)")
     }
-    invocation.console.outRaw(text.lines.text)
+    show(text)
     return .success
 }
 
@@ -232,7 +236,7 @@ extension CommandSpec {
     static let configurationShow = CommandSpec(
         name: "config show", run: showConfiguration,
         summary: "print the configuration file of a node",
-        options: [.hosts, .ssh],
+        options: [.hosts, .ssh, .withSecrets],
         positionals: [
             PositionalSpec(
                 "NODE", optional: true, completion: .node,

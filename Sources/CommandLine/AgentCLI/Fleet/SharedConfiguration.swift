@@ -23,6 +23,9 @@ struct ConfigurationText {
         self.init(String(decoding: try Files.read(file), as: UTF8.self), origin: file)
     }
 
+    /// The lines without the URLs and secrets of webhooks.
+    var shownLines: [String] { Self(withoutWebhooks(lines.text), origin: origin).lines }
+
     func value(_ field: String) throws -> YAMLNode? {
         try YAMLNode(parsing: lines.text, file: origin)[field]
     }
@@ -170,14 +173,17 @@ extension NodeFile {
 
 /// The removed lines with `-`, and the added lines with `+`, each with its number.
 func changedLines(from old: String, to new: String) -> [String] {
-    let sides = [old, new].map {
+    let sides = [old, new, withoutWebhooks(old), withoutWebhooks(new)].map {
         $0.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
     }
+    let (shownOld, shownNew) = (sides[2], sides[3])
     let difference = sides[1].difference(from: sides[0])
     return (difference.removals + difference.insertions).map { change in
         switch change {
-        case .remove(let offset, let line, _): "- \(offset + 1): \(withoutSecrets(line.printable))"
-        case .insert(let offset, let line, _): "+ \(offset + 1): \(withoutSecrets(line.printable))"
+        case .remove(let offset, _, _):
+            "- \(offset + 1): \(withoutSecrets(shownOld[offset].printable))"
+        case .insert(let offset, _, _):
+            "+ \(offset + 1): \(withoutSecrets(shownNew[offset].printable))"
         }
     }
 }

@@ -1,6 +1,8 @@
 // Replaces addresses and secrets in a text that leaves the cluster. The same address always gets the same number, so a
 // reader can still tell the nodes apart.
 
+import YAML
+
 /// `hosts` are the addresses of the nodes, which may be host names, with or without a port.
 func redacted(_ text: String, hosts: [String]) -> String {
     var numbers: [Substring: Int] = [:]
@@ -54,4 +56,23 @@ func withoutSecrets(_ text: String) -> String {
     }
     return text.replacing(#/://[^\s\/]+@/#, with: "://")
         .replacing(#/\b(?:hf_|sk-|ghp_)[\w\-]{20,}/#.wordBoundaryKind(.simple), with: "<secret>")
+}
+
+/// Replaces the URLs and secrets of webhooks in an agent.yaml, also in comments and in a file with a syntax error. The
+/// lines keep their numbers.
+func withoutWebhooks(_ text: String) -> String {
+    let url = #/([\s{,"'](?:url|notify)["']?\h*:[\s>|\[\-"']*)https?://[\w\[][^\s"'}]*[^\s"'},]/#
+    let secret = #/([\s{,"']secret["']?\h*:[\s>|\-]*)(?:"[^"\v]*"|'[^'\v]*'|[^\s,}]+)/#
+    var text = text
+    // The parser finds a value in any notation. The patterns find those that the parser does not read.
+    for entry in (try? YAMLNode(parsing: text, file: ""))?["notify"]?.elements ?? [] {
+        for case let value? in [entry["url"]?.scalarText, entry["secret"]?.scalarText]
+        where value.count >= 8 && !value.contains(where: \.isNewline) {
+            text.replace(value, with: "<secret>")
+        }
+    }
+    let hidden = [url, secret].reduce(" " + text) { text, pattern in
+        text.replacing(pattern) { "\($0.1)<secret>" }
+    }
+    return String(hidden.dropFirst())
 }

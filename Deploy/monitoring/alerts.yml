@@ -1,0 +1,76 @@
+# Every agent exports its view of the whole cluster. The rules combine these views, so that one fault raises one alert.
+# They ignore an agent without a quorum, because its view is old.
+groups:
+  - name: glm-agent
+    rules:
+      - alert: GlmNotServing
+        expr: max by (cluster) (glm_agent_serving and on (instance) glm_agent_wanted * glm_agent_quorum == 1) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Cluster {{ $labels.cluster }} answers no requests.
+          description: Run `glm-agent status`. It names the group that does not serve, and shows the progress of a load.
+
+      - alert: GlmNoLeader
+        expr: max by (cluster) (glm_agent_quorum) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Cluster {{ $labels.cluster }} has no leader, so no failed group is restarted.
+          description: Run `glm-agent status`. Start the agents of the missing voters, or repair their network.
+
+      - alert: GlmGroupNeedsOperator
+        expr: max by (cluster, group) (glm_agent_group_needs_operator and on (instance) glm_agent_quorum == 1) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Group {{ $labels.group }} of cluster {{ $labels.cluster }} will not start by itself.
+          description: Run `glm-agent why {{ $labels.group }}`. Remove the cause, then run `glm-agent restart {{ $labels.group }}`.
+
+      - alert: GlmNoMetrics
+        expr: max by (cluster) (up{job="glm-agent"}) == 0 or absent(up{job="glm-agent"})
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus reaches no agent, so no other alert can fire.
+          description: Check that the agents run, that `http_listen` is 0.0.0.0:7601, and that the firewall allows this port.
+
+      - alert: GlmNodeLost
+        expr: max by (cluster, member) (glm_agent_member_lost{cordoned="false"} and on (instance) glm_agent_quorum == 1)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Cluster {{ $labels.cluster }} has no contact with {{ $labels.member }}.
+          description: Check the node, its network and its agent. For planned work, run `glm-agent drain {{ $labels.member }}`.
+
+      - alert: GlmGroupKeepsFailing
+        expr: max by (cluster, group) (glm_agent_group_failures and on (instance) glm_agent_quorum == 1) >= 2
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Group {{ $labels.group }} of cluster {{ $labels.cluster }} has failed {{ $value }} times in a row.
+          description: Run `glm-agent why {{ $labels.group }}`. If it names a faulty node, drain that node.
+
+      - alert: GlmDieUnhealthy
+        expr: max by (cluster, node) (glm_agent_unhealthy_dies) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: npu-smi reports an unhealthy die on {{ $labels.node }} of cluster {{ $labels.cluster }}.
+          description: Run `glm-agent doctor`. It names the die and the remedy.
+
+      - alert: GlmSlow
+        expr: max by (cluster) (glm_agent_bottleneck{kind!~"none|idle|unknown"} and on (instance) glm_agent_quorum == 1) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Cluster {{ $labels.cluster }} has a bottleneck.
+          description: Run `glm-agent why --slow`. It says where requests wait and what would help.
+
+      - alert: GlmWebhookFailing
+        expr: max by (cluster, webhook) (glm_agent_webhook_failing) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The webhook {{ $labels.webhook }} of cluster {{ $labels.cluster }} accepts no messages.
+          description: Run `glm-agent status` for the reason. Correct it, then run `glm-agent notify` on the node that it names.

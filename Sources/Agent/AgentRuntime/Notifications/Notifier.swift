@@ -1,0 +1,130 @@
+// Posts events to the webhooks. Each webhook has its own outbox and connection, so that none waits for another.
+// An agent without webhooks has no notifier.
+
+import Base
+public import ControlAPI
+import EventLoop
+import HTTP
+import Membership
+import Node
+import Planning
+
+final class Notifier {
+    /// An election is much shorter than this time.
+    private static let leaderlessLimit = Duration.seconds(20)
+
+    private unowned let agent: Agent
+    private let http: HTTPClient
+    private var receivers: [(webhook: Webhook, outbox: Outbox)]
+    private lazy var timer = LoopTimer(agent.loop) { [weak self] in self?.advance() }
+    private var leaderlessTimer: LoopTimer?
+
+    /// Whether this node knows a leader.
+    var hasLeader = false {
+        didSet {
+            guard hasLeader != oldValue else { return }
+            leaderlessTimer = nil
+            if hasLeader { return }
+            leaderlessTimer = agent.loop.after(Self.leaderlessLimit) { [weak self] in
+                self?.postLeaderless()
+            }
+        }
+    }
+
+    init(for agent: Agent) throws(UVError) {
+        self.agent = agent
+        http = try HTTPClient(agent.loop)
+        receivers = agent.configuration.webhooks.map { ($0, Outbox()) }
+    }
+
+    var statuses: [WebhookStatus] {
+        receivers.map { webhook, outbox in
+            WebhookStatus(
+                name: webhook.name, failure: outbox.failure?.reason,
+                deliveredEvents: outbox.deliveredEvents, droppedEvents: outbox.droppedEvents)
+        }
+    }
+
+    /// Queues an event. It is sent after the current step of the node.
+    func post(_ notice: Notice) {
+        for index in receivers.indices where receivers[index].webhook.kinds.contains(notice.kind) {
+            receivers[index].outbox.add(notice, at: agent.loop.now)
+        }
+        timer.arm(after: .zero)
+    }
+
+    /// Sends one test message to every webhook at once.
+    func test(completion: @escaping ([WebhookStatus]) -> Void) {
+        let notice = Notice(
+            kind: "test", time: agent.loop.wallTime,
+            text: "an operator has sent this test message from \(agent.own.node)")
+        var unanswered = receivers.count
+        for index in receivers.indices {
+            send([notice], to: index) { [unowned self] failure in
+                receivers[index].outbox.record(failure, at: agent.loop.now)
+                unanswered -= 1
+                if unanswered == 0 { completion(statuses) }
+            }
+        }
+    }
+
+    /// Cancels all requests, and logs how many events remain.
+    func close() {
+        http.close()
+        for (webhook, outbox) in receivers where outbox.pendingEvents > 0 {
+            agent.log(.warning, "\(webhook.name): events not delivered: \(outbox.pendingEvents)")
+        }
+    }
+
+    /// The ledger gets no events without a leader. So the first of the nodes that still reach each other reports this.
+    private func postLeaderless() {
+        let status = agent.status
+        let first = status.members.first { $0.state == MemberState.alive.rawValue }
+        guard first?.node == status.node, !agent.machine.isOutside, let why = status.quorum.why
+        else { return }
+        post(
+            Notice(
+                kind: Notice.leaderless, time: agent.loop.wallTime,
+                text: "\(status.node) has no leader: \(why)", node: agent.own.node))
+    }
+
+    private func advance() {
+        for index in receivers.indices {
+            guard let events = receivers[index].outbox.takeMessage(at: agent.loop.now) else {
+                continue
+            }
+            send(events, to: index) { [unowned self] failure in
+                receivers[index].outbox.finish(failure, at: agent.loop.now)
+            }
+        }
+        if let next = receivers.compactMap(\.outbox.deadline).min() { timer.arm(at: next) }
+        let remedy = "Correct this, then run `glm-agent notify` on \(agent.own.node)"
+        agent.note(
+            .webhooks,
+            statuses.compactMap { status in
+                status.failure.map { "the webhook \(status.name) fails: \($0). \(remedy)" }
+            })
+    }
+
+    private func send(
+        _ events: [Notice], to index: Int, completion: @escaping (DeliveryFailure?) -> Void
+    ) {
+        let webhook = receivers[index].webhook
+        let message = WebhookMessage(
+            cluster: agent.configuration.cluster, sender: agent.own.node, events: events)
+        http.send(webhook.request(message, at: agent.loop.wallTime)) { [weak self] result in
+            guard let self else { return }
+            completion(webhook.failure(in: result))
+            timer.arm(after: .zero)
+        }
+    }
+}
+
+extension Agent {
+    public var webhooks: [WebhookStatus] { notifier?.statuses ?? [] }
+
+    public func testWebhooks(completion: @escaping ([WebhookStatus]) -> Void) {
+        guard let notifier else { return completion([]) }
+        notifier.test(completion: completion)
+    }
+}

@@ -1,0 +1,131 @@
+// The request for each format of webhook, and the meaning of its answer.
+
+import Base
+import COpenSSL
+import HTTP
+
+/// The body of the format `json`. The other formats send it as text.
+struct WebhookMessage: Encodable {
+    let cluster: String
+    let sender: NodeID
+    let events: [Notice]
+
+    /// A heading, and one line for each event.
+    var text: String {
+        let lines = events.map { event in
+            let group = event.group.map { " \($0)" } ?? ""
+            return
+                "\n\(event.time) \(event.kind)\(group): \(event.text.printable.shortened(to: 450))"
+        }
+        return "glm-agent: cluster \(cluster)" + lines.joined()
+    }
+}
+
+private struct SlackText: Encodable {
+    let text: String
+    let mrkdwn = false
+}
+
+private struct FeishuText: Encodable {
+    struct Content: Encodable { let text: String }
+    let msgType = "text"
+    let content: Content
+    var timestamp: String?
+    var sign: String?
+
+    enum CodingKeys: String, SparseKey { case msgType, content, timestamp, sign }
+}
+
+private struct DingTalkText: Encodable {
+    struct Text: Encodable { let content: String }
+    let msgtype = "text"
+    let text: Text
+}
+
+extension Webhook {
+    func request(_ message: WebhookMessage, at time: WallTime) -> HTTPClientRequest {
+        var url = url
+        let body: JSONValue
+        switch format {
+        case .json: body = message.json
+        case .slack:
+            // Slack and Feishu read text in angle brackets as a link or a mention.
+            let text = message.text.replacing("&", with: "&amp;").replacing("<", with: "&lt;")
+            body = SlackText(text: text.replacing(">", with: "&gt;")).json
+        case .feishu:
+            var text = FeishuText(content: .init(text: message.text.replacing("<at", with: "< at")))
+            if let secret {
+                let seconds = "\(time.millisecondsSinceEpoch / 1000)"
+                text.timestamp = seconds
+                text.sign = signature(of: "", key: "\(seconds)\n\(secret)")
+            }
+            body = text.json
+        case .dingtalk:
+            if let secret {
+                let milliseconds = time.millisecondsSinceEpoch
+                let sign = signature(of: "\(milliseconds)\n\(secret)", key: secret)
+                url += url.contains("?") ? "&" : "?"
+                url += "timestamp=\(milliseconds)&sign=\(sign.percentEncoded)"
+            }
+            body = DingTalkText(text: .init(content: message.text)).json
+        }
+        var request = HTTPClientRequest.json(.post, url, body, timeout: .seconds(12))
+        // The resolver asks a second name server only after five seconds.
+        request.connectTimeout = .seconds(8)
+        request.responseLimitBytes = 64 << 10
+        request.isExternal = true
+        return request
+    }
+
+    /// Nil if the receiver has accepted the message.
+    func failure(in result: Result<HTTPResponse, HTTPClientError>) -> DeliveryFailure? {
+        switch result {
+        case .success(let response): failure(in: response)
+        case .failure(let error):
+            DeliveryFailure(reason: error.reason, mayRetry: !error.hasSentBody)
+        }
+    }
+
+    /// Feishu and DingTalk report errors in the body of an answer with status 200. These are the names of the members,
+    /// and the codes for too many messages.
+    private var errorForm: (code: String, text: String, tooMany: [Int64?])? {
+        switch format {
+        case .json, .slack: nil
+        case .feishu: ("code", "msg", [11232])
+        case .dingtalk: ("errcode", "errmsg", [130101, 410100])
+        }
+    }
+
+    private func failure(in response: HTTPResponse) -> DeliveryFailure? {
+        var reason = "the receiver answers with HTTP status \(response.status)"
+        var mayRetry = [429, 503].contains(response.status.code)
+        var isAccepted = response.status.isSuccess
+        if let errorForm {
+            let answer = try? JSONValue(parsing: response.body)
+            let code = answer?[errorForm.code]?.integerValue
+            let text = quotable(answer?[errorForm.text]?.stringValue ?? "")
+            reason +=
+                code.map { " and error \($0): \(text)" } ?? ", but not in the format \(format)"
+            mayRetry = mayRetry || errorForm.tooMany.contains(code)
+            isAccepted = isAccepted && code == 0
+        } else if format == .slack, !response.body.isEmpty {
+            reason += ": \(quotable(response.bodyText))"
+        }
+        return isAccepted ? nil : DeliveryFailure(reason: reason, mayRetry: mayRetry)
+    }
+
+    /// The text of a receiver without the parts of the URL that are long enough to be a token.
+    private func quotable(_ text: String) -> String {
+        url.split { "/?&=:@".contains($0) }.filter { $0.count >= 6 }
+            .reduce(text) { $0.replacing($1, with: "…") }.shortened(to: 120).printable
+    }
+}
+
+/// HMAC-SHA256 in Base64.
+private func signature(of text: String, key: String) -> String {
+    var digest = [UInt8](repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
+    HMAC(EVP_sha256(), key, Int32(key.utf8.count), text, text.utf8.count, &digest, nil)
+    var encoded = [UInt8](repeating: 0, count: 2 * digest.count)
+    let count = EVP_EncodeBlock(&encoded, digest, SHA256_DIGEST_LENGTH)
+    return String(decoding: encoded.prefix(Int(count)), as: UTF8.self)
+}
