@@ -7,7 +7,7 @@ import EventLoop
 import HTTP
 import Membership
 import Node
-import Planning
+import ClusterState
 
 final class Notifier {
     /// An election is much shorter than this time.
