@@ -107,7 +107,8 @@ class Lab(unittest.TestCase):
 
     def glm(self, *arguments, check=True):
         return subprocess.run([PROGRAM, *arguments, "--socket", self.directory / f"{min(self.agents)}.sock"],
-                              stdout=subprocess.PIPE, text=True, check=check, timeout=120)
+                              stdout=subprocess.PIPE, stderr=None if check else subprocess.DEVNULL,
+                              text=True, check=check, timeout=120)
 
     def receive(self, port, names=None):
         """Starts a receiver. With names, it uses TLS, and the result is the file of its certificate."""
