@@ -116,7 +116,7 @@ let cluster = join(
         "WireProtocol", in: "Cluster",
         [
             "Base", "CBOR", "Ascend", "Membership", "Consensus", "Diagnosis", "Supervision",
-            "Planning", "ClusterState", "Doctor",
+            "Profiles", "Planning", "ClusterState", "Doctor",
         ], settings: optimized))
 
 // One node as a pure machine.

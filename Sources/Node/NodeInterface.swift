@@ -39,6 +39,8 @@ public enum NodeInput: Sendable {
     case inventoried(InventoryDigest, document: String? = nil)
     /// All notes of the agent for operators. They replace the previous notes.
     case noted([String])
+    /// The metrics of all serving shards on this node. They replace the previous ones.
+    case measured([ShardMetrics])
     /// An operator's request. The `answer` with the same number answers it.
     case operate(RequestID, OperatorRequest)
     /// The result of `readLog` or `examine`.

@@ -190,7 +190,7 @@ public struct NodeMachine: Sendable {
         case .operate(let id, let request): operate(id, request)
         case .found(let reader, let answer): deliver(answer, to: reader)
         case .shard, .logFound, .sglangFound, .routerFound, .routerAnswered, .inherited, .noted,
-            .masterProbed, .groupExamined, .canaryAnswered:
+            .measured, .masterProbed, .groupExamined, .canaryAnswered:
             break
         }
         return .other(forDirectory: nil)

@@ -58,6 +58,19 @@ import WireProtocol
         #expect(step(.sglangFound(shard, .unknown("no answer"))) == ["launches"])
     }
 
+    @Test
+    mutating func `new metrics wait for the periodic report, and no decision depends on them`() {
+        _ = step()
+        let before = log.view.relevantPart(of: worker.currentReport)
+        let metrics = [ShardMetrics(shard: shard, reading: .off)]
+        _ = step(.measured(metrics))
+        #expect(told.isEmpty && log.view.relevantPart(of: worker.currentReport) == before)
+        log.pass(log.configuration.reportInterval)
+        _ = step()
+        #expect(
+            told.contains(.report(worker.currentReport)) && worker.currentReport.metrics == metrics)
+    }
+
     @Test mutating func `a shard is not launched if the version of SGLang is unreadable`() {
         launch()
         _ = step()

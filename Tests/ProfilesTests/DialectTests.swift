@@ -153,15 +153,4 @@ import Testing
         #expect(!lost.isEmpty)
         #expect(lost.subtracting(SGLang.known.releases.flatMap(\.rules).flatMap(\.names)) == [])
     }
-
-    @Test func `a metric is read with its labels, and longer names are ignored`() {
-        let text = """
-            # TYPE sgl_router_worker_health gauge
-            sgl_router_worker_health{model="a b",worker_url="http://a:1"} 0
-            sgl_router_worker_health_total 7
-            sgl_router_worker_health 1.0 1700000000
-            """
-        let samples = SGLang.Metric.routerWorkerHealth.samples(in: text)
-        #expect(samples.map(\.value) == [0, 1] && samples[0].labels["worker_url"] == "http://a:1")
-    }
 }

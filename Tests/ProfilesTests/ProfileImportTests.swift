@@ -77,7 +77,7 @@ private func loop(over array: String, _ commands: String) -> String {
         #expect(
             profile.deviations.filter { $0.place.contains("argument") }.map(\.place) == [
                 "mixed argument --host", "mixed argument --dist-init-addr",
-                "mixed argument --node-rank",
+                "mixed argument --node-rank", "mixed argument --enable-metrics",
             ])
         #expect(imported.remarks == [])
     }

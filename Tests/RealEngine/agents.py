@@ -1,4 +1,4 @@
-"""Three agents on loopback addresses that run profile.yaml. This file starts and asks; it judges nothing."""
+"""Three agents on loopback addresses that run profile.yaml. The scripts beside this file use them."""
 
 import contextlib
 import json
@@ -6,6 +6,7 @@ import pathlib
 import secrets
 import signal
 import subprocess
+import sys
 import time
 import urllib.error
 import urllib.request
@@ -27,6 +28,12 @@ def ask(url, body=None):
         if not isinstance(error.reason, ConnectionRefusedError):
             raise
         return None, ""
+
+
+def expect(what, found, wanted):
+    if found != wanted:
+        sys.exit(f"FAILED  {what}: expected {wanted!r}, found {found!r}")
+    print(f"    {what}: {found}", flush=True)
 
 
 def wait_for(what, condition, seconds=120):

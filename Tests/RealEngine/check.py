@@ -15,7 +15,7 @@ import sys
 import tempfile
 import time
 
-from agents import ADDRESSES, Agents, ask, wait_for
+from agents import ADDRESSES, Agents, ask, expect, wait_for
 
 PREFILL = f"http://{ADDRESSES[0]}:18000"
 BOOTSTRAP = f"http://{ADDRESSES[0]}:18998"
@@ -40,12 +40,6 @@ START_LINES = [
     "Init parallel begin", "Init parallel ends", "Load weight begin", "Load weight end",
     "KV Cache is allocated", "Memory pool end", "Uvicorn running on", "The server is fired up",
 ]
-
-
-def expect(what, found, wanted):
-    if found != wanted:
-        sys.exit(f"FAILED  {what}: expected {wanted!r}, found {found!r}")
-    print(f"    {what}: {found}", flush=True)
 
 
 def expect_lines(agents, shard, lines):
@@ -120,6 +114,35 @@ def check_canary(agents, request):
     expect("test requests while a user is served", answered() - before, 0)
 
 
+def check_metrics(agents, request):
+    """The figures of the status must agree with those of a client. Both ranks of decode see each request."""
+    def traffic():
+        return agents.status()["traffic"]
+
+    wait_for("metrics that omit probes and test requests", lambda: traffic()["bottleneck"]["kind"] == "idle")
+    url = agents.status()["router"]["url"] + "/v1/chat/completions"
+    tokens, window = 16, traffic()["window_seconds"]
+    request = request | {"model": "tiny", "stream": True, "max_tokens": tokens, "ignore_eos": True}
+    start, ends = time.monotonic(), []
+    while time.monotonic() < start + window + 20:
+        code, text = ask(url, request)
+        if code != 200:
+            sys.exit(f"FAILED  the router answers the chat with {code}: {text}")
+        ends.append(time.monotonic())
+    found = traffic()
+    rate = sum(end > ends[-1] - window for end in ends) / window
+    seconds = found["time_to_first_token_seconds"] + (tokens - 1) * found["time_per_token_seconds"]
+    for what, ours, clients in (
+        ("requests per second", found["requests_per_second"], rate),
+        ("tokens per second", found["tokens_per_second"], rate * tokens),
+        ("seconds of a request", seconds, 1 / rate),
+    ):
+        expect(f"{what}, {ours:.3f}, is near the client's {clients:.3f}", 0.6 < ours / clients < 1.4, True)
+    stages = {link["stage"]: link["seconds"] for link in found["chain"]}
+    expect(f"stages without a time in {stages}", [stage for stage in stages if not stages[stage]], [])
+    print(f"    {found['bottleneck']['sentence']}", flush=True)
+
+
 def check_killed_shard(agents):
     def other_processes():
         return [agents.group("prefill-0")["ranks"][0]["pid"], agents.status()["router"]["pid"]]
@@ -166,6 +189,7 @@ def main(program, engine, model):
         if engine == "sglang":
             expect("the answer that Transformers gives", answer, known["answer"])
             check_canary(agents, known["request"])
+            check_metrics(agents, known["request"])
         check_start(agents)
         check_requests_without_router()
         check_killed_shard(agents)

@@ -6,6 +6,7 @@ import ClusterState
 import Consensus
 import Diagnosis
 import Doctor
+import Profiles
 import Supervision
 import WireProtocol
 
@@ -34,7 +35,21 @@ extension Sample {
             shards: shards)
     }
 
+    private static var reportWithMetrics: NodeReport {
+        var metrics = EngineMetrics()
+        (metrics.firstRank, metrics.caches) = (16, 16)
+        for (index, metric) in EngineMetrics.all.enumerated() {
+            metrics[metric] = Double(index) / 4
+        }
+        var report = nodeReport([])
+        report.metrics = [.summary(metrics), .off, .failed("timed out")].map {
+            ShardMetrics(shard: shard(.ready).shard, reading: $0)
+        }
+        return report
+    }
+
     static let report: [Sample] = [
+        Sample("report with metrics", .report(reportWithMetrics)),
         Sample(
             "report of an idle node",
             .report(

@@ -94,6 +94,7 @@ public final class Agent: ControlSource {
     let probes: EngineProbe
     let routers: RouterClient
     let canary: CanaryClient
+    private let metrics: MetricsWatch
     let logFiles: FileQueue
     let tuning: Host.HostTuning
     /// The queue for reading and writing host settings.
@@ -163,6 +164,7 @@ public final class Agent: ControlSource {
             let http = try HTTPClient(loop)
             routers = RouterClient(http)
             canary = CanaryClient(loop, http)
+            metrics = MetricsWatch(loop, http)
             probes = EngineProbe(
                 http, timeLimit: configuration.supervision.probeLimit)
         } catch {
@@ -230,6 +232,9 @@ public final class Agent: ControlSource {
         connect(to: machine.contacts, accepting: machine.departed)
         give(.tick)
         watchInventory()
+        metrics.start(
+            engines: { [weak self] in self?.machine.servingEngines ?? [:] },
+            onChange: { [weak self] in self?.give(.measured($0)) })
         noteAbandonedShards()
     }
 
@@ -261,6 +266,7 @@ public final class Agent: ControlSource {
         for server in control { server.close() }
         control = []
         logs?.close()
+        metrics.close()
         shards?.close()
         // Wait until the leave message is sent. It needs no reply.
         timer = loop.after(.milliseconds(100)) { [self] in

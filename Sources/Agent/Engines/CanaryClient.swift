@@ -77,12 +77,14 @@ public final class CanaryClient {
 private struct TestRequest: Encodable {
     let inputIds = [10, 11, 12, 13]
     let samplingParams: JSONValue = ["max_new_tokens": 1, "temperature": 0]
+    /// The request must not count as one of a user.
+    let logMetrics = false
     let bootstrapHost: String?
     let bootstrapPort: UInt16?
     let bootstrapRoom: Int64?
 
     enum CodingKeys: SparseKey {
-        case inputIds, samplingParams, bootstrapHost, bootstrapPort, bootstrapRoom
+        case inputIds, samplingParams, logMetrics, bootstrapHost, bootstrapPort, bootstrapRoom
     }
 
     init(bootstrap: Endpoint?) {

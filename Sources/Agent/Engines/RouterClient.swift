@@ -67,8 +67,8 @@ public final class RouterClient {
         }
         guard call == .list else { return .done }
         var admits: [String: Bool] = [:]
-        for sample in SGLang.Metric.routerWorkerHealth.samples(in: response.bodyText) {
-            if let url = sample.labels["worker_url"] { admits[url] = sample.value != 0 }
+        for sample in MetricsPage(response.body)[.routerWorkerHealth] {
+            if let url = sample["worker_url"] { admits[url] = sample.value != 0 }
         }
         // Without a registered worker, the metrics have no series of health.
         if !admits.isEmpty || response.bodyText.hasPrefix("# ") { return .fixed(admits: admits) }

@@ -25,13 +25,13 @@ extension EndTime: CBORWrapper {
 
 extension NodeReport: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(node, applied, Bits(deploymentDigest), shards, notes)
+        output.record(node, applied, Bits(deploymentDigest), shards, notes, metrics)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             node: fields.next(), applied: fields.next(), deploymentDigest: fields.bits(),
-            shards: fields.next(), notes: fields.next())
+            shards: fields.next(), notes: fields.next(), metrics: fields.next())
     }
 }
 

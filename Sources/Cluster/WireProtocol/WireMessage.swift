@@ -8,6 +8,7 @@ public import Consensus
 public import Diagnosis
 public import Doctor
 public import Membership
+public import Profiles
 public import Supervision
 
 /// A message from one agent to another.
@@ -57,16 +58,19 @@ public struct NodeReport: Hashable, Sendable {
     public var shards: [ShardReport]
     /// Notes for operators about problems that do not prevent a launch.
     public var notes: [NodeNote]
+    /// The metrics of the shards that serve, sorted by shard. They are only for people.
+    public var metrics: [ShardMetrics]
 
     public init(
         node: NodeID, applied: LogIndex, deploymentDigest: UInt64, shards: [ShardReport],
-        notes: [NodeNote] = []
+        notes: [NodeNote] = [], metrics: [ShardMetrics] = []
     ) {
         self.node = node
         self.applied = applied
         self.deploymentDigest = deploymentDigest
         self.shards = shards
         self.notes = notes
+        self.metrics = metrics
     }
 }
 

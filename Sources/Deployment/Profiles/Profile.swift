@@ -70,6 +70,19 @@ public struct Publication: Hashable, Sendable {
     public let configuration: String
     /// The date of the page, as exactly as it is known: `2026-12-19` or `2026`.
     public var date: String?
+    /// The published time to first token: `13.1s`. Most entries have none.
+    public var ttft: String?
+
+    public var tpotSeconds: Double? { Self.seconds(tpot) }
+    public var ttftSeconds: Double? { ttft.flatMap(Self.seconds) }
+
+    /// The value of a positive time such as `56.4ms` or `13.1s`. Nil for other texts.
+    static func seconds(_ text: String) -> Double? {
+        let digits = text.prefix { $0.isNumber || $0 == "." }
+        let exponents: [Substring: String] = ["ms": "e-3", "s": ""]
+        let number = exponents[text[digits.endIndex...]].flatMap { Double("\(digits)\($0)") }
+        return number.flatMap { $0.isNormal ? $0 : nil }
+    }
 }
 
 public struct RoleProfile: Hashable, Sendable {

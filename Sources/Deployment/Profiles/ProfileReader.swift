@@ -57,14 +57,17 @@ extension YAMLReader {
 
     private func readPublication() -> Publication? {
         let names = ["heading", "category", "deploy_mode", "dataset", "tpot", "configuration"]
-        let fields = fields(names + ["date"])
+        let fields = fields(names + ["date", "ttft"])
         let texts = names.compactMap { fields?.required($0)?.string() }
         guard texts.count == names.count else { return nil }
-        let hasFraction = texts[4].wholeMatch(of: /\d+\.\d+ms/) != nil
-        guard hasFraction || fields?["tpot"]?.duration() != nil else { return nil }
+        for field in [fields?["tpot"], fields?["ttft"]] {
+            guard let text = field?.string(), Publication.seconds(text) == nil else { continue }
+            field?.reportExpected("a duration such as 50ms or 13.1s")
+        }
         return Publication(
             heading: texts[0], category: texts[1], deployMode: texts[2], dataset: texts[3],
-            tpot: texts[4], configuration: texts[5], date: fields?["date"]?.string())
+            tpot: texts[4], configuration: texts[5], date: fields?["date"]?.string(),
+            ttft: fields?["ttft"]?.string())
     }
 
     /// The values of a map whose fields are all required texts.

@@ -39,7 +39,7 @@ extension Publication: Writable {
     var node: YAMLNode {
         .fields([
             "heading": heading, "category": category, "deploy_mode": deployMode, "dataset": dataset,
-            "tpot": tpot, "configuration": configuration, "date": date,
+            "tpot": tpot, "ttft": ttft, "configuration": configuration, "date": date,
         ])
     }
 }

@@ -293,6 +293,6 @@ struct Controller: NodePart, Sendable {
             guard case .ended(let cause) = record.phase, cause.leavesEngineSound else { return nil }
             return record.launched?.ranks.first?.node
         }
-        return masters.uniqued.compactMap { reports[$0] }
+        return masters.uniqued.compactMap { reports[$0].map(view.relevantPart) }
     }
 }

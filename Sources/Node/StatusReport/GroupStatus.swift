@@ -117,7 +117,7 @@ extension StatusReport {
     }
 
     /// Why this node cannot know what runs on another node now. Nil if it can.
-    private func whyUnknown(_ node: NodeID) -> String? {
+    func whyUnknown(_ node: NodeID) -> String? {
         if absentSince(node) != nil { return "the agent of \(node) is out of reach" }
         let isHeard = node == local || view.reports[node] != nil
         return isHeard ? nil : "no report from the agent of \(node) yet"

@@ -37,7 +37,7 @@ struct StatusReport: NodePart {
             ready: reasons.isEmpty, serving: serving(engines, router), reasons: reasons,
             notes: [unagreedFile, pendingDeployment, rolloutNote].compactMap { $0 }
                 + unaskedNotes + probationNotes + nodeNotes + gateNotes + clockNotes,
-            rollout: rolloutStatus)
+            rollout: rolloutStatus, traffic: traffic)
     }
 
     /// Before a deployment is agreed, only the file of this node is known.

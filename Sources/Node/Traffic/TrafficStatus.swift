@@ -75,7 +75,8 @@ public struct TrafficStatus: Codable, Hashable, Sendable {
         public var sentence: String
     }
 
-    /// The figures that were published for the deployment. A figure is nil if it was not published.
+    /// The figures that were published for the deployment. A figure is nil if it was not published, or if no group
+    /// has metrics.
     public struct Targets: Codable, Hashable, Sendable {
         public var timeToFirstTokenSeconds: Double?
         public var timePerTokenSeconds: Double?

@@ -63,7 +63,8 @@ extension Worker {
         NodeReport(
             node: local, applied: view.agreed.index,
             deploymentDigest: configuration.deploymentDigest,
-            shards: shards.keys.sorted().compactMap { report(of: $0) }, notes: notes)
+            shards: shards.keys.sorted().compactMap { report(of: $0) }, notes: notes,
+            metrics: metrics)
     }
 
     /// When to send the next message to the leader even if nothing changes.

@@ -38,6 +38,8 @@ struct Worker: NodePart, Sendable {
     var unwatchedSince: [ShardID: Instant] = [:]
     /// The agent's notes about this node for operators.
     var agentNotes: [String] = []
+    /// The metrics of the shards. A change causes no message, because the next periodic report contains it.
+    var metrics: [ShardMetrics] = []
     /// The digest and the document of this node's inventory.
     var inventoryDigest: InventoryDigest?
     var inventory: SentInventory?
@@ -85,6 +87,7 @@ struct Worker: NodePart, Sendable {
         case .routerFound(let shard, let finding): routerFound(shard, finding)
         case .routerAnswered(let shard, let answer): routerAnswered(shard, answer)
         case .inventoried(let digest, let document): inventoried(digest, document)
+        case .measured(let measured): metrics = measured
         case .noted(let notes): agentNotes = Array(notes.prefix(Self.notesLimit))
         case .inherited(let shard, let cluster, let isBuiltInRouter):
             launchers[shard] = cluster

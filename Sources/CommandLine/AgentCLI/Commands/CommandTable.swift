@@ -4,7 +4,7 @@ extension ArgumentParser {
     /// The command line of glm-agent.
     static let glmAgent = ArgumentParser(
         commands: [
-            .run, .check, .status, .members, .membersAdd, .membersRemove, .membersPromote,
+            .run, .check, .status, .top, .members, .membersAdd, .membersRemove, .membersPromote,
             .membersDemote, .membersLead, .recover, .plan, .why, .explain, .profiles, .profilesList,
             .profilesShow, .profilesValidate, .profilesImport, .render, .rehearse, .bench, .logs,
             .events, .restart, .stop, .start, .apply, .wait, .drill, .drain, .cordon, .uncordon,
@@ -92,11 +92,16 @@ extension CommandSpec {
             the logs of all ranks. A group that has not failed shows what it waits for. The file of --bundle
             has the evidence, the status, the events, the profile, and the end of the log of each rank.
             """,
-        options: [.socket, .json, .evidence, .bundle, .bundleFile],
+        options: [.socket, .json, .slow, .evidence, .bundle, .bundleFile],
         positionals: [
-            PositionalSpec("GROUP", completion: .group, "the group, as status names it; or router")
-        ],
-        examples: ["glm-agent why prefill-0": "after prefill-0 has restarted"])
+            PositionalSpec(
+                "GROUP", optional: true, completion: .group,
+                "the group, as status names it; or router")
+        ], ownExitCodes: [.notReady],
+        examples: [
+            "glm-agent why prefill-0": "after prefill-0 has restarted",
+            "glm-agent why --slow": "when answers take too long",
+        ])
 
     static let events = CommandSpec(
         name: "events", run: showEvents, summary: "show what happened, oldest first",

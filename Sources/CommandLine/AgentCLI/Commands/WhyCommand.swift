@@ -18,8 +18,16 @@ extension OptionSpec {
 
 func showWhy(_ invocation: Invocation) throws -> ExitCode {
     let arguments = invocation.arguments
+    guard arguments.has(.slow) == invocation.subject.isEmpty else {
+        throw invocation.misuse("why needs either a GROUP or --slow")
+    }
+    let wantsBundle = arguments.has(.bundle) || arguments[.bundleFile] != nil
+    if arguments.has(.slow) {
+        guard !wantsBundle else { throw invocation.misuse("--bundle needs a GROUP") }
+        return try showWhySlow(invocation)
+    }
     let answer = try invocation.control.why(invocation.subject)
-    guard arguments.has(.bundle) || arguments[.bundleFile] != nil else {
+    guard wantsBundle else {
         return invocation.show(answer) {
             WhyView(answer: answer, screen: $0, showsEvidence: arguments.has(.evidence)).text
         }

@@ -72,35 +72,25 @@ extension SGLang {
         public var paths: [String] { SGLang.known.endpoints[self] ?? [] }
     }
 
-    /// A Prometheus metric of an engine or a router.
+    /// A Prometheus metric of an engine or a router. sglang.yaml has its names and its meaning.
     public enum Metric: String, CaseIterable, Sendable {
         case routerWorkerHealth = "router_worker_health"
+        case running, queued, requests, retractions
+        case awaitingRoom = "awaiting_room"
+        case awaitingCache = "awaiting_cache"
+        case cacheUsage = "cache_usage"
+        case firstTokens = "first_tokens"
+        case firstTokenSeconds = "first_token_seconds"
+        case tokenGaps = "token_gaps"
+        case tokenGapSeconds = "token_gap_seconds"
+        case decodedTokens = "decoded_tokens"
+        case queueSeconds = "queue_seconds"
+        case prefillSeconds = "prefill_seconds"
+        case transferSeconds = "transfer_seconds"
+        case roomMilliseconds = "room_milliseconds"
 
-        /// Its series in the answer of the metrics endpoint.
-        public func samples(in text: String) -> [Sample] {
-            let lines = text.split(separator: "\n")
-            let names = SGLang.known.metrics[self] ?? []
-            let byName = names.map { name in lines.compactMap { Sample($0, named: name) } }
-            return byName.first { !$0.isEmpty } ?? []
-        }
-    }
-
-    /// One series of a metric.
-    public struct Sample: Hashable, Sendable {
-        public private(set) var labels: [String: String] = [:]
-        public let value: Double
-
-        /// Reads `name{label="text"} 1`. Nil for a line of another metric.
-        fileprivate init?(_ line: Substring, named name: String) {
-            guard line.hasPrefix(name),
-                let parts = line.dropFirst(name.count).prefixMatch(of: /(\{.*\})? +(\S+)/),
-                let value = Double(parts.2)
-            else { return nil }
-            self.value = value
-            for label in (parts.1 ?? "").matches(of: /(\w+)="([^"]*)"/) {
-                labels[String(label.1)] = String(label.2)
-            }
-        }
+        /// The names to look for, in this order. A name can select one label: `name{label="text"}`.
+        public var names: [String] { SGLang.known.metrics[self] ?? [] }
     }
 }
 

@@ -14,9 +14,28 @@ endpoints:
   router_workers: /workers
 
 # The names of each metric in all versions. The first name that occurs counts.
-# Source: sgl-router/monitoring/README.md.
+# Sources: sgl-router/monitoring/README.md, and the folder srt/observability of SGLang 1.0.1.
 metrics:
   router_worker_health: sgl_router_worker_health
+  # Gauges of the schedulers. In decode, a request first awaits room, and then the cache that prefill sends.
+  running: sglang:num_running_reqs
+  queued: sglang:num_queue_reqs
+  awaiting_room: sglang:num_decode_prealloc_queue_reqs
+  awaiting_cache: sglang:num_decode_transfer_queue_reqs
+  cache_usage: sglang:token_usage
+  # Counters of the schedulers. They include health checks. A retraction takes a running request out of a full cache.
+  decoded_tokens: sglang:realtime_tokens_total{mode="decode"}
+  queue_seconds: sglang:queue_time_seconds_sum
+  prefill_seconds: sglang:per_stage_req_latency_seconds_sum{stage="prefill_forward"}
+  transfer_seconds: sglang:per_stage_req_latency_seconds_sum{stage="prefill_transfer_kv_cache"}
+  room_milliseconds: sglang:kv_transfer_alloc_ms_sum
+  retractions: sglang:num_retracted_requests_total
+  # Counters of the HTTP server of rank 0. They omit health checks, and requests with `log_metrics: false`.
+  requests: sglang:num_requests_total
+  first_tokens: sglang:time_to_first_token_seconds_count
+  first_token_seconds: sglang:time_to_first_token_seconds_sum
+  token_gaps: sglang:inter_token_latency_seconds_count
+  token_gap_seconds: sglang:inter_token_latency_seconds_sum
 
 # The oldest version comes first. Sources: the parsers of 0.5.12.post1, 0.5.14 and 0.5.19 to 0.5.23. Values are converted
 # as in SGLang's own aliases (0.5.19 server_args.py and arg_groups/parallel_hook.py).

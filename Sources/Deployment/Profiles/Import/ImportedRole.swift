@@ -100,6 +100,13 @@ struct ImportedRole {
             add([Self.bootstrap], "{bootstrap_port}", because: "Each group has a port of its own.")
         }
         add(["--host"], "{address}", because: "Without it only the node itself reaches the engine.")
+        if arguments.named(["--enable-metrics"]) == nil {
+            arguments.append(Argument("--enable-metrics", []))
+            deviate(
+                "argument --enable-metrics", from: nil, to: "given once",
+                because:
+                    "The agent reads the metrics for `glm-agent top` and `glm-agent why --slow`.")
+        }
         return arguments
     }
 

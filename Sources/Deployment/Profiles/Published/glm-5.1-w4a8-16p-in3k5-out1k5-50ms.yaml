@@ -93,6 +93,10 @@ deviations:
     ours: "{rank}"
     why: >-
       Without it, both nodes have rank 0. A later revision of the published page adds it.
+  mixed argument --enable-metrics:
+    published: absent
+    ours: given once
+    why: The agent reads the metrics for `glm-agent top` and `glm-agent why --slow`.
   benchmark argument --host:
     published: 127.0.0.1
     ours: "{service_host}"

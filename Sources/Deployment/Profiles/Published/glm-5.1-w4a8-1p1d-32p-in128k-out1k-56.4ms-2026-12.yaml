@@ -6,6 +6,7 @@ published:
   deploy_mode: PD Disaggregation
   dataset: 128K+1K
   tpot: 56.4ms
+  ttft: 13.1s
   configuration: Optimal Configuration
   date: 2026-12-19
 roles:

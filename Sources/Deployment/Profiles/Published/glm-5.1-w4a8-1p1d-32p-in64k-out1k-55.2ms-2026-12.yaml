@@ -6,6 +6,7 @@ published:
   deploy_mode: PD Disaggregation
   dataset: 64K+1K
   tpot: 55.2ms
+  ttft: 7.58s
   configuration: Optimal Configuration
   date: 2026-12-19
 roles:

@@ -133,6 +133,14 @@ deviations:
       transfer and the MemFabric session (0.5.12 utils/network.py:308-348). On a node with several
       interfaces, this may be the wrong network. On a node without a default route, there is no such
       address.
+  prefill argument --enable-metrics:
+    published: absent
+    ours: given once
+    why: The agent reads the metrics for `glm-agent top` and `glm-agent why --slow`.
+  decode argument --enable-metrics:
+    published: absent
+    ours: given once
+    why: The agent reads the metrics for `glm-agent top` and `glm-agent why --slow`.
   router argument --prefill:
     published: http://<your prefill ip>:8000 8998
     ours: "{prefill_url} {bootstrap_port}"

@@ -27,6 +27,8 @@ environment:
   SGLANG_HOST_IP: "{address}"
   SGLANG_SET_CPU_AFFINITY: 1
   STREAMS_PER_DEVICE: 32
+arguments:
+  --enable-metrics: true
 benchmark:
   command: [python, -m, sglang.bench_serving]
   arguments:

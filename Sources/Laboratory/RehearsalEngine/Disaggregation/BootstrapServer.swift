@@ -26,17 +26,22 @@ struct RankRegistration: Codable {
 final class BootstrapServer {
     private let shape: WorldShape
     private var registered: [Int: Int] = [:]
-    private var offers: [Int64: (handOver: HandOver, onFetched: () -> Void)] = [:]
+    private var offers: [Int64: () -> Void] = [:]
     private var waiting: [Int64: HTTPResponder] = [:]
 
     init(_ shape: WorldShape) {
         self.shape = shape
     }
 
-    /// Stores a prompt until decode asks for its room.
-    func offer(_ handOver: HandOver, room: Int64, onFetched: @escaping () -> Void) {
-        offers[room] = (handOver, onFetched)
-        deliver(room)
+    /// Calls `onAsked` as soon as decode asks for this room.
+    func offer(room: Int64, onAsked: @escaping () -> Void) {
+        offers[room] = onAsked
+        match(room)
+    }
+
+    /// Answers the decode engine that has asked for this room.
+    func send(_ handOver: HandOver, room: Int64) {
+        waiting.removeValue(forKey: room)?.respond(.json(handOver.json))
     }
 
     /// Removes a prompt that no decode engine fetched.
@@ -86,12 +91,10 @@ final class BootstrapServer {
         }
         waiting[room] = responder
         responder.onClosed { [weak self] in self?.waiting[room] = nil }
-        deliver(room)
+        match(room)
     }
 
-    private func deliver(_ room: Int64) {
-        guard waiting[room] != nil, let offer = offers.removeValue(forKey: room) else { return }
-        waiting.removeValue(forKey: room)?.respond(.json(offer.handOver.json))
-        offer.onFetched()
+    private func match(_ room: Int64) {
+        if waiting[room] != nil { offers.removeValue(forKey: room)?() }
     }
 }

@@ -376,10 +376,10 @@ public final class EngineInstance {
         guard loadedRanks.count == arguments.nodeCount, let fabric, listen(orEnd: .code(1)) else {
             return
         }
-        let inference = Inference(loop, fabric, tokenInterval: settings.tokenInterval)
+        let inference = Inference(loop, fabric, settings)
         let service = GenerationService(
             loop: loop, arguments: arguments, settings: settings, client: client,
-            inference: inference, bootstrap: bootstrap
+            inference: inference, bootstrap: bootstrap, load: LoadModel(loop, arguments, settings)
         ) { [weak self] in self?.registration?.stores ?? [] }
         surface = EngineSurface(service)
         log("Uvicorn running on http://\(arguments.host):\(arguments.port)")

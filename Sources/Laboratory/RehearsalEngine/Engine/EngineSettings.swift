@@ -34,6 +34,12 @@ struct EngineSettings: Sendable {
     let storeAttempts: Int
     /// The time between two tokens. Zero means as fast as possible.
     let tokenInterval: Duration
+    /// What each other running request adds to the time between two tokens.
+    let batchTime: Duration
+    /// The time to compute one token of a prompt, and to send its cache.
+    let prefillTime, transferTime: Duration
+    /// The number of tokens that fit into the whole memory. The cache gets the share `--mem-fraction-static` of it.
+    let memoryTokens: Double
     let faults: [TargetedFault]
     /// Whether rank 0 orders the end of the other ranks after SIGTERM. Older versions of SGLang do not.
     let endsInOrder: Bool
@@ -64,6 +70,10 @@ struct EngineSettings: Sendable {
         peerLossTime = try seconds("GLM_REHEARSAL_PEER_LOSS_SECONDS", 0.2)
         storeAttempts = Int(try seconds("GLM_REHEARSAL_STORE_ATTEMPTS", 120).components.seconds)
         tokenInterval = try seconds("GLM_REHEARSAL_TOKEN_SECONDS", 0)
+        batchTime = try seconds("GLM_REHEARSAL_BATCH_SECONDS", 0)
+        prefillTime = try seconds("GLM_REHEARSAL_PREFILL_SECONDS", 0)
+        transferTime = try seconds("GLM_REHEARSAL_TRANSFER_SECONDS", 0)
+        memoryTokens = try seconds("GLM_REHEARSAL_MEMORY_TOKENS", 1e9).inSeconds
         let entries = environment["GLM_REHEARSAL_FAULT", default: ""].split(separator: ",")
         faults = try entries.map(TargetedFault.init)
         let version = environment["GLM_REHEARSAL_SGLANG"].flatMap { Version($0) }

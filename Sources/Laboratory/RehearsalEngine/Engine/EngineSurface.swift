@@ -123,7 +123,7 @@ final class EngineSurface {
         case "/metrics" where arguments.flags.has("--enable-metrics"):
             HTTPResponse(
                 .ok, headers: ["Content-Type": "text/plain; version=0.0.4"],
-                body: Array(metrics.utf8))
+                body: Array(service.load.page(decodedTokens: service.inference.decodeSteps).utf8))
         default: nil
         }
     }
@@ -165,20 +165,6 @@ final class EngineSurface {
             "internal_states": [["running": JSONValue(service.inference.runningCount)]],
             "version": "rehearsal",
         ]
-    }
-
-    private var metrics: String {
-        let label = "{model_name=\"\(arguments.servedModelName)\"}"
-        let inference = service.inference
-        return """
-            # HELP sglang:num_running_reqs The number of running requests.
-            # TYPE sglang:num_running_reqs gauge
-            sglang:num_running_reqs\(label) \(inference.runningCount)
-            # HELP sglang:generation_tokens_total Number of generation tokens processed.
-            # TYPE sglang:generation_tokens_total counter
-            sglang:generation_tokens_total\(label) \(inference.tokenCount)
-
-            """
     }
 }
 

@@ -7,11 +7,13 @@ import HTTP
 final class GenerationReply {
     let request: GenerationRequest
     let requestID: String
+    let promptTokens: Int
+    /// Gets the sequence after each of its tokens.
+    var onToken: (ToySequence) -> Void = { _ in }
     /// These run when the response ends.
     var onEnd: [() -> Void] = []
     private(set) var isOver = false
 
-    private let promptTokens: Int
     /// The members that all documents in OpenAI's format have.
     private let envelope: JSONValue
     private let responder: HTTPResponder
@@ -35,7 +37,9 @@ final class GenerationReply {
 
     /// Takes the sequence after each of its tokens.
     func add(_ sequence: ToySequence) {
-        if request.isStreamed, !isOver { sendNewest(of: sequence.tokens) }
+        guard !isOver else { return }
+        onToken(sequence)
+        if request.isStreamed { sendNewest(of: sequence.tokens) }
         if sequence.isComplete { finish(sequence.tokens) }
     }
 

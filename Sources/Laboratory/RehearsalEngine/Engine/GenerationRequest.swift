@@ -38,6 +38,8 @@ struct GenerationRequest: Hashable, Sendable {
     let tokenLimit: Int
     let isStreamed: Bool
     let wantsUsage: Bool
+    /// Whether the request counts in the metrics of the HTTP server.
+    let logsMetrics: Bool
     let requestID: String?
     let bootstrap: BootstrapAddress?
 
@@ -57,6 +59,7 @@ struct GenerationRequest: Hashable, Sendable {
         tokenLimit = Int(limit)
         isStreamed = body["stream"]?.boolValue ?? false
         wantsUsage = body["stream_options"]?["include_usage"]?.boolValue ?? false
+        logsMetrics = body["log_metrics"]?.boolValue ?? true
         requestID = body["rid"]?.stringValue
         bootstrap = try Self.bootstrap(body)
     }

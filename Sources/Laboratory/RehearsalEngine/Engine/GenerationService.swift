@@ -12,6 +12,7 @@ struct GenerationService {
     let client: HTTPClient
     let inference: Inference
     let bootstrap: BootstrapServer
+    let load: LoadModel
     /// The transfer stores in which this engine has been registered. Empty if it needs none.
     let stores: () -> [String]
 
@@ -37,16 +38,16 @@ struct GenerationService {
 
     func serve(_ reply: GenerationReply) {
         let request = reply.request
+        load.measure(reply)
         switch (arguments.role, request.bootstrap) {
         case (.prefill, let address?):
             run(reply, ToySequence(prompt: request.prompt, tokenLimit: 1)) {
                 offer($0, reply, room: address.room)
             }
-        case (.decode, let address?): decode(reply, address)
+        case (.decode, let address?): load.reserveRoom(for: reply) { decode(reply, address) }
         default:
-            run(
-                reply, ToySequence(prompt: request.prompt, tokenLimit: request.tokenLimit),
-                reply.add)
+            let sequence = ToySequence(prompt: request.prompt, tokenLimit: request.tokenLimit)
+            load.reserveRoom(for: reply) { load.compute(reply) { run(reply, sequence, reply.add) } }
         }
     }
 
@@ -65,8 +66,16 @@ struct GenerationService {
             reply.fail("Prefill bootstrap failed: no decode came for room \(room)")
         }
         reply.onEnd += [limit.cancel, { bootstrap.withdraw(room: room) }]
-        bootstrap.offer(HandOver(cache: sequence.cache, stores: stores()), room: room) {
-            reply.add(sequence)
+        let handOver = HandOver(cache: sequence.cache, stores: stores())
+        // As in SGLang, a prompt enters the queue of prefill only after decode has reserved room for it.
+        bootstrap.offer(room: room) {
+            limit.cancel()
+            load.compute(reply) {
+                load.transfer(reply) {
+                    bootstrap.send(handOver, room: room)
+                    reply.add(sequence)
+                }
+            }
         }
     }
 

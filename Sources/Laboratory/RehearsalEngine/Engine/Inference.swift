@@ -15,18 +15,16 @@ final class Inference {
 
     private let loop: Loop
     private let fabric: ForwardFabric
-    private let tokenInterval: Duration
+    private let settings: EngineSettings
     private var runs: [Int: Run] = [:]
     private var lastRun = 0
-    /// The number of tokens generated since the start.
-    private(set) var tokenCount = 0
     /// The number of tokens after the first one of their sequence.
     private(set) var decodeSteps = 0
 
-    init(_ loop: Loop, _ fabric: ForwardFabric, tokenInterval: Duration) {
+    init(_ loop: Loop, _ fabric: ForwardFabric, _ settings: EngineSettings) {
         self.loop = loop
         self.fabric = fabric
-        self.tokenInterval = tokenInterval
+        self.settings = settings
     }
 
     var runningCount: Int { runs.count }
@@ -63,6 +61,7 @@ final class Inference {
         fabric.scatter(.layer, work) { [weak self] outputs in
             guard let self, var run = runs[number] else { return }
             let isToken = run.sequence.finishLayer(outputs)
+            let tokenInterval = settings.tokenInterval + settings.batchTime * (runs.count - 1)
             if isToken, tokenInterval > .zero {
                 run.nextToken = loop.after(tokenInterval) { [weak self] in self?.advance(number) }
             } else {
@@ -70,7 +69,6 @@ final class Inference {
             }
             runs[number] = run.sequence.isComplete ? nil : run
             guard isToken else { return }
-            tokenCount += 1
             if run.sequence.tokens.count > 1 { decodeSteps += 1 }
             run.onToken(run.sequence)
         }

@@ -1,0 +1,150 @@
+// Reads the text format of Prometheus. The page of a node with 16 dies has several hundred kB, and most of its lines
+// are histogram buckets that nobody needs here. Therefore the reader compares bytes and copies only the wanted lines.
+
+import Glibc
+import Profiles
+
+/// The known metrics in the answer of a metrics endpoint.
+struct MetricsPage: Sendable {
+    /// One series of a metric.
+    struct Sample: Sendable {
+        /// `{name="text",…}`, or nothing.
+        fileprivate let labels: [UInt8]
+        let value: Double
+    }
+
+    /// A name from sglang.yaml: `name` or `name{label="text"}`.
+    private struct Selector {
+        let metric: SGLang.Metric
+        let name: [UInt8]
+        let label: (name: String, text: String)?
+    }
+
+    private static let selectors = SGLang.Metric.allCases.flatMap { metric in
+        metric.names.map { text in
+            let parts = text.split { "{=\"}".contains($0) }.map { String($0) }
+            return Selector(
+                metric: metric, name: Array(parts[0].utf8),
+                label: parts.count == 3 ? (parts[1], parts[2]) : nil)
+        }
+    }
+
+    /// The series that each selector has found.
+    private var found = [[Sample]](repeating: [], count: selectors.count)
+
+    /// Lines that are malformed or have no finite value are left out.
+    init(_ bytes: [UInt8]) {
+        let selectors = Self.selectors
+        bytes.withUnsafeBufferPointer { page in
+            var rest = page
+            // The lines of one metric follow each other, so most lines need no new search.
+            var (lastName, matches) = (page.after(page.count), [Int]())
+            while !rest.isEmpty {
+                let line = rest.before("\n")
+                rest = rest.after(line.count + 1)
+                let name = line.before("{").before(" ")
+                if !name.equals(lastName) {
+                    lastName = name
+                    matches = selectors.indices.filter {
+                        selectors[$0].name.withUnsafeBufferPointer(name.equals)
+                    }
+                }
+                guard !matches.isEmpty, let sample = Sample(line.after(name.count)) else {
+                    continue
+                }
+                for index in matches {
+                    if let label = selectors[index].label, sample[label.name] != label.text {
+                        continue
+                    }
+                    found[index].append(sample)
+                }
+            }
+        }
+    }
+
+    /// The series of the first name of the metric that occurs.
+    subscript(metric: SGLang.Metric) -> [Sample] {
+        zip(Self.selectors, found).first { $0.metric == metric && !$1.isEmpty }?.1 ?? []
+    }
+}
+
+extension MetricsPage.Sample {
+    /// Reads the part of a line after the name: `{label="text"} 1`.
+    fileprivate init?(_ text: UnsafeBufferPointer<UInt8>) {
+        let end = text.lastIndex(of: UInt8(ascii: "}")).map { $0 + 1 } ?? 0
+        let number = text.after(end + 1).before(" ")
+        guard let value = Double(String(decoding: number, as: UTF8.self)), value.isFinite else {
+            return nil
+        }
+        self.init(labels: Array(text[..<end]), value: value)
+    }
+
+    /// The text of a label. Escape sequences stay as they are.
+    subscript(label: String) -> String? {
+        labels.withUnsafeBufferPointer { labels in
+            var rest = labels.after(1)
+            while !rest.isEmpty {
+                let name = rest.before("=")
+                rest = rest.after(name.count + 2)
+                var end = 0
+                while end < rest.count, rest[end] != UInt8(ascii: "\"") {
+                    end += rest[end] == UInt8(ascii: "\\") ? 2 : 1
+                }
+                if name.elementsEqual(label.utf8) {
+                    return String(decoding: rest.prefix(end), as: UTF8.self)
+                }
+                rest = rest.after(end + 2)
+            }
+            return nil
+        }
+    }
+}
+
+extension EngineMetrics {
+    /// Adds up the series of a page. Each data parallel rank has its own requests, so these ranks are added. Tensor
+    /// and pipeline ranks repeat the same requests, so only the first of them counts.
+    init(_ page: MetricsPage) {
+        self.init()
+        for metric in Self.all {
+            var first: [Int: (tensorRank: Int, value: Double)] = [:]
+            for sample in page[metric] {
+                guard let tensorRank = sample["tp_rank"].flatMap({ Int($0) }) else {
+                    // The series is one of the HTTP server, which sees each request once.
+                    self[metric] += sample.value
+                    continue
+                }
+                // The series with an empty priority is the sum of all priorities.
+                guard sample["pp_rank"] ?? "0" == "0", sample["priority"] ?? "" == "" else {
+                    continue
+                }
+                let rank = sample["dp_rank"].flatMap { Int($0) } ?? 0
+                if tensorRank < first[rank]?.tensorRank ?? .max {
+                    first[rank] = (tensorRank, sample.value)
+                }
+                firstRank = min(firstRank ?? rank, rank)
+            }
+            self[metric] += first.values.map(\.value).sorted().reduce(0, +)
+            if metric == .cacheUsage { caches = first.count }
+        }
+    }
+}
+
+extension UnsafeBufferPointer<UInt8> {
+    /// The bytes before the first such character, or all bytes.
+    fileprivate func before(_ character: Unicode.Scalar) -> Self {
+        guard let start = baseAddress, let found = memchr(start, Int32(character.value), count)
+        else { return self }
+        return Self(start: start, count: UnsafeRawPointer(found) - UnsafeRawPointer(start))
+    }
+
+    fileprivate func after(_ length: Int) -> Self {
+        Self(rebasing: self[Swift.min(length, count)..<count])
+    }
+
+    fileprivate func equals(_ other: Self) -> Bool {
+        guard count == other.count, let own = baseAddress, let others = other.baseAddress else {
+            return false
+        }
+        return memcmp(own, others, count) == 0
+    }
+}

@@ -1,0 +1,78 @@
+// Reads the metrics of the engines on this node. Every rank has its own page, with only the schedulers of its node.
+
+public import Base
+public import EventLoop
+public import HTTP
+public import Profiles
+
+/// Reads the metrics endpoints periodically and keeps a summary for each shard.
+public final class MetricsWatch {
+    private struct Watched {
+        var window = MetricsWindow()
+        var reading: ShardMetrics.Reading?
+    }
+
+    private let loop: Loop
+    private let client: EndpointClient
+    private var watched: [ShardID: Watched] = [:]
+    private var timer: LoopTimer?
+    private var onChange: ([ShardMetrics]) -> Void = { _ in }
+    private var published: [ShardMetrics] = []
+
+    public init(_ loop: Loop, _ client: HTTPClient) {
+        self.loop = loop
+        // A reading ends before the next one begins.
+        self.client = EndpointClient(client, timeLimit: MetricsWindow.interval * 0.9)
+    }
+
+    /// - Parameters:
+    ///   - engines: returns the shards that serve now, with their HTTP addresses.
+    ///   - onChange: gets the results for all shards, sorted by shard.
+    public func start(
+        engines: @escaping () -> [ShardID: Endpoint], onChange: @escaping ([ShardMetrics]) -> Void
+    ) {
+        self.onChange = onChange
+        timer = loop.every(MetricsWindow.interval) { [weak self] in self?.read(engines()) }
+    }
+
+    /// Begins no further reading.
+    public func close() { timer = nil }
+
+    func read(_ engines: [ShardID: Endpoint]) {
+        watched = watched.filter { engines[$0.key] != nil }
+        publish()
+        for (shard, endpoint) in engines {
+            let known = watched[shard] ?? Watched()
+            watched[shard] = known
+            guard known.reading != .off, known.window.isDue(at: loop.now) else { continue }
+            client.get(SGLang.Endpoint.metrics.paths, of: endpoint) { [weak self] in
+                self?.take($0, of: shard)
+            }
+        }
+    }
+
+    private func take(_ result: Result<HTTPResponse, HTTPClientError>, of shard: ShardID) {
+        guard var known = watched[shard] else { return }
+        switch result {
+        case .success(let response) where response.status == .ok:
+            known.window.add(EngineMetrics(MetricsPage(response.body)), at: loop.now)
+            known.reading = known.window.summary.map { .summary($0) }
+        case .success(let response) where response.status == .notFound: known.reading = .off
+        case .success(let response): known.reading = .failed(EngineProbe.text(response))
+        case .failure(let error): known.reading = .failed(error.description)
+        }
+        watched[shard] = known
+        publish()
+    }
+
+    private func publish() {
+        let current = watched.keys.sorted().compactMap { shard in
+            watched[shard]?.reading.map { ShardMetrics(shard: shard, reading: $0) }
+        }
+        guard current != published else { return }
+        published = current
+        onChange(current)
+    }
+}
+
+@available(*, unavailable) extension MetricsWatch: Sendable {}

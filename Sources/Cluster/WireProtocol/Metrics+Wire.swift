@@ -1,0 +1,36 @@
+// The encoding of the engine metrics in a node's report.
+
+import Base
+public import CBOR
+public import Profiles
+
+extension ShardMetrics: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        switch reading {
+        case .summary(let metrics):
+            let millionths = EngineMetrics.all.map {
+                UInt64((min(metrics[$0], 1e9) * 1e6).rounded())
+            }
+            output.record(1, shard, metrics.firstRank, UInt16(clamping: metrics.caches), millionths)
+        case .off: output.record(2, shard)
+        case .failed(let why): output.record(3, shard, why)
+        }
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        switch try fields.choice() {
+        case 1:
+            let shard: ShardID = try fields.next()
+            var metrics = EngineMetrics()
+            metrics.firstRank = try fields.next()
+            metrics.caches = Int(try fields.next() as UInt16)
+            for (metric, millionths) in zip(EngineMetrics.all, try fields.next() as [UInt64]) {
+                metrics[metric] = min(Double(millionths) / 1e6, 1e9)
+            }
+            self.init(shard: shard, reading: .summary(metrics))
+        case 2: try self.init(shard: fields.next(), reading: .off)
+        case 3: try self.init(shard: fields.next(), reading: .failed(fields.next()))
+        default: throw fields.invalid(Self.self)
+        }
+    }
+}

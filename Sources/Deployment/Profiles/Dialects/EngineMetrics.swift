@@ -1,0 +1,119 @@
+// The metrics of an engine as a few numbers: one reading, the summary of the recent readings, or a sum of summaries.
+
+public import Base
+
+/// One number for each metric of an engine.
+public struct EngineMetrics: Hashable, Sendable {
+    static let gauges: [SGLang.Metric] = [
+        .running, .queued, .awaitingRoom, .awaitingCache, .cacheUsage,
+    ]
+    static let counters: [SGLang.Metric] = [
+        .requests, .firstTokens, .firstTokenSeconds, .tokenGaps, .tokenGapSeconds, .decodedTokens,
+        .queueSeconds, .prefillSeconds, .transferSeconds, .roomMilliseconds, .retractions,
+    ]
+    /// Messages have the numbers in this order, so a new metric must come last.
+    public static let all = gauges + counters
+
+    /// The lowest data parallel rank. Nil if no scheduler of the first pipeline stage has reported.
+    public var firstRank: Int?
+    /// The number of data parallel ranks whose cache usage was added.
+    public var caches = 0
+    private var values: [SGLang.Metric: Double] = [:]
+
+    public init() {}
+
+    /// A missing metric is zero, because SGLang creates a series only with its first value.
+    public subscript(metric: SGLang.Metric) -> Double {
+        get { values[metric] ?? 0 }
+        set { values[metric] = newValue > 0 ? newValue : nil }
+    }
+
+    /// The sum of different groups.
+    public init(groups: [EngineMetrics]) {
+        for group in groups {
+            caches += group.caches
+            for metric in Self.all { self[metric] += group[metric] }
+        }
+    }
+
+    /// The sum of the shards of one group, which are in the order of their ranks. A data parallel rank can span several
+    /// nodes. Only the first of these nodes counts.
+    public init(shards: [EngineMetrics]) {
+        var seen: Set<Int?> = []
+        self.init(groups: shards.filter { seen.insert($0.firstRank).inserted })
+    }
+
+    /// Whether a summary shows requests of users. The HTTP server does not count the agent's probes and test requests.
+    /// The schedulers count them, so one request in a queue proves nothing.
+    public var hasUsers: Bool {
+        let present = self[.running] + self[.queued] + self[.awaitingRoom] + self[.awaitingCache]
+        return present > 1 || [.requests, .firstTokens, .tokenGaps].contains { self[$0] > 0 }
+    }
+}
+
+/// The recent readings of one shard.
+public struct MetricsWindow: Sendable {
+    /// The time that a summary covers.
+    public static let length = Duration.seconds(30)
+    /// The time between two readings while users send requests.
+    public static let interval = Duration.seconds(5)
+
+    private var readings: [(time: Instant, metrics: EngineMetrics)] = []
+
+    public init() {}
+
+    /// Adds a reading. If a counter was reset, the window begins again.
+    public mutating func add(_ metrics: EngineMetrics, at now: Instant) {
+        // SGLang adds the counters of its processes in any order, so the last digits can go down.
+        if let last = readings.last?.metrics,
+            EngineMetrics.counters.contains(where: { metrics[$0] < last[$0] - 0.001 })
+        {
+            readings = []
+        }
+        readings.removeAll { now - $0.time > Self.length + Self.interval / 2 }
+        readings.append((now, metrics))
+    }
+
+    /// The mean of each gauge, and the increase per second of each counter. Nil before the second reading.
+    public var summary: EngineMetrics? {
+        guard let first = readings.first, let last = readings.last, first.time < last.time else {
+            return nil
+        }
+        var summary = last.metrics
+        let seconds = (last.time - first.time).inSeconds
+        for counter in EngineMetrics.counters {
+            summary[counter] = (last.metrics[counter] - first.metrics[counter]) / seconds
+        }
+        for gauge in EngineMetrics.gauges {
+            let values = readings.dropFirst().map { $0.metrics[gauge] }
+            summary[gauge] = values.reduce(0, +) / Double(values.count)
+        }
+        return summary
+    }
+
+    /// Whether to read the page in this interval. An engine without users is read in every third one.
+    public func isDue(at now: Instant) -> Bool {
+        guard let last = readings.last, summary?.hasUsers == false else { return true }
+        return now - last.time > Self.interval * 2.5
+    }
+}
+
+/// What a node tells the leader about the metrics of one shard.
+public struct ShardMetrics: Hashable, Sendable {
+    /// The result of the last reading.
+    public enum Reading: Hashable, Sendable {
+        /// See ``MetricsWindow/summary``.
+        case summary(EngineMetrics)
+        /// The engine has no metrics endpoint.
+        case off
+        case failed(String)
+    }
+
+    public let shard: ShardID
+    public let reading: Reading
+
+    public init(shard: ShardID, reading: Reading) {
+        self.shard = shard
+        self.reading = reading
+    }
+}

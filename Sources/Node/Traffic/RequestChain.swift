@@ -1,0 +1,138 @@
+// From the metrics of the groups to the figures of the status. A counter of seconds that grows by 3 each second means
+// that 3 requests are in its stage (Little's law). Divided by the requests per second, it gives the time of one request.
+
+import Base
+import Profiles
+
+/// Why a group has no metrics.
+enum MissingMetrics: Error, Hashable, CustomStringConvertible {
+    case notServing, off, notYet
+    case noReport(NodeID)
+    case unreadable(NodeID, String)
+
+    var description: String {
+        switch self {
+        case .notServing: "it does not serve"
+        case .off: "it runs without --enable-metrics"
+        case .notYet: "its first metrics have not arrived yet"
+        case .noReport(let node): "there is no current report of \(node)"
+        case .unreadable(let node, let why): "\(node) cannot read its metrics: \(why)"
+        }
+    }
+}
+
+/// The summary of one engine group.
+struct GroupMetrics {
+    let name: GroupName
+    let role: Role
+    let result: Result<EngineMetrics, MissingMetrics>
+
+    var metrics: EngineMetrics? { try? result.get() }
+
+    var missing: MissingMetrics? {
+        if case .failure(let reason) = result { reason } else { nil }
+    }
+}
+
+/// The stages of the requests of a deployment.
+struct RequestChain {
+    /// The sum of the groups that compute prompts, and of those that generate. A mixed group is in both.
+    let prefill, decode: EngineMetrics
+    let isMixed: Bool
+    let isIdle: Bool
+
+    init(_ groups: [GroupMetrics]) {
+        let sums = [Role.decode, .prefill].map { other in
+            EngineMetrics(groups: groups.filter { $0.role != other }.compactMap(\.metrics))
+        }
+        isMixed = groups.contains { $0.role == .mixed }
+        isIdle = !groups.contains { $0.metrics?.hasUsers == true }
+        prefill = isIdle ? EngineMetrics() : sums[0]
+        decode = isIdle ? EngineMetrics() : sums[1]
+    }
+
+    var stages: [TrafficStatus.Stage] {
+        isMixed ? [.prefillQueue, .prefill, .decode] : TrafficStatus.Stage.allCases
+    }
+
+    /// Times are divided by the requests of users. The counts of the schedulers would include the agent's probes.
+    func link(_ stage: TrafficStatus.Stage) -> TrafficStatus.Link {
+        func link(_ title: String, _ requests: Double, _ seconds: Double, per rate: Double)
+            -> TrafficStatus.Link
+        {
+            TrafficStatus.Link(
+                stage: stage, title: title, requests: requests.figure, seconds: seconds.per(rate))
+        }
+        let prompts = prefill[isMixed ? .firstTokens : .requests]
+        switch stage {
+        case .prefillQueue:
+            return link(
+                "waiting for prefill", prefill[.queued], prefill[.queueSeconds], per: prompts)
+        // The gauges of the next two stages are set only at the end of a batch, so their means would be wrong.
+        case .prefill:
+            let seconds = prefill[.prefillSeconds]
+            return link("computing", seconds, seconds, per: prompts)
+        case .transfer:
+            let seconds = prefill[.transferSeconds]
+            return link("sending the cache", seconds, seconds, per: prompts)
+        case .decodeQueue:
+            let seconds = decode[.roomMilliseconds] / 1000 + decode[.queueSeconds]
+            return link(
+                "waiting for room in decode", decode.waiting, seconds, per: decode[.firstTokens])
+        case .decode:
+            return link(
+                "generating", decode[.running], decode[.tokenGapSeconds], per: decode[.requests])
+        }
+    }
+}
+
+extension TrafficStatus {
+    init(_ groups: [GroupMetrics], targets: Targets) {
+        let chain = RequestChain(groups)
+        let measured = groups.filter { $0.metrics != nil }
+        self.init(
+            windowSeconds: MetricsWindow.length.inSeconds,
+            total: measured.contains { $0.role != .prefill } ? chain.decode.figures : Figures(),
+            chain: measured.isEmpty ? [] : chain.stages.map(chain.link),
+            groups: groups.map { Group($0, isIdle: chain.isIdle) },
+            bottleneck: Bottleneck(lacking: groups)
+                ?? Verdict(chain: chain, targets: targets).bottleneck,
+            targets: targets)
+    }
+}
+
+extension TrafficStatus.Group {
+    fileprivate init(_ group: GroupMetrics, isIdle: Bool) {
+        self.init(
+            name: group.name.name, role: group.role.rawValue, missing: group.missing?.description)
+        guard var metrics = group.metrics else { return }
+        cacheUsage = metrics.meanCacheUsage
+        if isIdle { metrics = EngineMetrics() }
+        figures = metrics.figures
+        if group.role == .prefill { figures.tokensPerSecond = nil }
+        running = metrics[group.role == .prefill ? .prefillSeconds : .running].figure
+        waiting = metrics.waiting.figure
+    }
+}
+
+extension EngineMetrics {
+    var figures: TrafficStatus.Figures {
+        TrafficStatus.Figures(
+            requestsPerSecond: self[.requests].figure,
+            tokensPerSecond: (self[.firstTokens] + self[.decodedTokens]).figure,
+            timeToFirstTokenSeconds: self[.firstTokenSeconds].per(self[.firstTokens]),
+            timePerTokenSeconds: self[.tokenGapSeconds].per(self[.tokenGaps]))
+    }
+
+    var meanCacheUsage: Double { self[.cacheUsage].per(Double(caches)) ?? 0 }
+
+    fileprivate var waiting: Double { self[.queued] + self[.awaitingRoom] }
+}
+
+extension Double {
+    /// Rounded for the status. The limit keeps a wrong metric from overflowing an integer later.
+    fileprivate var figure: Double { (Swift.min(self, 1e9) * 10_000).rounded() / 10_000 }
+
+    /// The quotient as a figure. Nil if the divisor is zero.
+    func per(_ divisor: Double) -> Double? { divisor > 0 ? (self / divisor).figure : nil }
+}

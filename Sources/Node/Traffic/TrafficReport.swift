@@ -1,0 +1,62 @@
+// Connects the engine metrics with the node. A node adds the summaries of its shards to the report that it sends to the
+// leader anyway. No decision depends on them. They are added up only when somebody asks for a status.
+
+public import Base
+import ClusterState
+import Planning
+import Profiles
+import WireProtocol
+
+extension NodeMachine {
+    /// The shards on this node whose groups have served, with the addresses of their metrics.
+    public var servingEngines: [ShardID: Endpoint] {
+        var engines: [ShardID: Endpoint] = [:]
+        for record in state.groups where record.hasServed {
+            guard let group = record.launched, group.role.isEngine,
+                let rank = group.rank(of: configuration.local)
+            else { continue }
+            let shard = ShardID(group: group.name, generation: record.generation, rank: rank)
+            engines[shard] = Endpoint(host: group.ranks[rank.value].address, port: group.http.port)
+        }
+        return engines
+    }
+}
+
+extension StatusReport {
+    /// Nil while no engine group serves.
+    var traffic: TrafficStatus? {
+        let planned = (state.plan?.groups ?? []).filter(\.role.isEngine)
+        guard planned.contains(where: { state.record(of: $0.name).hasServed }) else { return nil }
+        let groups = planned.map {
+            GroupMetrics(
+                name: $0.name, role: $0.role, result: metrics(of: state.record(of: $0.name)))
+        }
+        // A spare node must parse the profile for this, so it does so only if there is something to compare.
+        var profiles = worker.profiles
+        let deployment = groups.contains { $0.metrics != nil } ? state.deployment : nil
+        let published = deployment.flatMap { try? profiles.of($0) }?.published
+        let targets = TrafficStatus.Targets(
+            timeToFirstTokenSeconds: published?.ttftSeconds,
+            timePerTokenSeconds: published?.tpotSeconds)
+        return TrafficStatus(groups, targets: targets)
+    }
+
+    private func metrics(of record: GroupRecord) -> Result<EngineMetrics, MissingMetrics> {
+        guard record.hasServed, let group = record.launched else { return .failure(.notServing) }
+        var shards: [EngineMetrics] = []
+        for (index, node) in group.ranks.map(\.node).enumerated() {
+            guard whyUnknown(node) == nil else { return .failure(.noReport(node)) }
+            let shard = ShardID(
+                group: record.name, generation: record.generation, rank: NodeRank(index))
+            let reported = node == local ? worker.metrics : view.reports[node]?.metrics
+            switch reported?.first(where: { $0.shard == shard })?.reading {
+            case .summary(let metrics): shards.append(metrics)
+            case .off: return .failure(.off)
+            case .failed(let why): return .failure(.unreadable(node, why))
+            case nil: return .failure(.notYet)
+            }
+        }
+        let sum = EngineMetrics(shards: shards)
+        return sum.caches > 0 ? .success(sum) : .failure(.notYet)
+    }
+}

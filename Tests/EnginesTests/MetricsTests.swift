@@ -1,0 +1,75 @@
+import Base
+import Profiles
+import Testing
+
+@testable import Engines
+
+/// Tests the way from the pages of a shard to its summary.
+@Suite struct MetricsTests {
+    private func read(_ lines: [String]) -> EngineMetrics {
+        EngineMetrics(MetricsPage(Array(lines.joined(separator: "\n").utf8)))
+    }
+
+    private func queued(_ count: Int, dp: Int = 0, tp: Int, pp: Int = 0, priority: String = "")
+        -> String
+    {
+        #"sglang:num_queue_reqs{dp_rank="\#(dp)",pp_rank="\#(pp)",priority="\#(priority)",tp_rank="\#(tp)"} \#(count).0"#
+    }
+
+    @Test func `a metric is read with its labels, and a page may end at any byte`() {
+        let text = #"""
+            # TYPE sgl_router_worker_health gauge
+            sgl_router_worker_health{model="a \"b\"},",worker_url="http://a:1"} 0
+            sgl_router_worker_health_total 7
+
+            sgl_router_worker_health NaN
+            sgl_router_worker_health 1e+00 1700000000
+            """#
+        let pages = (0...text.utf8.count).map { MetricsPage(Array(text.utf8.prefix($0))) }
+        let series = pages.map {
+            $0[.routerWorkerHealth].map { "\($0["worker_url"] ?? "") \($0.value)" }
+        }
+        #expect(series.last == ["http://a:1 0.0", " 1.0"])
+    }
+
+    @Test func `each request counts once, however the ranks are spread over the nodes`() {
+        let groups: KeyValuePairs<String, [[String]]> = [
+            "data ranks": [
+                [queued(1, tp: 0), queued(2, dp: 1, tp: 1)], [queued(4, dp: 2, tp: 2)],
+            ],
+            "tensor ranks": [[queued(6, tp: 1), queued(7, tp: 0)], [queued(7, tp: 2)]],
+            "both": [[queued(3, tp: 0), queued(4, dp: 1, tp: 2), queued(4, dp: 1, tp: 3)]],
+            "pipeline": [[queued(5, tp: 0, pp: 1), queued(7, tp: 0)], [queued(7, tp: 0, pp: 2)]],
+            "priorities": [[queued(2, tp: 0, priority: "1"), queued(7, tp: 0)]],
+        ]
+        for (name, pages) in groups {
+            #expect(EngineMetrics(shards: pages.map(read))[.queued] == 7, "\(name)")
+        }
+    }
+
+    @Test func `a label selects the stage, and the series of the HTTP server are added`() {
+        let metrics = read([
+            #"sglang:per_stage_req_latency_seconds_sum{stage="chunked_prefill",tp_rank="0"} 9"#,
+            #"sglang:per_stage_req_latency_seconds_sum{stage="prefill_forward",tp_rank="0"} 2"#,
+            #"sglang:num_requests_total{is_streaming="true"} 3"#,
+            #"sglang:num_requests_total{is_streaming="false"} 4"#,
+        ])
+        #expect(
+            [metrics[.prefillSeconds], metrics[.transferSeconds], metrics[.requests]] == [2, 0, 7])
+    }
+
+    @Test func `a window forgets old readings and resets, and an idle engine is read less often`() {
+        let steps: [(second: Int, counter: Int, rate: Double?, isDueNext: Bool)] = [
+            (0, 100, nil, true), (5, 110, 2, true), (30, 130, 1, true), (60, 130, 0, false),
+            (65, 5, nil, true), (70, 20, 3, true), (200, 30, nil, true),
+        ]
+        var window = MetricsWindow()
+        for step in steps {
+            let now = Instant.zero + .seconds(step.second)
+            window.add(read(["sglang:num_requests_total \(step.counter)"]), at: now)
+            let due = [1, 3].map { window.isDue(at: now + MetricsWindow.interval * $0) }
+            #expect(
+                window.summary?[.requests] == step.rate && due == [step.isDueNext, true], "\(step)")
+        }
+    }
+}
