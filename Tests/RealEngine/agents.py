@@ -59,7 +59,7 @@ class Agents:
 
     def start(self, address, settings):
         file = self.directory / f"{address}.yaml"
-        file.write_text(json.dumps(settings | {
+        file.write_text(json.dumps({
             "cluster": "real-engine",
             "nodes": ADDRESSES,
             "node": address,
@@ -71,7 +71,7 @@ class Agents:
             "ascend_environment": "inherit",
             "host_tuning": "off",
             "launch_gate": "off",
-        }))
+        } | settings))
         with open(self.directory / f"{address}.log", "w") as log:
             return subprocess.Popen(
                 [self.program, "run", "--with-input", "--config", file],

@@ -22,22 +22,22 @@ from agents import ADDRESSES, Agents, ask, expect, wait_for
 CLIENTS = 12
 # A request needs room for 30 tokens, and it generates for about a second.
 REQUEST = {"model": "tiny", "prompt": " ".join(["word"] * 20), "max_tokens": 10, "stream": True}
-PUBLISHED = dict.fromkeys(["heading", "category", "deploy_mode", "dataset", "configuration"], "test") | {
-    "ttft": "1.5s", "tpot": "400ms"}
-MIXED = {"router": None, "cards": 1, "roles": {"prefill": None, "decode": None, "mixed": {
-    "groups": 1, "nodes": 1, "devices": 1, "ports": {"http": 18000, "dist_init": 15000}}}}
+PUBLISHED = "published: {ttft: 1.5s, tpot: 400ms, heading: a, category: b, deploy_mode: c, dataset: d, configuration: e}\n"
+PAIR = PUBLISHED + pathlib.Path(__file__).with_name("profile.yaml").read_text()
+MIXED = PAIR.partition("roles:")[0].replace("cards: 3", "cards: 1") + (
+    "roles: {mixed: {groups: 1, nodes: 1, devices: 1, ports: {http: 18000, dist_init: 15000}}}")
 
 
 def share(fraction):
-    return {"arguments": {"--mem-fraction-static": fraction}}
+    return PAIR.replace("\narguments:", f"\narguments:\n  --mem-fraction-static: {fraction}")
 
 
-# The name, the variables of the model, other changes of the profile, and the expected kind and stage.
+# The name, the variables of the model, the profile, and the expected kind and stage.
 CASES = [
-    ("slow prefill", {"PREFILL_SECONDS": 0.03}, {}, "prefill", "prefill_queue"),
-    ("slow prefill that fills decode", {"PREFILL_SECONDS": 0.05, "MEMORY_TOKENS": 150}, {}, "prefill", "prefill_queue"),
-    ("slow network", {"TRANSFER_SECONDS": 0.03}, {}, "network", "transfer"),
-    ("large batches", {"BATCH_SECONDS": 0.05}, {}, "decode", "decode"),
+    ("slow prefill", {"PREFILL_SECONDS": 0.03}, PAIR, "prefill", "prefill_queue"),
+    ("slow prefill that fills decode", {"PREFILL_SECONDS": 0.05, "MEMORY_TOKENS": 150}, PAIR, "prefill", "prefill_queue"),
+    ("slow network", {"TRANSFER_SECONDS": 0.03}, PAIR, "network", "transfer"),
+    ("large batches", {"BATCH_SECONDS": 0.05}, PAIR, "decode", "decode"),
     ("small cache", {"MEMORY_TOKENS": 600}, share(0.1), "memory", "decode_queue"),
     ("the same with a larger share", {"MEMORY_TOKENS": 600}, share(0.9), "none", None),
     ("small cache of a mixed engine", {"MEMORY_TOKENS": 60}, MIXED, "memory", "prefill_queue"),
@@ -45,14 +45,15 @@ CASES = [
 
 
 @contextlib.contextmanager
-def cluster(program, model, overrides):
+def cluster(program, model, profile, **overrides):
     directory = pathlib.Path(tempfile.mkdtemp(prefix="glm-slow-"))
     print(f"    the logs are in {directory}", flush=True)
     model = {"LOAD_SECONDS": 0, "TOKEN_SECONDS": 0.1} | model
     environment = {f"GLM_REHEARSAL_{name}": value for name, value in model.items()}
+    (directory / "profile.yaml").write_text(profile)
     settings = {
         "engine": "rehearsal", "model_path": str(directory), "timing": {"canary_interval": "4s"},
-        "overrides": overrides | {"environment": environment, "published": PUBLISHED},
+        "overrides": overrides | {"environment": environment}, "profile_file": str(directory / "profile.yaml"),
     }
     with Agents(program, directory, settings) as agents:
         wait_for("a ready cluster", lambda: agents.status().get("ready"))
@@ -123,15 +124,15 @@ def check_terminal(agents):
 
 def main(program):
     print("only probes and test requests")
-    with cluster(program, {}, {}) as agents:
+    with cluster(program, {}, PAIR) as agents:
         wait_for_answer(agents, "idle", None)
         check_terminal(agents)
     print("metrics turned off")
-    with cluster(program, {}, {"arguments": {"--enable-metrics": None}}) as agents:
+    with cluster(program, {}, PAIR, arguments={"--enable-metrics": None}) as agents:
         wait_for("the reason", lambda: "without --enable-metrics" in output(agents, "why", "--slow"))
-    for name, model, overrides, kind, stage in CASES:
+    for name, model, profile, kind, stage in CASES:
         print(name)
-        with cluster(program, model, overrides) as agents, requests(agents):
+        with cluster(program, model, profile) as agents, requests(agents):
             wait_for_answer(agents, kind, stage)
 
 
