@@ -24,8 +24,8 @@ let whole =
         "-wmo", "-disable-batch-mode", "-num-threads", "2", "-no-emit-module-separately-wmo",
     ])
 
-/// Tests compile in one batch for the same reason.
-let oneBatch = strict + inDebugBuilds(["-driver-batch-count", "1"])
+/// Tests compile in one batch for the same reason. A separate process for the module would expand all macros again.
+let oneBatch = strict + inDebugBuilds(["-driver-batch-count", "1", "-no-emit-module-separately"])
 
 /// The pure cores are optimized in debug builds too, because the tests simulate hundreds of clusters.
 let optimized = whole + inDebugBuilds(["-Osize"])
@@ -38,13 +38,13 @@ func path(_ name: String, in room: String?) -> String {
 /// A library of this project and the test target beside it.
 func module(
     _ name: String, in room: String? = nil, _ dependencies: [Target.Dependency],
-    tests: [Target.Dependency] = [], resources: [Resource] = [], testExclude: [String] = [],
+    tests: [Target.Dependency] = [], embedsFiles: Bool = false, testExclude: [String] = [],
     settings: [SwiftSetting] = whole
 ) -> [Target] {
     [
         .target(
             name: name, dependencies: dependencies, path: path(name, in: room),
-            resources: resources, swiftSettings: settings),
+            swiftSettings: settings, plugins: embedsFiles ? ["EmbedFiles"] : []),
         .testTarget(
             name: "\(name)Tests", dependencies: [.target(name: name)] + dependencies + tests,
             exclude: testExclude, swiftSettings: oneBatch),
@@ -78,6 +78,11 @@ let cLibraries: [Target] = [
 
 // Time, randomness and byte formats.
 let primitives = join(
+    [
+        .plugin(
+            name: "EmbedFiles", capability: .buildTool(), path: path("EmbedFiles", in: "Primitives")
+        )
+    ],
     module("Base", in: "Primitives", [], settings: optimized),
     module("CBOR", in: "Primitives", ["Base", "CLibcbor"], settings: optimized),
     module("YAML", in: "Primitives", ["Base", "CLibyaml"], settings: optimized))
@@ -87,17 +92,14 @@ let ascend = join(
     module("Ascend", in: "Ascend", ["Base", "COpenSSL"], testExclude: ["Fixtures"]),
     module(
         "Diagnosis", in: "Ascend", ["Base", "YAML"],
-        resources: [.embedInCode("faults.yaml"), .embedInCode("loading.yaml")],
+        embedsFiles: true,
         settings: optimized))
 
 // Profiles, planning, checks and supervision.
 let deployment = join(
     module(
         "Profiles", in: "Deployment", ["Base", "YAML"],
-        resources: [
-            .embedInCode("Published"), .embedInCode("Parsers"),
-            .embedInCode("Dialects/sglang.yaml"),
-        ], settings: optimized),
+        embedsFiles: true, settings: optimized),
     module(
         "Planning", in: "Deployment", ["Base", "Ascend", "Profiles"], testExclude: ["Published"],
         settings: optimized),
@@ -157,7 +159,7 @@ let agent = join(
             "Base", "YAML", "EventLoop", "Transport", "HTTP", "Storage", "Engines", "Host",
             "ControlAPI", "Node", "Profiles", "Planning", "ClusterState", "Supervision",
             "Consensus", "Membership", "WireProtocol", "Ascend", "Doctor", "Diagnosis",
-        ], tests: ["PretendNode"], resources: [.embedInCode("agent.yaml")]))
+        ], tests: ["PretendNode"], embedsFiles: true))
 
 // A simulator for many nodes, and an engine that needs no NPU.
 let simulation = module(
@@ -178,7 +180,7 @@ let commandLine = join(
             "RehearsalEngine", "Profiles", "Planning", "ClusterState", "Supervision", "Node",
             "CSystem", "Ascend", "Doctor", "Diagnosis",
         ], tests: ["PretendNode"],
-        resources: [.embedInCode("Fleet/node.sh"), .embedInCode("Fleet/glm-agent.service")]),
+        embedsFiles: true),
     [
         .executableTarget(
             name: "glm-agent", dependencies: ["AgentCLI"],

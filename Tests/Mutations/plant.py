@@ -125,7 +125,7 @@ def manifest(bugs):
     text = (ROOT / "Package.swift").read_text()
     text = re.sub(r"    products: \[.*\n", "", text)
     text, count = re.subn(
-        r"targets: cLibraries \+ cores \+ agent \+ rehearsalEngine \+ commandLine \+ tests",
+        r"targets: join\(cLibraries, cores, .*\)",
         "targets: cLibraries + cores.filter {\n"
         f"        $0.type != .test || ({json.dumps(test_targets(bugs))} as [String]).contains($0.name)\n"
         "    } + [\n"
@@ -172,7 +172,7 @@ def build(bugs, chosen):
         for source in (ROOT / "Tests" / target).rglob("*.swift"):
             write(COPY / source.relative_to(ROOT), source.read_text())
     done = subprocess.run(
-        ["swift", "build", "--package-path", str(COPY), "--build-tests"],
+        ["swift", "build", "--package-path", str(COPY), "--build-tests", "-debug-info-format", "none"],
         capture_output=True, text=True)
     if done.returncode != 0:
         sys.exit(done.stdout + done.stderr)
@@ -190,8 +190,8 @@ def run(runner, bug):
         os.environ, SWIFT_BACKTRACE="enable=no", PLANTED_BUG=str(bug["number"]))
     command = [runner, bug.get("seeds", "60"), text, bug["expect"]]
     if "test" in bug:
-        command = ["swift", "test", "--package-path", str(COPY), "--skip-build", "--filter",
-                   bug["test"]]
+        command = [runner.with_name("glm-agentPackageTests.xctest"), "--testing-library", "swift-testing",
+                   "--filter", bug["test"]]
     started = time.monotonic()
     try:
         done = subprocess.run(
@@ -231,6 +231,7 @@ def main():
     if check(bugs):
         return 1
     if arguments.check:
+        manifest(bugs)
         print(f"{len(bugs)} bugs can be planted")
         return 0
     chosen = [bug for bug in bugs if arguments.words in bug["bug"]]

@@ -26,12 +26,13 @@ extension TestCluster {
     }
 
     /// The same status from the agent's socket. A poll must not start a process, because that would keep the processors busy.
+    /// For the same reason, only the last status of a wait is checked against the schema.
     private func polledStatus(_ node: TestNode) throws -> Status? {
         var request = HTTPClientRequest(.get, "http://agent/v1/status", timeout: .seconds(5))
         request.unixSocketPath = node.socket
         guard let response = try? HTTPClient.sendAndWait(request) else { return nil }
         try check(response.status == .ok, "status of \(node.name): \(response.bodyText)")
-        return try validStatus(JSONValue(parsing: response.body))
+        return try Status(json: JSONValue(parsing: response.body))
     }
 
     private func validStatus(_ document: JSONValue) throws -> Status {
@@ -59,7 +60,9 @@ extension TestCluster {
             throw TestFailure("no agent runs")
         }
         while true {
-            if let status = try polledStatus(asked), try condition(status) { return status }
+            if let status = try polledStatus(asked), try condition(status) {
+                return try validStatus(status.json)
+            }
             guard loop.now < deadline else {
                 throw TestFailure("not within \(limit), seen from \(asked.name): \(what)")
             }
