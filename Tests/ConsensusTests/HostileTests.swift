@@ -109,7 +109,7 @@ import Testing
 
 /// One peer sends arbitrary messages. All others are honest.
 @Suite struct FuzzTests {
-    static let seeds: ClosedRange<UInt64> = 1...60
+    static let seeds: ClosedRange<UInt64> = 1...(isNightly ? 60 : 20)
 
     /// The lying peer is a learner, because a lying voter could elect two leaders by voting twice.
     /// It sometimes speaks in a newer term, which deposes honest leaders. But honest nodes never
@@ -127,7 +127,7 @@ import Testing
                 cluster.violations.isEmpty,
                 "\(voters) voters, seed \(seed). Replay: seeds = \(seed)...\(seed)")
         }
-        #expect(lies > 5000)
+        #expect(lies > Self.seeds.count * 84)
         #expect(rejected > lies / 10)
         #expect(leaders > Self.seeds.count)
     }

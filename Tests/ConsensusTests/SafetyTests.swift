@@ -6,7 +6,7 @@ import Testing
 @testable import Consensus
 
 @Suite struct SafetyTests {
-    static let seedsPerSize: ClosedRange<UInt64> = 1...40
+    static let seedsPerSize: ClosedRange<UInt64> = 1...(isNightly ? 50 : 15)
 
     /// The timeouts are shorter than the slowest messages, so elections never stop.
     static let impatient = RaftConfiguration(
@@ -79,7 +79,7 @@ import Testing
     @Test(arguments: [2, 3, 4, 5])
     func `lost disks break no invariant while enough voters keep their data`(voters: Int) throws {
         var (losses, leaders, committed) = (0, 0, 0)
-        for seed in 1...50 as ClosedRange<UInt64> {
+        for seed in Self.seedsPerSize {
             var cluster = SimulatedCluster(
                 voters: voters, seed: seed, recordsDisks: true,
                 configuration: seed % 2 == 0 ? Self.patient : Self.impatient)
@@ -95,9 +95,10 @@ import Testing
             leaders += cluster.invariants.leaders.count
             committed += cluster.invariants.committed.count
         }
-        #expect(losses > 50)
-        #expect(leaders > 100)
-        #expect(committed > 50 * 20)
+        let runs = Self.seedsPerSize.count
+        #expect(losses > runs)
+        #expect(leaders > runs * 2)
+        #expect(committed > runs * 20)
     }
 
     private func disturb(_ cluster: inout SimulatedCluster, _ faults: Faults) throws {
