@@ -24,7 +24,9 @@ extension ShardMetrics: CBORRecord {
             var metrics = EngineMetrics()
             metrics.firstRank = try fields.next()
             metrics.caches = Int(try fields.next() as UInt16)
-            for (metric, millionths) in zip(EngineMetrics.all, try fields.next() as [UInt64]) {
+            let values: [UInt64] = try fields.next()
+            guard values.count >= EngineMetrics.all.count else { throw fields.invalid(Self.self) }
+            for (metric, millionths) in zip(EngineMetrics.all, values) {
                 metrics[metric] = min(Double(millionths) / 1e6, 1e9)
             }
             self.init(shard: shard, reading: .summary(metrics))

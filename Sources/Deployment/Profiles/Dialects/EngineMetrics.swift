@@ -11,7 +11,7 @@ public struct EngineMetrics: Hashable, Sendable {
         .requests, .firstTokens, .firstTokenSeconds, .tokenGaps, .tokenGapSeconds, .decodedTokens,
         .queueSeconds, .prefillSeconds, .transferSeconds, .roomMilliseconds, .retractions,
     ]
-    /// Messages have the numbers in this order, so a new metric must come last.
+    /// Messages have the numbers in this order. A reader ignores further numbers.
     public static let all = gauges + counters
 
     /// The lowest data parallel rank. Nil if no scheduler of the first pipeline stage has reported.
