@@ -111,7 +111,8 @@ let cluster = join(
     module("Consensus", in: "Cluster", ["Base"], settings: optimized),
     module(
         "ClusterState", in: "Cluster",
-        ["Base", "YAML", "Diagnosis", "Planning", "Supervision"], settings: optimized),
+        ["Base", "CBOR", "YAML", "Ascend", "Diagnosis", "Planning", "Supervision"],
+        settings: optimized),
     module(
         "WireProtocol", in: "Cluster",
         [

@@ -66,11 +66,15 @@ struct AppliedLog: Sendable {
         let (sequence, plan) = (state.nextSequence, state.plan)
         let serials = (state.roster.serial, state.deploymentSerial)
         let refusal = state.apply(command)
-        if let group = command.action.endedGroup { endings[group] = entry.index }
+        switch command.action {
+        case .end(let group, _, _, _, _), .restart(let group), .adopt(let group, _, _, _):
+            endings[group] = entry.index
+        default: break
+        }
         if state.plan != plan { previousPlan = plan }
         if state.roster.serial != serials.0 { rosterChangedAt = entry.index }
         if state.deploymentSerial != serials.1 { deploymentDigest = state.deployment?.digest }
-        return (refusal, state.ledger.filter { $0.sequence >= sequence })
+        return (refusal, Array(state.ledger.suffix(Int(state.nextSequence - sequence))))
     }
 
     /// Whether the entry at this index is new to this node, and was not already on its disk at the start.
@@ -106,17 +110,5 @@ struct AppliedLog: Sendable {
             let known = consensus.knownBefore, index >= known
         else { return }
         isCaughtUp = true
-    }
-}
-
-extension Command.Action {
-    /// The group whose generation this command ends.
-    fileprivate var endedGroup: GroupName? {
-        switch self {
-        case .end(let group, _, _, _, _), .restart(let group), .adopt(let group, _, _, _): group
-        case .deploy, .plan, .launch, .settle, .stop, .start, .elected, .joined, .lost, .serves,
-            .amend, .cordon, .uncordon, .apply, .enrol, .admit, .dismiss, .seat, .recoverAlone:
-            nil
-        }
     }
 }

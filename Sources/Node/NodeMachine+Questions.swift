@@ -1,5 +1,6 @@
 // Read access to a node for the agent and the simulator.
 
+import WireProtocol
 public import Base
 public import ClusterState
 public import Consensus
@@ -50,9 +51,13 @@ extension NodeMachine {
 
     /// All data for a status report.
     func report(at now: Instant, wall: WallTime) -> StatusReport {
-        StatusReport(
-            view: view(at: now, wall: wall), consensus: consensus, directory: directory,
-            worker: worker, controller: controller)
+        var findings = controller?.findings ?? [:]
+        findings[configuration.local] = worker.currentFindings
+        return StatusReport(
+            view: view(at: now, wall: wall), consensus: consensus, membership: membership,
+            ownReport: ownReport, findings: findings, quorumLoss: worker.quorumLoss,
+            outsideText: directory.outsideText, clocks: directory.clocks,
+            memories: directory.memories, unasked: directory.unasked)
     }
 
     var report: StatusReport { report(at: now, wall: wall) }

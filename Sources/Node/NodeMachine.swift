@@ -1,8 +1,9 @@
-// The whole node as one state machine with four parts. The directory knows the nodes. The controller makes the
-// decisions while this node leads. The worker runs shards. The status report informs people. The machine passes values
-// between the parts and runs Raft, on which all parts depend. A node acts on committed state only, and reports its
-// observations to the leader. The simulator runs this same machine.
+// The whole node as one state machine with five parts. The directory knows the nodes. The controller makes the
+// decisions while this node leads. The worker runs shards. The requests wait for their answers. The status report
+// informs people. The machine passes values between the parts and runs Raft, on which all parts depend. A node acts on
+// committed state only, and reports its observations to the leader. The simulator runs this same machine.
 
+import Planning
 public import Base
 public import Consensus
 public import Membership
@@ -19,18 +20,16 @@ public struct NodeMachine: Sendable {
     private(set) var directory: Directory
     var worker: Worker
     /// The controller. Nil while another node leads.
-    var controller: Controller?
+    private(set) var controller: Controller?
     /// When this node last handed over the leadership because it could not reach some nodes.
-    var handedOverAt: Instant?
+    private var handedOverAt: Instant?
     /// The number of the last examination in this node's earlier leaderships.
     private var examinations: UInt64 = 0
     private var launches: LaunchComparison
     /// The last view that a leader sent, and when it arrived.
     private var leaderView = LeaderView(groups: [], reports: [], voters: 0)
     private var leaderViewAt: Instant?
-    var requests: Requests
-    /// The reports of other nodes that this node has requested while another node leads.
-    var reader = ReportReader()
+    private var requests: Requests
     /// When the worker or the controller needs a tick.
     private var partsDeadline: Instant?
     private var generator: SeededGenerator
@@ -44,7 +43,7 @@ public struct NodeMachine: Sendable {
     // The time of the current step.
     private(set) var now: Instant
     private(set) var wall: WallTime
-    var actions: [NodeAction] = []
+    private var actions: [NodeAction] = []
 
     /// Creates a node that continues from the state on its disk.
     public init(
@@ -86,8 +85,10 @@ public struct NodeMachine: Sendable {
         self.wall = wall
         switch handle(input) {
         case .routine: if !isViewCurrent { stepParts(input, directory: nil) }
+        case .periodic: if !isViewCurrent || !arePartsIdle { stepParts(input, directory: nil) }
         case .other(let forDirectory): stepParts(input, directory: forDirectory)
         }
+        if controller?.shownView != nil { leaderViewAt = now }
         actions += self.actions
         self.actions.removeAll(keepingCapacity: true)
         return nextDeadline
@@ -96,13 +97,13 @@ public struct NodeMachine: Sendable {
     private mutating func stepParts(_ input: NodeInput, directory forDirectory: Directory.Input?) {
         launches.update(agreed.state, sglang: worker.sglang)
         let view = consultDirectory(about: forDirectory)
-        settleAwaited()
+        perform(requests.applied(agreed.index))
         // The worker runs before the controller, so that a leader decides with the newest report of its own node.
         for message in worker.step(input, seeing: view, into: &actions) { tellLeader(message) }
         partsDeadline = worker.nextDeadline
         guard let steps = controller?.step(input, seeing: view) else { return }
         perform(steps)
-        if let shown = controller?.shownView { (leaderView, leaderViewAt) = (shown, now) }
+        if let shown = controller?.shownView { leaderView = shown }
         partsDeadline = earlier(partsDeadline, controller?.nextDeadline)
     }
 
@@ -113,6 +114,12 @@ public struct NodeMachine: Sendable {
         return directory.changes.isEmpty && seen.agreed.index == agreed.index
             && seen.agreed.isCaughtUp == agreed.isCaughtUp && seen.memory == consensus.memory
             && seen.memory.cluster != nil && (seen.leader?.term ?? consensus.term) == consensus.term
+    }
+
+    /// Whether no part would do anything in a step with the view that it has.
+    private var arePartsIdle: Bool {
+        directory.isIdle && worker.isIdle(at: now, leaderView)
+            && controller?.isIdle(at: now) != false
     }
 
     /// While this node was suspended, it received no messages. This time does not count against other nodes.
@@ -126,8 +133,7 @@ public struct NodeMachine: Sendable {
     /// When the next tick is due.
     private var nextDeadline: Instant? {
         let protocols = earlier(directory.nextDeadline, isSilent ? nil : consensus.nextDeadline)
-        let operators = earlier(requests.nextDeadline, reader.deadline)
-        return earlier(partsDeadline, earlier(protocols, operators))
+        return earlier(partsDeadline, earlier(protocols, requests.nextDeadline))
     }
 
     /// Whether this node asks for no votes, because others reported that it was removed. There are two exceptions. A
@@ -149,7 +155,7 @@ public struct NodeMachine: Sendable {
             nodes: directory.nodes, streams: directory.streams,
             clocks: isLeader ? directory.clocks : ClockComparison(),
             reportTimes: isLeader ? controller?.reportTimes : nil,
-            reports: (isLeader ? controller?.reports.all : nil) ?? reader.reports,
+            reports: (isLeader ? controller?.reports.all : nil) ?? requests.reader.reports,
             leaderView: leaderView, leaderViewAt: leaderViewAt,
             launches: launches, at: now, wall: wall)
     }
@@ -160,6 +166,8 @@ public struct NodeMachine: Sendable {
     private enum Routed {
         /// A message of Raft or SWIM. It concerns the parts only if it has changed what they read.
         case routine
+        /// A tick or a repeated message. It also concerns the parts if one of them has work to do.
+        case periodic
         case other(forDirectory: Directory.Input?)
 
         static func membership(_ input: SwimInput) -> Routed {
@@ -176,9 +184,11 @@ public struct NodeMachine: Sendable {
             if consensus.role == .leader {
                 driveMembership(.heartbeat(unanswered: consensus.silentFollowers(at: now)))
             }
-            expireRequests()
-            answerReaders()
-            return .membership(.tick)
+            if let due = requests.nextDeadline, due <= now {
+                perform(requests.expire(seeing: view))
+            }
+            driveMembership(.tick)
+            return .periodic
         case .streamOpened(let node): return .membership(.streamOpened(node))
         case .agentGone(let node): return .membership(.agentGone(node))
         case .streamLost(let node): return .membership(.streamLost(node))
@@ -187,8 +197,8 @@ public struct NodeMachine: Sendable {
         case .persisted(let token):
             agreed.persisted(token)
             driveConsensus(.persisted(token))
-        case .operate(let id, let request): operate(id, request)
-        case .found(let reader, let answer): deliver(answer, to: reader)
+        case .operate(let id, let request): perform(requests.operate(id, request, seeing: view))
+        case .found(let recipient, let answer): actions.append(recipient.receive(answer))
         case .shard, .logFound, .sglangFound, .routerFound, .routerAnswered, .inherited, .noted,
             .masterProbed, .groupExamined, .canaryAnswered:
             break
@@ -203,8 +213,7 @@ public struct NodeMachine: Sendable {
         } catch {
             // Log this once for each peer. Otherwise a peer of another version would fill the log.
             if badFrames[sender, default: 0] == 0 {
-                actions.append(
-                    .log(.warning, "dropped a frame of \(sender), and will drop others: \(error)"))
+                log(.warning, "dropped a frame of \(sender), and will drop others: \(error)")
             }
             badFrames[sender, default: 0] += 1
             return .routine
@@ -219,15 +228,23 @@ public struct NodeMachine: Sendable {
             return .routine
         case .roster(let news): return .other(forDirectory: .roster(news, from: sender))
         case .memory(let memory): return .other(forDirectory: .memory(memory, from: sender))
-        case .report, .findings, .inventory: controller?.hear(message, from: sender, at: now)
+        case .report, .findings, .inventory:
+            controller?.hear(message, from: sender, at: now)
+            return .periodic
         case .view(let view):
-            guard sender == consensus.leader else { break }
-            leaderView = view
-            leaderViewAt = now
-        case .request(let id, let request): serve(request, id, for: sender)
-        case .answer(let id, let answer): answered(id, answer, by: sender)
-        case .reportsWanted(let mark): tellReports(after: mark, to: sender)
-        case .reports(let changes): heardReports(changes, from: sender)
+            if sender == consensus.leader { (leaderView, leaderViewAt) = (view, now) }
+            return .periodic
+        case .request(let id, let request): serve(request, for: .peer(sender, id))
+        case .answer(let id, let answer):
+            perform(requests.answered(id, answer, by: sender, applied: agreed.index))
+        case .reportsWanted(let mark):
+            let changes =
+                controller?.reports.changes(after: mark)
+                ?? ReportChanges(mark: nil, isWhole: false, reports: [ownReport])
+            send(.reports(changes), to: sender)
+        case .reports(let changes):
+            requests.reader.take(changes, from: sender)
+            perform(requests.answerReaders(at: now))
         }
         return .other(forDirectory: nil)
     }
@@ -247,7 +264,7 @@ public struct NodeMachine: Sendable {
             let node = change.member.node
             if change.member.state.isGone {
                 if node == consensus.leader { driveConsensus(.leaderSuspected(node)) }
-                giveUpExaminations(of: node)
+                perform(requests.lost(node))
                 controller?.forgetReports(of: node)
             } else if change.before.isGone {
                 controller?.cameBack(node, at: now)
@@ -281,43 +298,126 @@ public struct NodeMachine: Sendable {
         }
     }
 
+    /// The current report of this node.
+    var ownReport: NodeReport { withNotes(worker.currentReport) }
+
     /// Adds the notes of the directory and the controller to this node's report.
-    func withNotes(_ report: NodeReport) -> NodeReport {
+    private func withNotes(_ report: NodeReport) -> NodeReport {
         var report = report
         report.notes += directory.notes + (controller?.notes ?? [])
         return report
     }
 
-    mutating func perform(_ steps: [Controller.Step]) {
+    private mutating func perform(_ steps: [Controller.Step]) {
         for step in steps {
             switch step {
             case .act(let action): actions.append(action)
             case .propose(let action, let subject):
-                let proposal = requests.newProposal(for: .leader(subject))
+                let proposal = requests.newProposal(for: .controller(subject))
                 driveConsensus(.propose(Command(action, at: wall).encoded, proposal))
             case .change(let change):
-                driveConsensus(.change(change, requests.newProposal(for: .leader(.participants))))
+                driveConsensus(
+                    .change(change, requests.newProposal(for: .controller(.participants))))
             case .handOver(let node):
-                let proposal = requests.newProposal(for: .leader(.succession))
+                let proposal = requests.newProposal(for: .controller(.succession))
                 driveConsensus(.transferLeadership(to: node, proposal))
             }
         }
     }
 
     /// The controller with the current view, for use between two steps.
-    var currentController: Controller? {
+    private var currentController: Controller? {
         var current = controller
         current?.view = view
         return current
     }
 
-    mutating func send(_ message: WireMessage, to node: NodeID) {
+    private mutating func log(_ level: LogLevel, _ text: String) {
+        actions.append(.log(level, text))
+    }
+
+    private mutating func send(_ message: WireMessage, to node: NodeID) {
         actions.append(.send(message.frame, to: node))
+    }
+
+    // MARK: - Requests
+
+    private mutating func perform(_ outputs: [Requests.Output]) {
+        for output in outputs {
+            switch output {
+            case .act(let action): actions.append(action)
+            case .serve(let request, let id): serve(request, for: .local(id))
+            case .lacksLeader(let id): actions.append(.answer(id, report.refusalWithoutLeader))
+            case .compare(let deployment, let id):
+                let planner = currentController ?? Controller(view, term: consensus.term, seed: 0)
+                actions.append(.answer(id, planner.preview(of: deployment)))
+            case .settled(let subject, let isRefused):
+                if subject == .succession, !isRefused { handedOverAt = now }
+                controller?.settled(subject, isRefused: isRefused, at: now)
+            }
+        }
+    }
+
+    /// Executes a request on this node.
+    private mutating func serve(_ request: PeerRequest, for asker: Recipient) {
+        switch request {
+        // The ledger uses the clock of the leader, so the time in the command is ignored.
+        case .propose(let command): propose(command.action, for: asker)
+        case .members(let order): serve(order, for: asker)
+        // A replaced leader may not know yet that it no longer leads. Therefore a majority must confirm this leader.
+        case .confirm: driveConsensus(.read(requests.newRead(for: asker)))
+        case .inventory(let node): answer(asker, controller?.sentInventory(of: node) ?? deposed)
+        case .examine(let question): actions.append(.examine(asker, question.bounded))
+        case .log(let shard, let lines, let from):
+            // The answer must fit into one frame.
+            actions.append(.readLog(asker, shard: shard, lastLines: min(lines, 10_000), from: from))
+        }
+    }
+
+    private mutating func serve(_ order: MembersOrder, for asker: Recipient) {
+        guard let controller = currentController else { return answer(asker, deposed) }
+        if let refusal = controller.refusal(of: order, consensus) { return answer(asker, refusal) }
+        switch order {
+        case .add(let node): propose(.admit(node), for: asker)
+        case .remove(let node, _): propose(.dismiss(node), for: asker)
+        case .promote(let node): propose(.seat(node, mayVote: true), for: asker)
+        case .demote(let node): propose(.seat(node, mayVote: false), for: asker)
+        case .lead(let node) where node == configuration.local:
+            answer(asker, .accepted("\(node) leads already; nothing changes"))
+        case .lead(let node):
+            driveConsensus(.transferLeadership(to: node, requests.newProposal(for: .asker(asker))))
+        }
+    }
+
+    private mutating func propose(_ action: Command.Action, for asker: Recipient) {
+        if let refusal = currentController?.refusal(of: action) { return answer(asker, refusal) }
+        if consensus.role == .leader, consensus.participants.cluster == nil {
+            driveConsensus(.form)
+            guard consensus.participants.cluster != nil else {
+                let text = "the cluster is still forming, and accepts no order yet"
+                return answer(asker, .refused(.unavailable, text, advice: Advice.again))
+            }
+        }
+        if case .stop(let group) = action {
+            let view = view
+            if let steps = controller?.endForgotten(group, seeing: view) { perform(steps) }
+        }
+        let proposal = requests.newProposal(for: .asker(asker))
+        driveConsensus(.propose(Command(action, at: wall).encoded, proposal))
+    }
+
+    private var deposed: PeerAnswer {
+        .refused(
+            .unavailable, "\(configuration.local) does not lead any more", advice: Advice.again)
+    }
+
+    private mutating func answer(_ asker: Recipient, _ answer: PeerAnswer) {
+        perform(requests.answer(asker, answer))
     }
 
     // MARK: - Consensus
 
-    mutating func driveConsensus(_ input: RaftInput) {
+    private mutating func driveConsensus(_ input: RaftInput) {
         var effects: [RaftAction] = []
         consensus.step(input, at: now, into: &effects)
         for effect in effects {
@@ -329,18 +429,14 @@ public struct NodeMachine: Sendable {
             case .commit(let entry): apply(entry)
             case .restore(let snapshot):
                 agreed.restore(snapshot)
-                overtaken(upTo: snapshot.index)
-            case .proposed(let proposal, let index, let term):
-                requests.proposed(proposal, at: index, in: term)
-            case .refused(let proposal, let refusal): refused(proposal, refusal)
-            case .transferred(let proposal): transferred(proposal)
-            case .readable(let read): readable(read)
-            case .unreadable(let read, let refusal): unreadable(read, refusal)
+                perform(requests.overtaken(upTo: snapshot.index))
+            case .proposed, .refused, .transferred, .readable, .unreadable:
+                perform(requests.hear(effect, applied: agreed.index))
             case .rejected(let reason, let sender): rejected(reason, from: sender)
             case .wentOn(let forgetful): wentOn(without: forgetful)
             case .disk(let node, let news):
                 let level: LogLevel = news == .trusted ? .info : .warning
-                actions.append(.log(level, "\(node) \(news)"))
+                log(level, "\(node) \(news)")
             case .roleChanged(let role, let term, let leader):
                 roleChanged(role, term, leader: leader)
             }
@@ -350,19 +446,21 @@ public struct NodeMachine: Sendable {
 
     private mutating func apply(_ entry: LogEntry) {
         let command = AppliedLog.command(of: entry)
-        var consequence = command.flatMap { command in
+        let order = requests.isAwaited(entry) ? command?.action : nil
+        let consequence = order.flatMap { order in
             let controller = currentController
-            let unmoved = controller?.unmoved(by: command.action)
-            return state.consequence(of: command.action, unmoved: unmoved)
-                .map { $0 + (controller?.caution(with: command.action) ?? "") }
+            return state.consequence(of: order, unmoved: controller?.unmoved(by: order))
+                .map { $0 + (controller?.caution(with: order) ?? "") }
         }
-        var (refusal, events) = agreed.apply(entry, command)
-        // If the order asks for a state that already holds, answer that it succeeded.
-        if refusal != nil, let told = command.flatMap({ state.repetition(of: $0.action) }) {
-            (refusal, consequence) = (nil, told)
-        }
+        let (refusal, events) = agreed.apply(entry, command)
         actions += events.map { .ledger($0, isNews: agreed.isNews(at: entry.index)) }
-        settled(entry.index, entry.term, refusal: refusal, consequence: consequence)
+        var result = PeerAnswer.accepted(consequence ?? "agreed")
+        if let refusal {
+            // An order for a state that already holds succeeds. Otherwise the state has changed since the leader's check.
+            let repetition = order.flatMap { state.repetition(of: $0) }
+            result = repetition.map { .accepted($0) } ?? .refused(.unsafe, refusal)
+        }
+        perform(requests.committed(entry, result))
         let length = agreed.index.value - consensus.snapshotIndex.value
         if length >= configuration.logLimit {
             driveConsensus(.compact(upTo: agreed.index, state: state.encoded))
@@ -378,10 +476,7 @@ public struct NodeMachine: Sendable {
             beginAnew("\(sender) leads a cluster that began before this node did")
         }
         if rejectedMessages[sender, default: 0] == 0 {
-            actions.append(
-                .log(
-                    .error,
-                    "dropped a consensus message of \(sender), and will drop others: \(reason)"))
+            log(.error, "dropped a consensus message of \(sender), and will drop others: \(reason)")
         }
         rejectedMessages[sender, default: 0] += 1
     }
@@ -389,7 +484,7 @@ public struct NodeMachine: Sendable {
     private mutating func roleChanged(_ role: RaftRole, _ term: Term, leader: NodeID?) {
         if role == .leader {
             guard controller == nil else { return }
-            actions.append(.log(.info, "this node leads in term \(term)"))
+            log(.info, "this node leads in term \(term)")
             controller = Controller(
                 view, term: term, handedOverAt: handedOverAt, lastExamination: examinations,
                 seed: generator.next())
@@ -399,18 +494,18 @@ public struct NodeMachine: Sendable {
         }
         if let controller {
             examinations = controller.lastExamination
-            reader.inherit(controller.reports)
+            requests.reader.inherit(controller.reports.all)
             let why =
                 controller.term == term
                 ? "too few voters answer it" : "term \(term) has begun elsewhere"
-            actions.append(.log(.info, "this node no longer leads: \(why)"))
+            log(.info, "this node no longer leads: \(why)")
         }
         controller = nil
         leaderView.settings = []
         if let leader {
             forgetOldView()
-            actions.append(.log(.info, "\(leader) leads in term \(term)"))
-            askForReports()
+            log(.info, "\(leader) leads in term \(term)")
+            perform(requests.askForReports(seeing: view))
         }
     }
 
@@ -431,10 +526,9 @@ public struct NodeMachine: Sendable {
             lost.isEmpty ? nil : "\(lost.names) lost what they remembered of the cluster",
             silent.isEmpty ? nil : "\(silent.names) did not answer",
         ].compactMap { $0 }
-        actions.append(
-            .log(
-                .warning,
-                "\(reasons.joined(separator: ", and ")): this node remembers the most, and the cluster continues with "
-                    + "its log"))
+        log(
+            .warning,
+            "\(reasons.joined(separator: ", and ")): this node remembers the most, and the cluster continues with "
+                + "its log")
     }
 }

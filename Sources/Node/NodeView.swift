@@ -163,6 +163,16 @@ extension NodeView {
         contactedVoters.filter { absentSince($0) == nil }
     }
 
+    var missingVoters: [NodeID] { participants.voters.filter { !votersHere.contains($0) } }
+
+    /// The contacts that are present, including this node.
+    var presentContacts: [NodeID] {
+        contacts.everyone.map(\.node).filter { absentSince($0) == nil }
+    }
+
+    /// Whether SWIM reaches a node, directly or through other nodes.
+    func isLive(_ node: NodeID) -> Bool { nodes.memberships[node]?.state.isGone == false }
+
     /// Whether other nodes reported that this generation is over.
     func isFenced(_ shard: ShardID) -> Bool {
         nodes.roster.fences[shard.group].map { shard.generation <= $0 } ?? false
@@ -178,6 +188,16 @@ extension NodeView {
 extension GroupRecord {
     /// Whether the running generation has served. A degraded one may still be loading.
     var hasServed: Bool { phase == .running && servesSince != nil }
+
+    /// The shard of this rank in the newest generation.
+    func shard(_ rank: NodeRank) -> ShardID {
+        ShardID(group: name, generation: generation, rank: rank)
+    }
+}
+
+extension PlannedGroup {
+    /// The nodes in the order of their ranks.
+    var nodes: [NodeID] { ranks.map(\.node) }
 }
 
 extension TimeSpan {

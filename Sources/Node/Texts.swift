@@ -1,5 +1,6 @@
-// The text of times and nodes in sentences.
+// The text of times, nodes and notes in sentences.
 
+import WireProtocol
 import Base
 
 extension WallTime {
@@ -19,4 +20,25 @@ extension WallTime {
 extension [NodeID] {
     /// The names as text for people.
     var names: String { map(\.name).joined(separator: ", ") }
+}
+
+extension NodeNote {
+    /// The note as a sentence about that node.
+    func text(on node: NodeID) -> String {
+        switch self {
+        case .planFailure(let why): "no new plan can be made: \(why)"
+        case .deploymentDifference(let differences):
+            "its file wants another deployment: \(differences)"
+        case .nodesDifference(let differences):
+            "its file differs from the cluster: it \(differences); the cluster uses the agreed nodes: make "
+                + "`nodes` the same, or use `glm-agent members add` and `remove`"
+        case .settingsDifference(let differences, let leader):
+            "its file has other settings than that of \(leader), which leads: \(differences); every leader "
+                + "uses its own file: make them the same on every node, then restart the agents"
+        case .builtInRouter:
+            "router: built-in, since sglang_router is not installed on \(node); pip install "
+                + "sglang-router==0.3.2, then `glm-agent restart router`"
+        case .text(let text): text
+        }
+    }
 }

@@ -2,7 +2,7 @@
 // must not lose its important part.
 
 import Base
-import ClusterState
+@testable import ClusterState
 import Node
 import Supervision
 import Testing

@@ -2,7 +2,7 @@
 
 import Ascend
 import Base
-import ClusterState
+@testable import ClusterState
 import Diagnosis
 import Doctor
 @testable import Node

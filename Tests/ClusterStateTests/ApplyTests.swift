@@ -1,7 +1,7 @@
 // What each command changes, and when it is refused. These rules are the same on every node.
 
 import Base
-import ClusterState
+@testable import ClusterState
 import Diagnosis
 import Planning
 import Supervision

@@ -1,7 +1,7 @@
 // The control API with a test agent that records the requests it receives.
 
 import Base
-import ClusterState
+@testable import ClusterState
 import Consensus
 import ControlAPI
 import EventLoop

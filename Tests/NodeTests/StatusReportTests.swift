@@ -10,20 +10,18 @@ import WireProtocol
 
 /// Tests the status report without the rest of the node machine.
 @Suite struct StatusReportTests {
-    private func report(
-        _ log: AgreedLog, _ change: (inout Controller) -> Void = { _ in }
-    ) -> StatusReport {
-        let view = log.view
-        var controller = Controller(view, term: log.consensus.term, seed: 1)
-        change(&controller)
+    private func report(_ log: AgreedLog, notes: [NodeNote] = []) -> StatusReport {
+        let own = NodeReport(
+            node: log.configuration.local, applied: .zero, deploymentDigest: 0, shards: [],
+            notes: notes)
         return StatusReport(
-            view: view, consensus: log.consensus, directory: log.directory, worker: Worker(view),
-            controller: controller)
+            view: log.view, consensus: log.consensus, membership: log.directory.membership,
+            ownReport: own)
     }
 
     @Test func `without a plan the status gives the reason`() throws {
         let log = try AgreedLog()
-        let status = report(log) { $0.planFailure = "node-4 is away" }.status
+        let status = report(log, notes: [.planFailure("node-4 is away")]).status
         #expect(status.reasons == ["no plan: node-4 is away"])
         #expect(status.leader == "node-1")
         #expect(!status.ready)

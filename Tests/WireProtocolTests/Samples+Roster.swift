@@ -1,7 +1,7 @@
 // Samples of rosters in messages, orders, commands and snapshots.
 
 import Base
-import ClusterState
+@testable import ClusterState
 import Consensus
 import WireProtocol
 

@@ -2,7 +2,7 @@
 
 import Ascend
 import Base
-import ClusterState
+@testable import ClusterState
 import Diagnosis
 import Planning
 import Supervision
@@ -288,8 +288,11 @@ extension Sample {
 
     private static let restarted: ReplicatedState = {
         let at = { WallTime(millisecondsSinceEpoch: $0) }
+        let cause = diagnosedFailure
         let open = RestartRecord(
-            group: prefill.name, ended: generation, epoch: Epoch(4), cause: diagnosedFailure,
+            group: prefill.name, ended: generation, epoch: Epoch(4), kind: cause.kind,
+            why: cause.why, node: cause.node, rank: cause.rank, failure: cause.diagnosis?.kind,
+            die: cause.diagnosis?.die,
             isOrdered: false, leader: NodeID("节点-1"), failedAt: nil, detectedAt: at(.max))
         let whole = RestartRecord(
             group: decode.name, ended: Generation(1), launched: Generation(2), epoch: Epoch(1),

@@ -21,12 +21,6 @@ public struct Cordon: Hashable, Sendable {
     public internal(set) var kind: Kind
     public let since: WallTime
 
-    public init(node: NodeID, kind: Kind, since: WallTime) {
-        self.node = node
-        self.kind = kind
-        self.since = since
-    }
-
     public var isDraining: Bool { kind != .cordon }
 }
 
@@ -46,10 +40,12 @@ extension ReplicatedState {
         }
     }
 
-    /// The first rank of a group that is on a draining node.
-    func drainedRank(of group: PlannedGroup?) -> (node: NodeID, rank: NodeRank)? {
+    /// The first rank of a group whose node has a cordon of this kind or a stronger one.
+    public func cordonedRank(of group: PlannedGroup?, _ kind: Cordon.Kind) -> (
+        node: NodeID, rank: NodeRank
+    )? {
         for (index, planned) in (group?.ranks ?? []).enumerated()
-        where standing(of: planned.node) == .draining {
+        where isCordoned(planned.node, asMuchAs: kind) {
             return (planned.node, NodeRank(index))
         }
         return nil
@@ -164,13 +160,9 @@ extension ReplicatedState {
         return parts.joined(separator: "; ")
     }
 
-    private func heldText(_ node: NodeID, of groups: [GroupName]) -> String {
-        ranks(of: node).filter { groups.contains($0.group) }
+    private func heldText(_ node: NodeID, of groups: [GroupName]? = nil) -> String {
+        ranks(of: node).filter { groups?.contains($0.group) != false }
             .map { "\($0.group) rank \($0.rank)" }.joined(separator: ", ")
-    }
-
-    private func heldText(_ node: NodeID) -> String {
-        heldText(node, of: ranks(of: node).map(\.group))
     }
 
     func uncordonText(_ node: NodeID) -> String {

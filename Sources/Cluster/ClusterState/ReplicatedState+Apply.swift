@@ -201,12 +201,13 @@ extension ReplicatedState {
             cause.kind == .byOperator
             || (cause.kind == .planChanged
                 && (record(of: group).launchedSerial != deploymentSerial
-                    || drainedRank(of: record(of: group).launched) != nil))
-        restartLedger.ended(
-            RestartRecord(
-                group: group, ended: generation, epoch: epoch, cause: cause,
-                isOrdered: isOrdered, leader: restartLedger.leader, failedAt: failedAt,
-                detectedAt: command.time), hasServed: record(of: group).servesSince != nil)
+                    || cordonedRank(of: record(of: group).launched, .drain) != nil))
+        let restart = RestartRecord(
+            group: group, ended: generation, epoch: epoch, kind: cause.kind, why: cause.why,
+            node: cause.node, rank: cause.rank, failure: cause.diagnosis?.kind,
+            die: cause.diagnosis?.die, isOrdered: isOrdered, leader: restartLedger.leader,
+            failedAt: failedAt, detectedAt: command.time)
+        restartLedger.ended(restart, hasServed: record(of: group).servesSince != nil)
     }
 
     /// How long the restart took that led to this generation.

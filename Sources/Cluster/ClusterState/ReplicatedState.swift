@@ -10,7 +10,7 @@ public import Supervision
 public struct ReplicatedState: Hashable, Sendable {
     public internal(set) var deployment: Deployment?
     /// Increases with every change of the deployment. A group's record names the serial with which it was launched.
-    public internal(set) var deploymentSerial: UInt64 = 0
+    public internal(set) var deploymentSerial: UInt64
     /// False while the operator has stopped the whole deployment.
     public internal(set) var isWanted = true
     public internal(set) var plan: Plan?
@@ -40,32 +40,11 @@ public struct ReplicatedState: Hashable, Sendable {
     /// could displace the events about groups.
     public static let chatterLimit = 60
 
-    public init() {}
+}
 
-    /// Restores a state from a snapshot.
-    public init(
-        deployment: Deployment?, deploymentSerial: UInt64, isWanted: Bool, plan: Plan?,
-        epoch: Epoch, groups: [GroupRecord], ledger: [LedgerEvent], nextSequence: UInt64,
-        electedTerm: UInt64 = 0, present: [NodeID] = [], unasked: [NodeID] = [],
-        restartLedger: RestartLedger = RestartLedger(), cordons: [Cordon] = [],
-        rollout: Rollout = Rollout(), roster: Roster = Roster()
-    ) {
-        self.deployment = deployment
-        self.deploymentSerial = deploymentSerial
-        self.isWanted = isWanted
-        self.plan = plan
-        self.epoch = epoch
-        self.groups = groups
-        self.ledger = ledger
-        self.nextSequence = nextSequence
-        self.electedTerm = electedTerm
-        self.present = present
-        self.unasked = unasked
-        self.restartLedger = restartLedger
-        self.cordons = cordons
-        self.rollout = rollout
-        self.roster = roster
-    }
+extension ReplicatedState {
+    /// The state before the first command.
+    public init() { self.init(deploymentSerial: 0) }
 
     /// Whether there is no plan yet and no operator has given an order.
     public var isUntouched: Bool {
@@ -129,11 +108,6 @@ public struct GroupFailure: Hashable, Sendable {
     /// By the clock of the leader that ended the generation.
     public let time: WallTime
 
-    public init(generation: Generation, cause: EndCause, time: WallTime) {
-        self.generation = generation
-        self.cause = cause
-        self.time = time
-    }
 }
 
 /// The replicated phase of a group.

@@ -49,44 +49,6 @@ public struct RestartRecord: Hashable, Sendable {
     public internal(set) var launchedAt: WallTime?
     public internal(set) var readyAt: WallTime?
 
-    public init(
-        group: GroupName, ended: Generation, epoch: Epoch, cause: EndCause, isOrdered: Bool,
-        leader: NodeID?, failedAt: WallTime?, detectedAt: WallTime
-    ) {
-        self.init(
-            group: group, ended: ended, epoch: epoch, kind: cause.kind, why: cause.why,
-            node: cause.node, rank: cause.rank, isOrdered: isOrdered, leader: leader,
-            failedAt: failedAt, detectedAt: detectedAt)
-        take(cause.diagnosis)
-    }
-
-    /// Restores a record from a snapshot.
-    public init(
-        group: GroupName, ended: Generation, launched: Generation? = nil, epoch: Epoch,
-        kind: EndCause.Kind, why: String, node: NodeID?, rank: NodeRank?, failure: String? = nil,
-        die: Int? = nil, isOrdered: Bool, leader: NodeID?, failedAt: WallTime?,
-        detectedAt: WallTime, stoppedAt: WallTime? = nil, launchedAt: WallTime? = nil,
-        readyAt: WallTime? = nil
-    ) {
-        self.group = group
-        self.ended = ended
-        self.launched = launched
-        self.epoch = epoch
-        self.kind = kind
-        self.why = why
-        self.node = node
-        self.rank = rank
-        self.failure = failure
-        self.die = die
-        self.isOrdered = isOrdered
-        self.leader = leader
-        self.failedAt = failedAt
-        self.detectedAt = detectedAt
-        self.stoppedAt = stoppedAt
-        self.launchedAt = launchedAt
-        self.readyAt = readyAt
-    }
-
     /// How long a part took. Nil if its begin or end is unknown, or if the clocks of two leaders differ too much.
     public func duration(of part: Part) -> Duration? {
         switch part {
@@ -101,9 +63,7 @@ public struct RestartRecord: Hashable, Sendable {
     public var total: Duration? { Self.time(from: failedAt ?? detectedAt, to: readyAt) }
 
     /// Who ordered the restart, for the operator.
-    public var asker: String {
-        isOrdered ? "operator" : leader.map { "leader \($0)" } ?? "leader"
-    }
+    public var asker: String { Asker(isOperator: isOrdered, leader: leader).scalar }
 
     /// For example `detected after 0.3 s, stopped 0.1 s later, launched 1.0 s later, ready 4.2 s later`. Unknown parts
     /// are left out.
@@ -116,12 +76,6 @@ public struct RestartRecord: Hashable, Sendable {
             let time = duration.secondsText
             return part == .detect ? "\(word) after \(time)" : "\(word) \(time) later"
         }.joined(separator: ", ")
-    }
-
-    mutating func take(_ diagnosis: FailureDiagnosis?) {
-        guard let diagnosis else { return }
-        failure = diagnosis.kind
-        die = diagnosis.die
     }
 
     static func time(from start: WallTime?, to end: WallTime?) -> Duration? {
@@ -142,21 +96,10 @@ public struct RepairTally: Hashable, Sendable {
     /// Since when the group does not serve because of a failure or a lost node; nil while it serves.
     public internal(set) var outageSince: WallTime?
     /// The number of finished outages and their total duration.
-    public internal(set) var repairs: Int
-    public internal(set) var milliseconds: Int64
+    public internal(set) var repairs = 0
+    public internal(set) var milliseconds: Int64 = 0
     /// The number of ended generations per cause, in the order of `EndCause.Kind.allCases`.
-    public internal(set) var ends: [Int]
-
-    public init(
-        group: GroupName, outageSince: WallTime? = nil, repairs: Int = 0,
-        milliseconds: Int64 = 0, ends: [Int] = []
-    ) {
-        self.group = group
-        self.outageSince = outageSince
-        self.repairs = repairs
-        self.milliseconds = milliseconds
-        self.ends = ends
-    }
+    public internal(set) var ends: [Int] = []
 
     /// The mean time to repair; nil before the first repair.
     public var meanTimeToRepair: Duration? {
@@ -180,19 +123,11 @@ public struct RestartLedger: Hashable, Sendable {
     public static let limit = 200
 
     /// In the order in which the generations ended; at most ``limit``.
-    public internal(set) var records: [RestartRecord]
+    public internal(set) var records: [RestartRecord] = []
     /// One tally per group. Tallies are kept when old records are dropped.
-    public internal(set) var tallies: [RepairTally]
+    public internal(set) var tallies: [RepairTally] = []
     /// The leader of the newest known term.
     public internal(set) var leader: NodeID?
-
-    public init(
-        records: [RestartRecord] = [], tallies: [RepairTally] = [], leader: NodeID? = nil
-    ) {
-        self.records = records
-        self.tallies = tallies
-        self.leader = leader
-    }
 
     public func tally(of group: GroupName) -> RepairTally {
         tallies.first { $0.group == group } ?? RepairTally(group: group)
@@ -267,7 +202,8 @@ public struct RestartLedger: Hashable, Sendable {
         _ group: GroupName, _ generation: Generation, _ diagnosis: FailureDiagnosis
     ) {
         changeLast(of: group) { record in
-            if record.ended == generation { record.take(diagnosis) }
+            guard record.ended == generation else { return }
+            (record.failure, record.die) = (diagnosis.kind, diagnosis.die)
         }
     }
 
@@ -293,35 +229,64 @@ extension Duration {
 
 // MARK: - JSON
 
+/// Who ordered a restart. In JSON it is `operator`, `leader` or `leader NAME`.
+private struct Asker {
+    let isOperator: Bool
+    let leader: NodeID?
+}
+
+extension Asker: JSONScalar {
+    var scalar: String { isOperator ? "operator" : leader.map { "leader \($0)" } ?? "leader" }
+
+    init?(scalar: String) {
+        let name = scalar.split(separator: " ").dropFirst().first
+        self.init(isOperator: scalar == "operator", leader: name.map { NodeID(String($0)) })
+        guard self.scalar == scalar else { return nil }
+    }
+}
+
 extension RestartRecord: Codable {
     /// The published form, Protocols/control.md. It includes the durations of the parts.
+    private struct Document: Codable {
+        let group: GroupName
+        let endedGeneration: Generation
+        let generation: Generation?
+        let epoch: Epoch
+        let cause: EndCause.Kind
+        let why: String
+        let node: NodeID?
+        let rank: NodeRank?
+        let failure: String?
+        let die: Int?
+        let askedBy: Asker
+        let failedAt: WallTime?
+        let detectedAt: WallTime
+        let stoppedAt: WallTime?
+        let launchedAt: WallTime?
+        let readyAt: WallTime?
+        let seconds: NamedValues<Double?>
+        let totalSeconds: Double?
+    }
+
     public func encode(to encoder: any Encoder) throws {
         let seconds = Part.allCases.map { ($0.rawValue, duration(of: $0)?.publishedSeconds) }
-        let document: JSONValue = [
-            "group": group.json, "ended_generation": ended.json, "generation": launched.json,
-            "epoch": epoch.json, "cause": kind.json, "why": why.json, "node": node.json,
-            "rank": rank.json, "failure": failure.json, "die": die.json, "asked_by": asker.json,
-            "failed_at": failedAt.json, "detected_at": detectedAt.json,
-            "stopped_at": stoppedAt.json, "launched_at": launchedAt.json,
-            "ready_at": readyAt.json, "seconds": NamedValues(seconds).json,
-            "total_seconds": (total?.publishedSeconds).json,
-        ]
-        try document.encode(to: encoder)
+        try Document(
+            group: group, endedGeneration: ended, generation: launched, epoch: epoch, cause: kind,
+            why: why, node: node, rank: rank, failure: failure, die: die,
+            askedBy: Asker(isOperator: isOrdered, leader: leader), failedAt: failedAt,
+            detectedAt: detectedAt, stoppedAt: stoppedAt, launchedAt: launchedAt, readyAt: readyAt,
+            seconds: NamedValues(seconds), totalSeconds: total?.publishedSeconds
+        ).encode(to: encoder)
     }
 
     public init(from decoder: any Decoder) throws {
-        let json = try JSONValue(from: decoder)
-        let asker = (try json.read("asked_by") as String).split(separator: " ")
+        let read = try Document(from: decoder)
         self.init(
-            group: try json.read("group"), ended: try json.read("ended_generation"),
-            launched: try json.read("generation"), epoch: try json.read("epoch"),
-            kind: try json.read("cause"), why: try json.read("why"), node: try json.read("node"),
-            rank: try json.read("rank"), failure: try json.read("failure"),
-            die: try json.read("die"), isOrdered: asker.first == "operator",
-            leader: asker.dropFirst().first.map { NodeID(String($0)) },
-            failedAt: try json.read("failed_at"), detectedAt: try json.read("detected_at"),
-            stoppedAt: try json.read("stopped_at"), launchedAt: try json.read("launched_at"),
-            readyAt: try json.read("ready_at"))
+            group: read.group, ended: read.endedGeneration, launched: read.generation,
+            epoch: read.epoch, kind: read.cause, why: read.why, node: read.node, rank: read.rank,
+            failure: read.failure, die: read.die, isOrdered: read.askedBy.isOperator,
+            leader: read.askedBy.leader, failedAt: read.failedAt, detectedAt: read.detectedAt,
+            stoppedAt: read.stoppedAt, launchedAt: read.launchedAt, readyAt: read.readyAt)
     }
 }
 

@@ -9,33 +9,21 @@ public struct PastDeployment: Hashable, Sendable {
     public let serial: UInt64
     public let deployment: Deployment
 
-    public init(serial: UInt64, deployment: Deployment) {
-        self.serial = serial
-        self.deployment = deployment
-    }
 }
 
 /// The state of a rollout.
 public struct Rollout: Hashable, Sendable {
     /// Sorted by serial. The last one directly precedes the current deployment and is always kept.
-    public internal(set) var past: [PastDeployment]
+    public internal(set) var past: [PastDeployment] = []
     /// The deployments that operators have replaced since a configuration file was last followed, oldest first. A
     /// configuration file with one of them is outdated and is ignored.
-    public internal(set) var setAside: [Deployment]
+    public internal(set) var setAside: [Deployment] = []
     /// The operator wants all groups to change at once.
-    public internal(set) var isAtOnce: Bool
+    public internal(set) var isAtOnce = false
 
     /// The limit of `setAside`. Beyond it, the oldest and the newest deployments are kept. The oldest is most likely
     /// the one in the configuration files.
     static let setAsideLimit = 16
-
-    public init(
-        past: [PastDeployment] = [], setAside: [Deployment] = [], isAtOnce: Bool = false
-    ) {
-        self.past = past
-        self.setAside = setAside
-        self.isAtOnce = isAtOnce
-    }
 
     mutating func setAside(_ old: Deployment, for new: Deployment) {
         setAside.removeAll { $0 == old || $0 == new }

@@ -55,7 +55,7 @@ public struct Roster: Hashable, Sendable {
     }
 
     /// Increases with every change; 0 as long as the configuration files define the nodes.
-    public internal(set) var serial: UInt64 = 0
+    public internal(set) var serial: UInt64
     /// In the operator's order. Nodes that were added later are at the end.
     public internal(set) var entries: [Entry] = []
     /// The nodes that were removed last, oldest first, at most ``departureLimit``.
@@ -63,14 +63,10 @@ public struct Roster: Hashable, Sendable {
 
     public static let departureLimit = 32
 
-    public init() {}
+}
 
-    /// Restores a roster from a snapshot.
-    public init(serial: UInt64, entries: [Entry], departures: [Departure]) {
-        self.serial = serial
-        self.entries = entries
-        self.departures = departures
-    }
+extension Roster {
+    public init() { self.init(serial: 0) }
 
     /// Whether the roster defines the nodes, and no longer the configuration files.
     public var isAgreed: Bool { serial > 0 }
@@ -87,7 +83,7 @@ public struct Roster: Hashable, Sendable {
     }
 
     /// The first node of the planned group that is not in the roster.
-    func stranger(in group: PlannedGroup) -> NodeID? {
+    public func stranger(in group: PlannedGroup) -> NodeID? {
         guard isAgreed else { return nil }
         return group.ranks.map(\.node).first { !contains($0) }
     }

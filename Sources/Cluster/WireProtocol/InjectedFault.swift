@@ -1,5 +1,6 @@
 // Fault injection for drills: a drill asks a node to kill or freeze one of its shards or its agent.
 
+import ClusterState
 public import Base
 public import CBOR
 

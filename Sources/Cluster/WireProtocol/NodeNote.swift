@@ -1,6 +1,7 @@
 // A note of a node for operators about something that does not prevent a launch. The receiver uses the kind of the note
 // and makes the sentence for people.
 
+import ClusterState
 public import Base
 public import CBOR
 

@@ -3,7 +3,7 @@
 public import Ascend
 import Base
 public import CBOR
-import ClusterState
+public import ClusterState
 import Consensus
 public import Diagnosis
 public import Doctor
@@ -49,6 +49,22 @@ extension ShardReport: CBORRecord {
             endedAt: fields.next(), progress: fields.next())
         formerCluster = try fields.next()
         hasFailedProbe = try fields.next()
+    }
+}
+
+extension NodeLogFindings: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(node, shards, newestCommand) }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(node: fields.next(), shards: fields.next(), newestCommand: fields.next())
+    }
+}
+
+extension ShardLogFindings: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(shard, findings) }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(shard: fields.next(), findings: fields.next())
     }
 }
 

@@ -1,5 +1,6 @@
 // The encoding of consensus messages. The write-ahead log stores entries and snapshots in the same form.
 
+public import ClusterState
 import Base
 public import CBOR
 public import Consensus

@@ -1,6 +1,7 @@
 // The reports of all nodes, for a node that a person asks. The leader numbers the changes, so a later request returns
 // only the newer ones.
 
+import ClusterState
 public import CBOR
 public import Consensus
 

@@ -1,5 +1,6 @@
 // The encoding of membership messages, and of the inventory digest that a member publishes as its metadata.
 
+public import ClusterState
 public import Ascend
 import Base
 public import CBOR

@@ -68,6 +68,8 @@ public struct NodeReport: Hashable, Sendable {
         self.shards = shards
         self.notes = notes
     }
+
+    public subscript(shard: ShardID) -> ShardReport? { shards.first { $0.shard == shard } }
 }
 
 /// The log findings of a node's shards.
@@ -82,6 +84,10 @@ public struct NodeLogFindings: Hashable, Sendable {
         self.node = node
         self.shards = shards
         self.newestCommand = newestCommand
+    }
+
+    public subscript(shard: ShardID) -> [LogFinding] {
+        shards.first { $0.shard == shard }?.findings ?? []
     }
 }
 
@@ -131,6 +137,8 @@ public struct LeaderView: Hashable, Sendable {
         self.voters = voters
         self.settings = settings
     }
+
+    public subscript(group: GroupName) -> GroupSummary? { groups.first { $0.group == group } }
 }
 
 /// One setting of a configuration file: its name, such as `timing.stable_view`, and its value as text.

@@ -54,11 +54,7 @@ extension Controller {
         guard canaryFinding(of: record) == .failure(cause.why), let node = cause.node else {
             return nil
         }
-        let time = EndTime(wall).microsecondsSinceEpoch
-        return FailureDiagnosis(
-            kind: FailureKind.notServing.id, rank: .master, node: node, worldRank: nil, die: nil,
-            line: cause.why, time: TimeSpan(earliest: time, latest: time), accuser: nil, rivals: [],
-            echoes: [])
+        return FailureDiagnosis(.notServing, .master, on: node, cause.why, at: wall)
     }
 }
 

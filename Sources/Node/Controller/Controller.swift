@@ -115,8 +115,7 @@ struct Controller: NodePart, Sendable {
             groupExamined(group, round: round, findings)
         default: break
         }
-        let isDue = nextDeadline.map { $0 <= now } ?? false
-        if knowsWhatIsAgreed, isDue || basis != Basis(self) {
+        if knowsWhatIsAgreed, !isIdle(at: now) {
             reconcileUnreachable()
             noteMembers()
             reconcileParticipants()
@@ -128,6 +127,11 @@ struct Controller: NodePart, Sendable {
             basis = Basis(self)
         }
         return takeSteps()
+    }
+
+    /// Whether nothing is due, and nothing has changed since the last decision.
+    func isIdle(at now: Instant) -> Bool {
+        nextDeadline.map { $0 > now } != false && basis == Basis(self)
     }
 
     mutating func takeSteps() -> [Step] {
@@ -245,6 +249,8 @@ struct Controller: NodePart, Sendable {
 
     mutating func act(_ action: NodeAction) { steps.append(.act(action)) }
 
+    mutating func log(_ level: LogLevel, _ text: String) { act(.log(level, text)) }
+
     /// The leader's notes for operators.
     var notes: [NodeNote] {
         [planFailure.map { .planFailure($0) }, unreachableNote.map { .text($0) }].compactMap { $0 }
@@ -281,10 +287,7 @@ struct Controller: NodePart, Sendable {
         viewDue = now + configuration.reportInterval
         lastView = view
         let frame = WireMessage.view(view).frame
-        for node in self.view.contacts.everyone.map(\.node)
-        where node != local && absentSince(node) == nil {
-            act(.send(frame, to: node))
-        }
+        for node in self.view.presentContacts where node != local { act(.send(frame, to: node)) }
     }
 
     /// The reports of the nodes with rank 0 of a group that ends. The other ranks wait for them (Worker/StopOrder.swift).

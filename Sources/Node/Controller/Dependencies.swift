@@ -90,7 +90,7 @@ extension Controller {
     /// plan is under way, because that plan may have a spare.
     func forcedOut(_ record: GroupRecord) -> EndCause? {
         guard !underway.contains(.plan), record.phase == .running,
-            let (node, rank) = forcedRank(of: record.launched),
+            let (node, rank) = state.cordonedRank(of: record.launched, .force),
             state.plan?.group(record.name)?.rank(of: node) != nil
         else { return nil }
         return EndCause(
@@ -101,17 +101,9 @@ extension Controller {
 
     /// Why a group is not launched on a node that is drained by force.
     func drainPrerequisite(of group: PlannedGroup?) -> String? {
-        forcedRank(of: group).map {
+        state.cordonedRank(of: group, .force).map {
             "for a spare: \($0.node), which holds rank \($0.rank), is drained"
         }
-    }
-
-    private func forcedRank(of group: PlannedGroup?) -> (node: NodeID, rank: NodeRank)? {
-        for (index, planned) in (group?.ranks ?? []).enumerated()
-        where state.cordon(of: planned.node)?.kind == .force {
-            return (planned.node, NodeRank(index))
-        }
-        return nil
     }
 
     /// How the plan differs from the running generation, as text for people. Nil if there is nothing to add.

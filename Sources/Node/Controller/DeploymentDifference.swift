@@ -20,17 +20,8 @@ public struct DeploymentDifference: Codable, Hashable, Sendable {
         public let group: GroupName
         public let change: Change
         /// The generation that would be launched. Nil if none would be.
-        public let generation: Generation?
-        public let ranks: [Rank]
-
-        init(
-            group: GroupName, change: Change, generation: Generation? = nil, ranks: [Rank] = []
-        ) {
-            self.group = group
-            self.change = change
-            self.generation = generation
-            self.ranks = ranks
-        }
+        public var generation: Generation?
+        public var ranks: [Rank] = []
 
         enum CodingKeys: SparseKey { case group, change, generation, ranks }
     }

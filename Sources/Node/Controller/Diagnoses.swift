@@ -12,12 +12,10 @@ extension Controller {
     func rankFindings(_ record: GroupRecord) -> [RankFinding] {
         guard let group = record.launched else { return [] }
         return group.ranks.enumerated().flatMap { index, planned -> [RankFinding] in
-            let shard = ShardID(
-                group: record.name, generation: record.generation, rank: NodeRank(index))
-            let said = findings[planned.node]?.shards.first { $0.shard == shard }
+            let shard = record.shard(NodeRank(index))
             let ahead = view.clockAhead(of: planned.node)
             let back = TimeSpan(earliest: -ahead.latest, latest: -ahead.earliest)
-            return (said?.findings ?? []).map {
+            return (findings[planned.node]?[shard] ?? []).map {
                 RankFinding(
                     rank: shard.rank, node: planned.node, finding: $0,
                     time: $0.time.shifted(by: back))
@@ -35,16 +33,11 @@ extension Controller {
 
     /// The diagnosis if a node is lost, or if only its agent is gone. In both cases nobody can read the logs there.
     func lossDiagnosis(_ cause: EndCause) -> FailureDiagnosis? {
-        guard let node = cause.node, let rank = cause.rank, absentSince(node) != nil else {
+        guard let node = cause.node, let rank = cause.rank, let since = absentSince(node) else {
             return nil
         }
         let kind = view.hostAnswers(node) ? FailureKind.agentAway : .nodeLost
-        let gone = EndTime(absentSince(node).flatMap { view.wall(at: $0) } ?? wall)
-            .microsecondsSinceEpoch
-        return FailureDiagnosis(
-            kind: kind.id, rank: rank, node: node, worldRank: nil, die: nil,
-            line: cause.why, time: TimeSpan(earliest: gone, latest: gone), accuser: nil, rivals: [],
-            echoes: [])
+        return FailureDiagnosis(kind, rank, on: node, cause.why, at: view.wall(at: since) ?? wall)
     }
 
     /// Corrects the cause if the blamed rank only reports that another rank failed before it, and one node is absent.
@@ -67,7 +60,7 @@ extension Controller {
 
     /// The finding that the processes of a shard are stopped or stuck in the kernel. Nil if there is none.
     func still(_ shard: ShardID, on node: NodeID) -> LogFinding? {
-        findings[node]?.shards.first { $0.shard == shard }?.findings.first {
+        findings[node]?[shard].first {
             $0.kind == FailureKind.stopped.id || $0.kind == FailureKind.inKernel.id
         }
     }
@@ -87,8 +80,9 @@ extension Controller {
             amendments[record.name]?.due = nil
             return nil
         }
-        var amendment = amendments[record.name] ?? Amendment(record.generation)
-        if amendment.generation != record.generation { amendment = Amendment(record.generation) }
+        let fresh = Amendment(generation: record.generation)
+        var amendment = amendments[record.name] ?? fresh
+        if amendment.generation != record.generation { amendment = fresh }
         guard amendment.count < Amendment.limit else { return nil }
         // Wait a moment, because more findings may follow.
         let due = amendment.due ?? now + Amendment.delay
@@ -108,7 +102,7 @@ extension Controller {
         case .nodeLost:
             // The time since which the agent does not answer. The node may have failed somewhat earlier.
             return cause.node.flatMap { absentSince($0) }.flatMap { view.wall(at: $0) }
-        case .failure: return fellAt(cause, record)
+        case .failure: return fellAt(cause.rank, on: cause.node, record)
         case .planChanged, .byOperator, .dependency: return nil
         }
     }
@@ -119,16 +113,15 @@ extension Controller {
         return machines[record.name]?.goneSince.flatMap { view.wall(at: $0) }
     }
 
-    private func fellAt(_ cause: EndCause, _ record: GroupRecord) -> WallTime? {
-        guard let node = cause.node, let rank = cause.rank else { return nil }
-        let shard = ShardID(group: record.name, generation: record.generation, rank: rank)
-        guard let report = reports[node]?.shards.first(where: { $0.shard == shard })
-        else { return nil }
+    private func fellAt(_ rank: NodeRank?, on node: NodeID?, _ record: GroupRecord) -> WallTime? {
+        guard let node, let rank, let report = reports[node]?[record.shard(rank)] else {
+            return nil
+        }
         // Only rank 0 is probed. If another rank is blamed for a hang, use the time of rank 0.
         if report.endedAt == nil, report.state == .loading, rank != .master,
             let master = record.launched?.ranks.first?.node
         {
-            return fellAt(EndCause(.failure, why: "", node: master, rank: .master), record)
+            return fellAt(.master, on: master, record)
         }
         let behind = Duration.zero - .microseconds(view.clockAhead(of: node).middle)
         if let ended = report.endedAt {
@@ -150,7 +143,15 @@ struct Amendment: Sendable {
     var due: Instant?
     var count = 0
 
-    init(_ generation: Generation) {
-        self.generation = generation
+}
+
+extension FailureDiagnosis {
+    /// A diagnosis that the leader makes without a log.
+    init(_ kind: FailureKind, _ rank: NodeRank, on node: NodeID, _ line: String, at time: WallTime)
+    {
+        let time = EndTime(time).microsecondsSinceEpoch
+        self.init(
+            kind: kind.id, rank: rank, node: node, worldRank: nil, die: nil, line: line,
+            time: TimeSpan(earliest: time, latest: time), accuser: nil, rivals: [], echoes: [])
     }
 }

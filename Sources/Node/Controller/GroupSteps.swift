@@ -109,7 +109,7 @@ extension Controller {
             return
         }
         guard complaints.insert(name).inserted else { return }
-        act(.log(.error, "\(name) cannot be launched: it waits \(decision.why)"))
+        log(.error, "\(name) cannot be launched: it waits \(decision.why)")
     }
 
     private mutating func groupView(_ name: GroupName) -> GroupView {
@@ -146,7 +146,7 @@ extension Controller {
     private func rankViews(of group: PlannedGroup?, _ record: GroupRecord) -> [RankView] {
         (group?.ranks ?? []).enumerated().map { index, planned in
             let rank = NodeRank(index)
-            let shard = ShardID(group: record.name, generation: record.generation, rank: rank)
+            let shard = record.shard(rank)
             let report = reports[planned.node]
             return RankView(
                 node: planned.node, rank: rank, absentSince: absentSince(planned.node),
@@ -175,7 +175,7 @@ extension Controller {
     /// knows the end of that generation. The wait for a silent node is limited, unless the node held a rank of the last
     /// generation.
     private func unreportedHolder(_ record: GroupRecord) -> String? {
-        for node in view.contacts.everyone.map(\.node) where absentSince(node) == nil {
+        for node in view.presentContacts {
             let held = record.launched?.rank(of: node) != nil
             if let report = reports[node] {
                 let ended = view.agreed.endings[record.name] ?? .zero
@@ -195,9 +195,7 @@ extension Controller {
         let workers = state.plan?.groups.filter { $0.role.isEngine } ?? []
         for role in Role.allCases {
             let ofRole = workers.filter { $0.role == role }
-            let serves = ofRole.contains {
-                conditions[$0.name]?.condition == .ready
-            }
+            let serves = ofRole.contains { conditions[$0.name]?.condition == .ready }
             if !ofRole.isEmpty && !serves { return "for a \(role.rawValue) group that serves" }
         }
         return nil

@@ -1,6 +1,7 @@
 // Compares the launch of a running group before and after a change of the deployment. A group whose launch stays the
 // same is not restarted.
 
+import WireProtocol
 import Ascend
 import Base
 import ClusterState
@@ -84,8 +85,16 @@ struct LaunchComparison: Sendable {
 // MARK: - Preview of a deployment
 
 extension Controller {
-    /// What a deployment would change.
-    func difference(to new: Deployment) throws -> DeploymentDifference {
+    /// What a deployment would change, or why this cannot be determined.
+    func preview(of new: Deployment) -> PeerAnswer {
+        do {
+            return .document(try difference(to: new).json.compact)
+        } catch {
+            return .refused(.unavailable, "\(new.profileName): \(error)")
+        }
+    }
+
+    private func difference(to new: Deployment) throws -> DeploymentDifference {
         let profile = try Profile.parse(new.profileYAML, file: new.profileName)
         let next = try Planner.plan(
             profile: profile, candidates: candidates(where: isUsable), previous: state.plan,

@@ -42,10 +42,6 @@ struct LaunchGate: Equatable, Sendable {
     /// When to examine again. Nil while no launch is near.
     var due: Instant?
 
-    init(_ subject: Subject) {
-        self.subject = subject
-    }
-
     /// The findings that prevent the launch. Nil while they are not known.
     var obstacles: [GateFinding]? { findings?.filter { $0.standing == .blocks } }
 }
@@ -80,7 +76,7 @@ extension Controller {
 
     private func subject(of group: PlannedGroup) -> LaunchGate.Subject {
         LaunchGate.Subject(
-            nodes: group.ranks.map(\.node), generation: state.record(of: group.name).generation,
+            nodes: group.nodes, generation: state.record(of: group.name).generation,
             deployment: state.deploymentSerial, isForMove: !newcomers(to: group).isEmpty)
     }
 
@@ -88,7 +84,7 @@ extension Controller {
     private func newcomers(to group: PlannedGroup) -> [NodeID] {
         let record = state.record(of: group.name)
         guard record.hasServed, let launched = record.launched else { return [] }
-        return group.ranks.map(\.node).filter { launched.rank(of: $0) == nil }
+        return group.nodes.filter { launched.rank(of: $0) == nil }
     }
 
     /// Why a rank of a serving group cannot move yet: its new node cannot run it, or was not examined yet.
@@ -126,8 +122,8 @@ extension Controller {
             return
         }
         let subject = subject(of: group)
-        var gate = gates[group.name] ?? LaunchGate(subject)
-        if gate.subject != subject { gate = LaunchGate(subject) }
+        var gate = gates[group.name] ?? LaunchGate(subject: subject)
+        if gate.subject != subject { gate = LaunchGate(subject: subject) }
         // Every examination ends, but its result may be lost. Give up after this time.
         let limit = configuration.examinationTimeout * 6
         if let round = gate.round, round.begunAt + limit <= now { gate.round = nil }
@@ -204,11 +200,10 @@ extension Controller {
             unfitness.seenAt = now
             unfit[key] = unfitness
             if !wasUnfit, isUnfit(node), !isUsable(node) {
-                act(
-                    .log(
-                        .warning,
-                        "\(node) cannot run a rank of \(group), and is passed over where another "
-                            + "can: \(finding.text)"))
+                log(
+                    .warning,
+                    "\(node) cannot run a rank of \(group), and is passed over where another "
+                        + "can: \(finding.text)")
             }
         }
     }

@@ -102,7 +102,7 @@ extension Controller {
         guard state.plan == nil, now < end,
             reports.contains(where: { !$0.state.isOver })
         else { return nil }
-        let away = members.map(\.node).filter { view.hostAnswers($0) }
+        let away = view.contacts.names.filter { view.hostAnswers($0) }
         guard !away.isEmpty else { return nil }
         let why =
             "engines run whose launch was lost with the disks of nodes. \(away.names) may run more of them: start "
@@ -181,7 +181,7 @@ extension Controller {
     /// if rank 0 runs or if the node's host answers. The engine may serve, and loading it again may take longer than
     /// this wait.
     private func silentHolders(besides forgotten: ForgottenGeneration) -> [NodeID] {
-        members.map(\.node).filter { node in
+        view.contacts.names.filter { node in
             guard reports[node] == nil else { return false }
             guard let absentSince = absentSince(node) else { return true }
             return now - absentSince < Self.holderPatience

@@ -9,16 +9,6 @@ import Profiles
 import WireProtocol
 import YAML
 
-/// The answer to an operator whose order is refused.
-struct OrderRefusal: Error {
-    let kind: Refusal
-    let text: String
-    /// The remedy, if the text does not give it.
-    var advice: String?
-
-    var answer: PeerAnswer { .refused(kind, text, advice: advice) }
-}
-
 /// Remedies for operators.
 public enum Advice {
     public static let nodes = "`glm-agent members` lists the nodes"
@@ -31,71 +21,67 @@ extension Controller {
     // MARK: - Before an order is proposed
 
     /// Why this leader cannot propose an order. Nil if it can.
-    func refusal(of action: Command.Action) -> OrderRefusal? {
+    func refusal(of action: Command.Action) -> PeerAnswer? {
         if let refusal = notUnderstood(action) { return refusal }
         return switch action {
         case .cordon(let node, let kind):
-            unknown(node) ?? (kind == .drain ? noSpare(for: node) : nil)
-        case .uncordon(let node): unknown(node)
+            unknown(node, among: members) ?? (kind == .drain ? noSpare(for: node) : nil)
+        case .uncordon(let node): unknown(node, among: members)
         case .apply(let deployment, _): unreadable(deployment)
         case .restart(let group), .stop(let group?), .start(let group?): unknown(group)
         default: nil
         }
     }
 
-    private func unreadable(_ deployment: Deployment) -> OrderRefusal? {
+    private func unreadable(_ deployment: Deployment) -> PeerAnswer? {
         do {
             _ = try Profile.parse(
                 deployment.profileYAML, file: deployment.profileName, suspicions: DiagnosticLog())
             return nil
         } catch {
-            return OrderRefusal(kind: .unavailable, text: "\(deployment.profileName): \(error)")
+            return .refused(.unavailable, "\(deployment.profileName): \(error)")
         }
     }
 
-    private func unknown(_ node: NodeID) -> OrderRefusal? {
-        let known = members.map(\.node.name)
+    func unknown(_ node: NodeID, among nodes: [ConfiguredNode]) -> PeerAnswer? {
+        let known = nodes.map(\.node.name)
         guard !known.contains(node.name) else { return nil }
-        return OrderRefusal(
-            kind: .notFound, text: YAML.unknown("node", node.name, known: known),
+        return .refused(
+            .notFound, YAML.unknown("node", node.name, known: known),
             advice: Advice.nodes)
     }
 
-    private func unknown(_ group: GroupName) -> OrderRefusal? {
+    private func unknown(_ group: GroupName) -> PeerAnswer? {
         guard state.plan?.group(group) == nil else { return nil }
         let known = (state.plan?.groups ?? []).map(\.name.name)
-        return OrderRefusal(
-            kind: .notFound, text: YAML.unknown("group", group.name, known: known),
+        return .refused(
+            .notFound, YAML.unknown("group", group.name, known: known),
             advice: Advice.groups)
     }
 
     /// The members that are not known to be gone, including those that only other nodes can reach.
-    private var liveMembers: [NodeID] {
-        members.map(\.node).filter { view.nodes.memberships[$0]?.state.isGone == false }
-    }
+    private var liveMembers: [NodeID] { view.contacts.names.filter { view.isLive($0) } }
 
     /// Whether each of these members has contacted this leader.
     var hasHeardLiveMembers: Bool { liveMembers.allSatisfy { findings[$0] != nil } }
 
     /// Refuses a command that some agent cannot read, because that agent would exit. An absent agent must have this
     /// version when it returns.
-    func notUnderstood(_ action: Command.Action) -> OrderRefusal? {
+    func notUnderstood(_ action: Command.Action) -> PeerAnswer? {
         let number = action.number
         guard number > configuration.newestCommonCommand else { return nil }
         let unable = liveMembers.filter { findings[$0]?.newestCommand ?? 0 < number }
         guard let first = unable.first else { return nil }
-        return OrderRefusal(
-            kind: .unavailable,
-            text:
-                "the agent of \(first) has not reported that it supports this order: it has an older "
+        return .refused(
+            .unavailable,
+            "the agent of \(first) has not reported that it supports this order: it has an older "
                 + "version, or has just started; upgrade it, or try again in a moment")
     }
 
     /// The next plan if a node is drained, provided that some of its ranks cannot move. Nil if all can move.
     private func planWithUnmoved(from node: NodeID) -> Plan? {
         guard let deployment = state.deployment, let plan = state.plan,
-            let profile = try? Profile.parse(
-                deployment.profileYAML, file: deployment.profileName)
+            let profile = try? Profile.parse(deployment.profileYAML, file: deployment.profileName)
         else { return nil }
         let candidates = members.map { other in
             other.candidate(
@@ -116,16 +102,16 @@ extension Controller {
     }
 
     /// Refuses a drain before anything moves if no other node can take a rank.
-    private func noSpare(for node: NodeID) -> OrderRefusal? {
+    private func noSpare(for node: NodeID) -> PeerAnswer? {
         guard let next = planWithUnmoved(from: node) else { return nil }
         let left = next.groups.compactMap { group in
             group.rank(of: node).map { "\(group.name) rank \($0)" }
         }
         let groups = Set(next.groups.filter { $0.rank(of: node) != nil }.map(\.name)).sorted()
         let names = groups.map(\.name).joined(separator: ", ")
-        return OrderRefusal(
-            kind: .unavailable,
-            text: "no spare can take \(left.joined(separator: ", ")) of \(node)"
+        return .refused(
+            .unavailable,
+            "no spare can take \(left.joined(separator: ", ")) of \(node)"
                 + ": \(whyNoOther(than: node, in: next)); nothing is changed. To stop \(names) "
                 + "and drain it all the same: "
                 + "glm-agent drain \(node) --force")
@@ -136,13 +122,12 @@ extension Controller {
     /// A warning about absent agents whose last known version cannot read this order. Such an agent would exit when it
     /// returns. Empty if there is none.
     func caution(with action: Command.Action) -> String {
-        let old = members.map(\.node).filter { node in
+        let old = view.contacts.names.filter { node in
             absentSince(node) != nil
                 && understood[node].map { $0 < action.number } ?? false
         }
         guard !old.isEmpty else { return "" }
-        let names = old.map(\.name).joined(separator: ", ")
-        return ". The agent\(old.count == 1 ? "" : "s") of \(names), away now, "
+        return ". The agent\(old.count == 1 ? "" : "s") of \(old.names), away now, "
             + "\(old.count == 1 ? "was" : "were") of an older version when last heard, and cannot read "
             + "this order: upgrade before \(old.count == 1 ? "it is" : "they are") started again"
     }
@@ -151,11 +136,7 @@ extension Controller {
 
     /// The last inventory that a node sent to the leader, even if the node is gone now.
     func sentInventory(of node: NodeID) -> PeerAnswer {
-        guard view.contacts.everyone.contains(where: { $0.node == node }) else {
-            let known = view.contacts.everyone.map(\.node.name)
-            return .refused(
-                .notFound, YAML.unknown("node", node.name, known: known), advice: Advice.nodes)
-        }
+        if let refusal = unknown(node, among: view.contacts.everyone) { return refusal }
         guard let told = inventories[node] else {
             return .refused(
                 .unavailable,

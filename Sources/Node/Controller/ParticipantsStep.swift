@@ -83,9 +83,7 @@ extension Controller {
     /// Why a group cannot be launched: a node of its plan was removed from the cluster. Nil if all its nodes belong to
     /// the cluster.
     func strangerPrerequisite(of group: PlannedGroup?) -> String? {
-        guard let group, state.roster.isAgreed,
-            let stranger = group.ranks.map(\.node).first(where: { !state.roster.contains($0) })
-        else { return nil }
+        guard let group, let stranger = state.roster.stranger(in: group) else { return nil }
         return "for a node in place of \(stranger), which was removed"
     }
 }

@@ -72,8 +72,8 @@ extension Controller {
         let gates = view.contacts.names.compactMap { absentSince($0) }
             .map { $0 + configuration.supervision.stableView }
         planAgainAt = gates.filter { $0 > now }.min()
-        let held = state.planWithoutVoidMoves { node in
-            absentSince(node) == nil && members.contains { $0.node == node }
+        let held = state.planWithoutVoidMoves {
+            absentSince($0) == nil && view.contacts.isMember($0)
         }
         let kept = forgottenGroups.isEmpty ? held : planWithForgotten(held, profile)
         let planned = plans.plan(
@@ -117,7 +117,7 @@ extension Controller {
 
     /// Why no other node can take the ranks of a node.
     func whyNoOther(than node: NodeID, in plan: Plan) -> String {
-        let idle = members.map(\.node).filter { other in
+        let idle = view.contacts.names.filter { other in
             other != node && !plan.groups.contains { $0.rank(of: other) != nil }
         }
         return idle.isEmpty

@@ -9,7 +9,7 @@ import WireProtocol
 /// The newest report of each node, as the leader has them.
 struct ReportTable: Sendable {
     private let term: Term
-    private var reports: [NodeID: NodeReport] = [:]
+    private(set) var all: [NodeID: NodeReport] = [:]
     private var changedAt: [NodeID: UInt64] = [:]
     private var lastChange: UInt64 = 0
     /// When a report was last removed. A reader with an older mark gets all remaining reports.
@@ -20,17 +20,15 @@ struct ReportTable: Sendable {
     }
 
     subscript(node: NodeID) -> NodeReport? {
-        get { reports[node] }
+        get { all[node] }
         set {
-            guard reports[node] != newValue else { return }
+            guard all[node] != newValue else { return }
             lastChange += 1
-            reports[node] = newValue
+            all[node] = newValue
             changedAt[node] = newValue.map { _ in lastChange }
             if newValue == nil { removedAt = lastChange }
         }
     }
-
-    var all: [NodeID: NodeReport] { reports }
 
     /// The changes for a reader that knows the reports up to `mark`. Nil stands for a reader that knows none.
     func changes(after mark: ReportMark?) -> ReportChanges {
@@ -38,6 +36,6 @@ struct ReportTable: Sendable {
         let changed = known.map { known in changedAt.filter { $0.value > known }.map(\.key) }
         return ReportChanges(
             mark: ReportMark(term: term, number: lastChange), isWhole: known == nil,
-            reports: (changed ?? Array(reports.keys)).sorted().compactMap { reports[$0] })
+            reports: (changed ?? Array(all.keys)).sorted().compactMap { all[$0] })
     }
 }

@@ -13,9 +13,8 @@ extension Controller {
 
     /// The nodes that this leader cannot reach, sorted by name.
     private var unreachable: [NodeID] {
-        view.contacts.names.filter { node in
-            node != local && view.nodes.memberships[node]?.state.isGone == false
-                && view.unreachableSince(node) != nil
+        view.contacts.names.filter {
+            $0 != local && view.isLive($0) && view.unreachableSince($0) != nil
         }.sorted()
     }
 
@@ -28,11 +27,10 @@ extension Controller {
         let isDue = handoverDue.map { $0 <= now } ?? true
         guard mayHandOver, isDue, let successor else { return }
         let limit = configuration.reportInterval * NodeView.missedReports
-        act(
-            .log(
-                .warning,
-                "no report of \(unreachable.names) for \(limit.wholeSeconds), while other nodes hear it: "
-                    + "\(successor) is to lead instead"))
+        log(
+            .warning,
+            "no report of \(unreachable.names) for \(limit.wholeSeconds), while other nodes hear it: "
+                + "\(successor) is to lead instead")
         handsOverTo = successor
         handoverDue = now + limit
         handOver(to: successor)

@@ -53,29 +53,17 @@ struct Contacts: Equatable, Sendable {
 extension Roster {
     /// The roster on a disk, as if every entry there were committed.
     public init(on disk: DurableState) {
-        var state = ReplicatedState()
-        if let snapshot = disk.snapshot,
-            let restored = try? ReplicatedState(decoding: snapshot.state)
-        {
-            state = restored
-        }
+        let restored = disk.snapshot.flatMap { try? ReplicatedState(decoding: $0.state) }
+        var state = restored ?? ReplicatedState()
         for entry in disk.entries {
             guard case .command(let bytes) = entry.payload,
-                let command = try? Command(decoding: bytes), command.action.changesRoster
+                let command = try? Command(decoding: bytes)
             else { continue }
-            state.apply(command)
+            switch command.action {
+            case .enrol, .admit, .dismiss, .seat, .recoverAlone: state.apply(command)
+            default: break
+            }
         }
         self = state.roster
-    }
-}
-
-extension Command.Action {
-    fileprivate var changesRoster: Bool {
-        switch self {
-        case .enrol, .admit, .dismiss, .seat, .recoverAlone: true
-        case .deploy, .plan, .launch, .adopt, .end, .settle, .stop, .start, .restart, .elected,
-            .joined, .lost, .serves, .amend, .cordon, .uncordon, .apply:
-            false
-        }
     }
 }

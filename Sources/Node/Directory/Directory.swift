@@ -56,8 +56,6 @@ struct Directory: NodePart, Sendable {
 
     /// How the deployment in this node's file differs from the agreed one. Nil if they are the same.
     var deploymentDifference: String?
-    /// The digest of the agreed deployment at the last comparison.
-    var comparedDigest: UInt64?
 
     /// The memories of the other nodes.
     var memories = MemorySurvey()
@@ -98,6 +96,7 @@ struct Directory: NodePart, Sendable {
     mutating func step(
         _ input: Input?, seeing view: NodeView, into actions: inout [NodeAction]
     ) -> [Change] {
+        let comparedDigest = self.view.agreed.deploymentDigest
         (self.view, now, wall) = (view, view.now, view.wall)
         switch input {
         case .membership(let input): handle(input)
@@ -107,7 +106,7 @@ struct Directory: NodePart, Sendable {
         }
         compareMemories()
         refreshContacts()
-        compareDeployments()
+        if view.agreed.deploymentDigest != comparedDigest { compareDeployments() }
         defer { changes.removeAll(keepingCapacity: true) }
         actions += self.actions
         self.actions.removeAll(keepingCapacity: true)
@@ -128,6 +127,9 @@ struct Directory: NodePart, Sendable {
     mutating func slept(for pause: Duration) {
         nodes.agentGoneReports = nodes.agentGoneReports.mapValues { $0 + pause }
     }
+
+    /// Whether the passing of time changes nothing outside of SWIM.
+    var isIdle: Bool { view.leader != nil && supersededSince == nil }
 
     var nextDeadline: Instant? {
         earlier(nodes.isDismissed ? nil : membership.nextDeadline, memoryDeadline)
@@ -174,12 +176,11 @@ struct Directory: NodePart, Sendable {
                 changes.append((member, before))
             case .isolated(let isIsolated): logIsolation(isIsolated)
             case .late(let delay):
-                actions.append(
-                    .log(
-                        .warning,
-                        "this node was stopped or is overloaded: it runs \(delay.millisecondsRoundedUp) ms "
-                            + "late; meanwhile it declares no node dead"))
-            case .inTime: actions.append(.log(.info, "this node runs on time again"))
+                log(
+                    .warning,
+                    "this node was stopped or is overloaded: it runs \(delay.millisecondsRoundedUp) ms "
+                        + "late; meanwhile it declares no node dead")
+            case .inTime: log(.info, "this node runs on time again")
             }
         }
     }
@@ -194,24 +195,25 @@ struct Directory: NodePart, Sendable {
         // A suspicion is not logged. But if the member was gone before, the suspicion shows that it is back.
         let told: MemberState = member.state.isGone ? member.state : .alive
         let word = told == .left ? "has left" : "is \(told.rawValue)"
-        actions.append(.log(.info, "\(member.node) \(word)"))
+        log(.info, "\(member.node) \(word)")
     }
 
     private mutating func logIsolation(_ isIsolated: Bool) {
         guard isIsolated else {
-            return actions.append(.log(.info, "this node hears a majority of the cluster again"))
+            return log(.info, "this node hears a majority of the cluster again")
         }
         let silent = nodes.contacts.names.filter {
             $0 != local && membership.state(of: $0) != .alive
         }
-        actions.append(
-            .log(
-                .warning,
-                "this node hears less than a majority of the cluster"
-                    + (silent.isEmpty ? "" : ", and nothing of \(silent.names)")
-                    + "; its engines continue to run"
-                    + (configuration.isolation.map { " for \($0.wholeSeconds)" } ?? "")))
+        log(
+            .warning,
+            "this node hears less than a majority of the cluster"
+                + (silent.isEmpty ? "" : ", and nothing of \(silent.names)")
+                + "; its engines continue to run"
+                + (configuration.isolation.map { " for \($0.wholeSeconds)" } ?? ""))
     }
+
+    mutating func log(_ level: LogLevel, _ text: String) { actions.append(.log(level, text)) }
 
     mutating func send(_ message: WireMessage, to nodes: [NodeID]) {
         guard !nodes.isEmpty else { return }

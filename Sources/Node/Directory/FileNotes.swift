@@ -13,13 +13,10 @@ extension Directory {
         ].compactMap { $0 }
     }
 
-    /// Compares the deployment in the file with the agreed one, if that has changed. This takes milliseconds.
+    /// Compares the deployment in the file with the agreed one. This takes milliseconds.
     mutating func compareDeployments() {
-        let digest = view.agreed.deploymentDigest
-        guard digest != comparedDigest else { return }
-        comparedDigest = digest
         deploymentDifference = state.deployment.flatMap { agreed in
-            digest == configuration.deploymentDigest
+            view.agreed.deploymentDigest == configuration.deploymentDigest
                 ? nil : configuration.deployment.difference(from: agreed)
         }
     }

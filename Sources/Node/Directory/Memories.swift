@@ -50,20 +50,7 @@ extension Directory {
     private mutating func giveWay() {
         // Both sides compare the memories that they sent to each other. Otherwise each could consider its own cluster
         // the larger one.
-        guard let own = sentMemory else { return }
-        guard let cluster = own.cluster, memories.knowsAnother(than: cluster) else {
-            supersededSince = nil
-            return
-        }
-        // The memory of a node that an operator has removed does not count.
-        let waits = memories.told.compactMap { node, memory in
-            own.patience(beside: memory).map { (node: node, patience: $0) }
-        }.filter { nodes.contacts.contains($0.node) }
-        guard
-            let (node, patience) = waits.min(by: {
-                ($0.patience, $0.node) < ($1.patience, $1.node)
-            })
-        else {
+        guard let (node, patience) = sentMemory.flatMap({ rival(of: $0) }) else {
             supersededSince = nil
             return
         }
@@ -72,6 +59,15 @@ extension Directory {
         guard now - since >= patience else { return }
         reasonToBeginAnew =
             "this node remembers another cluster than \(node), and that one continues"
+    }
+
+    /// The node of another cluster to which this node must give way first. A removed node does not count.
+    private func rival(of own: Memory) -> (node: NodeID, patience: Duration)? {
+        guard let cluster = own.cluster, memories.knowsAnother(than: cluster) else { return nil }
+        let waits = memories.told.compactMap { node, memory in
+            own.patience(beside: memory).map { (node: node, patience: $0) }
+        }.filter { nodes.contacts.contains($0.node) }
+        return waits.min { ($0.patience, $0.node) < ($1.patience, $1.node) }
     }
 
     var memoryDeadline: Instant? {

@@ -45,10 +45,6 @@ extension Directory {
         return onDisk
     }
 
-    /// Whether other nodes reported that this node was removed. It then starts nothing. It still asks for votes while
-    /// it is a voter in its own log.
-    var isDismissed: Bool { nodes.roster.dismissal != nil }
-
     /// Computes the contacts again if their sources have changed.
     mutating func refreshContacts() {
         if view.agreed.isCaughtUp { nodes.roster.onDisk = nil }
@@ -146,7 +142,7 @@ extension Directory {
                 ? "this node was removed from the cluster, says \(sender); it begins nothing and ends "
                     + "what is over"
                 : "this node waits to be taken into the cluster, of which it has found \(sender)"
-            actions.append(.log(.warning, text))
+            log(.warning, text)
         }
         nodes.roster.dismissal = news
         for fence in news.fences {
@@ -164,7 +160,7 @@ extension Directory {
             state.roster.contains(local)
         {
             nodes.roster.dismissal = nil
-            actions.append(.log(.info, "this node was taken into the cluster again"))
+            log(.info, "this node was taken into the cluster again")
         }
     }
 

@@ -50,52 +50,35 @@ struct ReportReader: Sendable {
     }
 
     /// This node led until now. It keeps the reports that it received as leader.
-    mutating func inherit(_ table: ReportTable) {
-        reports = table.all
+    mutating func inherit(_ reports: [NodeID: NodeReport]) {
+        self.reports = reports
         mark = nil
     }
 }
 
-extension NodeMachine {
+extension Requests {
     /// The longest time that a status waits for reports. A reachable leader answers within milliseconds.
-    static let reportsPatience = Duration.milliseconds(500)
+    private static let reportsPatience = Duration.milliseconds(500)
 
     /// Requests the reports of all nodes from the leader. Without a leader, requests each node's own report.
-    mutating func refreshReports(for id: RequestID) {
-        if reader.wait(id, until: now + Self.reportsPatience) { askForReports() }
-        answerReaders()
+    mutating func refreshReports(for id: RequestID, seeing view: NodeView) -> [Output] {
+        let isFirst = reader.wait(id, until: view.now + Self.reportsPatience)
+        let queries = isFirst ? askForReports(seeing: view) : []
+        return queries + answerReaders(at: view.now)
     }
 
     /// Sends the query. Call this again if a leader is found while a person waits, because the nodes queried before may
     /// not answer.
-    mutating func askForReports() {
-        guard reader.deadline != nil else { return }
-        var nodes: [NodeID] = []
-        if controller == nil {
-            nodes =
-                consensus.leader.map { [$0] }
-                ?? contacts.map(\.node).filter { view.absentSince($0) == nil }
-        }
+    mutating func askForReports(seeing view: NodeView) -> [Output] {
+        guard reader.deadline != nil else { return [] }
+        let sources = view.leader.map { [$0.node] } ?? view.presentContacts
+        let nodes = sources.filter { $0 != view.configuration.local }
         reader.asks(nodes)
         let frame = WireMessage.reportsWanted(after: reader.mark).frame
-        actions += nodes.map { .send(frame, to: $0) }
+        return nodes.map { .act(.send(frame, to: $0)) }
     }
 
-    mutating func answerReaders() {
-        for id in reader.settled(at: now) {
-            actions.append(.answer(id, .accepted("the reports are known")))
-        }
-    }
-
-    mutating func tellReports(after mark: ReportMark?, to node: NodeID) {
-        let changes =
-            controller?.reports.changes(after: mark)
-            ?? ReportChanges(mark: nil, isWhole: false, reports: [withNotes(worker.currentReport)])
-        send(.reports(changes), to: node)
-    }
-
-    mutating func heardReports(_ changes: ReportChanges, from node: NodeID) {
-        reader.take(changes, from: node)
-        answerReaders()
+    mutating func answerReaders(at now: Instant) -> [Output] {
+        reader.settled(at: now).map { .act(.answer($0, .accepted("the reports are known"))) }
     }
 }

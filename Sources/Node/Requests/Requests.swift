@@ -1,96 +1,232 @@
-// The open requests: proposals that wait for their commit, and requests that wait for another node. Each request gets
-// an answer. If its time runs out, the answer is a refusal.
+// The open requests of operators, and the proposals that wait for their commit. Each request gets one answer. If its
+// time runs out, the answer is a refusal.
 
+import Planning
 import Base
 import Consensus
 import WireProtocol
 
+/// Everything on this node that waits for an answer.
 struct Requests: Sendable {
-    /// The receiver of a proposal's result.
-    enum Origin: Hashable, Sendable {
-        case leader(Controller.Subject)
-        case local(RequestID)
-        case peer(NodeID, RequestID)
+    /// What the node must do for a request.
+    enum Output: Sendable {
+        case act(NodeAction)
+        /// This node leads, so it executes the request.
+        case serve(PeerRequest, RequestID)
+        /// The request needs a leader, and none is known.
+        case lacksLeader(RequestID)
+        /// The operator asks what this deployment would change. Any node can answer with its own knowledge.
+        case compare(Deployment, RequestID)
+        /// A proposal of the controller was committed or refused.
+        case settled(Controller.Subject, isRefused: Bool)
     }
 
-    struct Proposal: Sendable {
+    /// The receiver of a proposal's result.
+    enum Origin: Hashable, Sendable {
+        case controller(Controller.Subject)
+        case asker(Recipient)
+    }
+
+    private struct Proposal: Sendable {
+        let id: ProposalID
         let origin: Origin
         var index: LogIndex?
         var term: Term?
     }
 
-    /// A request that was forwarded to another node on behalf of a local one.
-    struct Forwarded: Sendable {
-        let local: RequestID
-        let node: NodeID
-        let isExamination: Bool
-        /// Whether the request may be executed even if no answer arrives.
-        let isOrder: Bool
+    /// A request of an operator on this node.
+    private struct Open: Sendable {
+        enum Wait: Equatable, Sendable {
+            case forConsensus
+            /// The request was forwarded to this node under this number.
+            case forPeer(NodeID, RequestID)
+            /// This node must apply the log up to this index.
+            case forIndex(LogIndex)
+        }
+
+        let id: RequestID
+        let request: PeerRequest
         let deadline: Instant
+        var wait: Wait
     }
 
-    private var lastProposal: UInt64 = 0
+    /// The reports of other nodes that this node has requested while another node leads.
+    var reader = ReportReader()
+    private var open: [Open] = []
+    private var proposals: [Proposal] = []
+    /// The requests that wait until a majority confirms this leader.
+    private var reads: [ReadID: Recipient] = [:]
+    /// The number of the last proposal or read.
+    private var lastNumber: UInt64 = 0
     /// Starts at a random number, so that a late answer to an earlier run of this node matches no request.
     private var lastForwarded: UInt64
-    var proposals: [ProposalID: Proposal] = [:]
-    var forwarded: [RequestID: Forwarded] = [:]
-    /// When each local request is refused because its time has run out.
-    var localDeadlines: [RequestID: Instant] = [:]
-    private var lastRead: UInt64 = 0
-    /// The requests that wait until a majority confirms this leader.
-    var reads: [ReadID: Origin] = [:]
-    /// Local requests that wait until this node has applied this index.
-    var awaited: [RequestID: LogIndex] = [:]
 
     init(lastForwarded: UInt64) {
         self.lastForwarded = lastForwarded
     }
 
-    var nextDeadline: Instant? {
-        earlier(forwarded.values.lazy.map { $0.deadline }.min(), localDeadlines.values.min())
+    var nextDeadline: Instant? { open.reduce(reader.deadline) { earlier($0, $1.deadline) } }
+
+    // MARK: - Requests
+
+    /// Opens a request that `node` executes. This may be the local node.
+    mutating func ask(
+        _ node: NodeID, _ request: PeerRequest, _ id: RequestID, within limit: Duration? = nil,
+        seeing view: NodeView
+    ) -> [Output] {
+        let deadline = view.now + (limit ?? view.configuration.requestTimeout)
+        guard node != view.configuration.local else {
+            open.append(Open(id: id, request: request, deadline: deadline, wait: .forConsensus))
+            return [.serve(request, id)]
+        }
+        lastForwarded += 1
+        let number = RequestID(lastForwarded)
+        open.append(
+            Open(id: id, request: request, deadline: deadline, wait: .forPeer(node, number)))
+        return [.act(.send(WireMessage.request(number, request).frame, to: node))]
     }
+
+    /// Gives the answer, unless the deadline has passed and the request was already refused.
+    mutating func answer(_ recipient: Recipient, _ answer: PeerAnswer) -> [Output] {
+        guard case .local(let id) = recipient else { return [.act(recipient.receive(answer))] }
+        return close { $0.id == id ? answer : nil }
+    }
+
+    /// Handles the answer of another node. A confirmation waits until this node has applied the leader's index.
+    mutating func answered(
+        _ number: RequestID, _ answer: PeerAnswer, by node: NodeID, applied: LogIndex
+    ) -> [Output] {
+        if case .confirmed(let index) = answer, index > applied,
+            let place = open.firstIndex(where: { $0.wait == .forPeer(node, number) })
+        {
+            open[place].wait = .forIndex(index)
+        }
+        return close { $0.wait == .forPeer(node, number) ? answer : nil }
+    }
+
+    mutating func applied(_ applied: LogIndex) -> [Output] {
+        close {
+            guard case .forIndex(let index) = $0.wait, index <= applied else { return nil }
+            return .confirmed(applied)
+        }
+    }
+
+    /// Answers the open examinations of a node that is gone, so that nobody waits until the time limit.
+    mutating func lost(_ node: NodeID) -> [Output] {
+        close {
+            guard case .forPeer(node, _) = $0.wait, case .examine = $0.request else { return nil }
+            let name = $0.request.isDoctors ? "" : "\(node): "
+            return .refused(
+                .unavailable, "\(name)its agent went away before it answered",
+                advice: Advice.missing)
+        }
+    }
+
+    /// Refuses the requests whose time has run out.
+    mutating func expire(seeing view: NodeView) -> [Output] {
+        let refusals = close { late in
+            guard late.deadline <= view.now else { return nil }
+            // If the operator repeats an order, it may be executed twice.
+            let warning = late.request.isOrder ? "; it may still be done" : ""
+            if case .forPeer(let node, _) = late.wait {
+                let name = late.request.isDoctors ? "" : "\(node) "
+                return .refused(.timedOut, "\(name)did not answer in time\(warning)")
+            }
+            let missing = view.missingVoters
+            let why =
+                missing.isEmpty ? "the voters are slow to answer" : "\(missing.names) do not answer"
+            let step = late.request.isOrder ? "committed" : "confirmed"
+            return .refused(.timedOut, "not \(step) in time: \(why)\(warning)")
+        }
+        return refusals + answerReaders(at: view.now)
+    }
+
+    /// Closes each open request for which there is an answer.
+    private mutating func close(_ answer: (Open) -> PeerAnswer?) -> [Output] {
+        var outputs: [Output] = []
+        for request in open {
+            guard let answer = answer(request) else { continue }
+            open.removeAll { $0.id == request.id }
+            reads = reads.filter { $0.value != .local(request.id) }
+            outputs.append(.act(.answer(request.id, answer)))
+        }
+        return outputs
+    }
+
+    // MARK: - Proposals and reads
 
     mutating func newProposal(for origin: Origin) -> ProposalID {
-        lastProposal += 1
-        let proposal = ProposalID(lastProposal)
-        proposals[proposal] = Proposal(origin: origin)
-        return proposal
+        lastNumber += 1
+        proposals.append(Proposal(id: ProposalID(lastNumber), origin: origin))
+        return ProposalID(lastNumber)
     }
 
-    mutating func newRead(for origin: Origin) -> ReadID {
-        lastRead += 1
-        let read = ReadID(lastRead)
-        reads[read] = origin
-        return read
+    mutating func newRead(for recipient: Recipient) -> ReadID {
+        lastNumber += 1
+        reads[ReadID(lastNumber)] = recipient
+        return ReadID(lastNumber)
     }
 
-    /// Discards a local request.
-    /// - Returns: whether it waited for a confirmation.
-    mutating func stopsWaiting(_ id: RequestID) -> Bool {
-        let asked = reads.filter { $0.value == .local(id) }.map(\.key)
-        for read in asked { reads[read] = nil }
-        return awaited.removeValue(forKey: id) != nil || !asked.isEmpty
+    /// Handles what Raft says about a proposal or a read.
+    mutating func hear(_ effect: RaftAction, applied: LogIndex) -> [Output] {
+        switch effect {
+        case .proposed(let id, let index, let term):
+            guard let place = proposals.firstIndex(where: { $0.id == id }) else { return [] }
+            proposals[place].index = index
+            proposals[place].term = term
+            return []
+        case .refused(let id, let refusal):
+            return settle { $0.id == id ? .refused(.unavailable, "\(refusal)") : nil }
+        case .transferred(let id):
+            let text = "leadership was handed over. Watch: glm-agent members"
+            return settle { $0.id == id ? .accepted(text) : nil }
+        case .readable(let read): return settle(read, .confirmed(applied))
+        case .unreadable(let read, let refusal):
+            return settle(read, .refused(.unavailable, "\(refusal)"))
+        default: return []
+        }
     }
 
-    mutating func proposed(_ proposal: ProposalID, at index: LogIndex, in term: Term) {
-        proposals[proposal]?.index = index
-        proposals[proposal]?.term = term
+    /// Whether an operator waits for the result of this entry.
+    func isAwaited(_ entry: LogEntry) -> Bool {
+        proposals.contains { if case .asker = $0.origin { $0.index == entry.index } else { false } }
     }
 
-    mutating func forward(
-        _ local: RequestID, _ request: PeerRequest, to node: NodeID, deadline: Instant
-    ) -> RequestID {
-        let isExamination = if case .examine = request { true } else { false }
-        let isOrder =
-            switch request {
-            case .propose, .members, .examine(.inject): true
-            case .log, .examine, .inventory, .confirm: false
+    /// The entry is committed with this result. A proposal with its index and another term is lost.
+    mutating func committed(_ entry: LogEntry, _ result: PeerAnswer) -> [Output] {
+        settle { proposal in
+            guard proposal.index == entry.index else { return nil }
+            guard proposal.term != entry.term else { return result }
+            return .refused(.unavailable, "another leader took over", advice: Advice.again)
+        }
+    }
+
+    /// A snapshot replaced the log up to this index. The results of the proposals in that part are unknown.
+    mutating func overtaken(upTo last: LogIndex) -> [Output] {
+        settle { proposal in
+            guard let index = proposal.index, index <= last else { return nil }
+            return .refused(.timedOut, "another leader took over; it may be agreed")
+        }
+    }
+
+    private mutating func settle(_ read: ReadID, _ result: PeerAnswer) -> [Output] {
+        guard let recipient = reads.removeValue(forKey: read) else { return [] }
+        return answer(recipient, result)
+    }
+
+    /// Ends each proposal for which there is a result.
+    private mutating func settle(_ result: (Proposal) -> PeerAnswer?) -> [Output] {
+        var outputs: [Output] = []
+        for proposal in proposals {
+            guard let result = result(proposal) else { continue }
+            proposals.removeAll { $0.id == proposal.id }
+            switch proposal.origin {
+            case .asker(let recipient): outputs += answer(recipient, result)
+            case .controller(let subject):
+                let isRefused = if case .refused = result { true } else { false }
+                outputs.append(.settled(subject, isRefused: isRefused))
             }
-        lastForwarded += 1
-        let id = RequestID(lastForwarded)
-        forwarded[id] = Forwarded(
-            local: local, node: node, isExamination: isExamination, isOrder: isOrder,
-            deadline: deadline)
-        return id
+        }
+        return outputs
     }
 }

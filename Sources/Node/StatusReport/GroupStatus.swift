@@ -21,10 +21,7 @@ extension StatusReport {
     /// The groups of the plan whose last launch failed, even if they will be launched again.
     var failedGroups: [GroupName] {
         (state.plan?.groups ?? []).map(\.name).filter { group in
-            switch judgement(of: state.record(of: group)).condition {
-            case .failed, .backoff: true
-            default: false
-            }
+            [.failed, .backoff].contains(judgement(of: state.record(of: group)).condition)
         }
     }
 
@@ -43,7 +40,7 @@ extension StatusReport {
             url: "\(shown.role == .store ? "tcp" : "http")://\(shown.http)",
             bootstrapPort: shown.bootstrap?.port, restarts: record.restarts,
             lastFailure: record.lastFailure.map { ClusterStatus.Failure($0) },
-            gate: leaderView.groups.first { $0.group == group.name }?.gate ?? [],
+            gate: leaderView[group.name]?.gate ?? [],
             repairs: restart.map { _ in RepairSummary(ledger.tally(of: group.name)) },
             lastRestart: restart, ranks: rankStatus(of: shown, record, condition))
     }
@@ -63,9 +60,8 @@ extension StatusReport {
         of group: PlannedGroup, _ record: GroupRecord, _ condition: GroupCondition
     ) -> [ClusterStatus.Rank] {
         group.ranks.enumerated().map { index, planned in
-            let shard = ShardID(
-                group: record.name, generation: record.generation, rank: NodeRank(index))
-            let told = newestReport(of: shard, on: planned.node)
+            let shard = record.shard(NodeRank(index))
+            let told = self.report(of: planned.node)?[shard]
             let why = whyUnknown(planned.node)
             // The rank may still run, because no report says that it has ended.
             let hasEnded = told?.state.isOver == true
@@ -88,7 +84,7 @@ extension StatusReport {
             // If rank 0 does not answer, the text of this rank gives the reason.
             let hinders =
                 takesPart && condition == .degraded && !report.why.isEmpty
-                && leaderView.groups.first { $0.group == record.name }?.serves != true
+                && leaderView[record.name]?.serves != true
             let state = hinders ? .unresponsive : takesPart ? .ready : report.state
             let progress = takesPart ? nil : report.progress
             let failing =
@@ -107,8 +103,7 @@ extension StatusReport {
     /// know it.
     private func failingRequests(of shard: ShardID, on node: NodeID) -> String? {
         let limit = EndTime(wall).microsecondsSinceEpoch - 120_000_000
-        let told = controller?.findings[node]?.shards.first { $0.shard == shard }?.findings
-        let found = (worker.logFindings[shard]?.inLog ?? told)?.last {
+        let found = findings[node]?[shard].last {
             $0.time.latest > limit && FailureKind.named($0.kind).isSeenAlive
         }
         return found.map {
@@ -119,20 +114,13 @@ extension StatusReport {
     /// Why this node cannot know what runs on another node now. Nil if it can.
     private func whyUnknown(_ node: NodeID) -> String? {
         if absentSince(node) != nil { return "the agent of \(node) is out of reach" }
-        let isHeard = node == local || view.reports[node] != nil
-        return isHeard ? nil : "no report from the agent of \(node) yet"
-    }
-
-    /// For its own shards, this node has newer data than the reports.
-    private func newestReport(of shard: ShardID, on node: NodeID) -> ShardReport? {
-        if node == local { return worker.report(of: shard) }
-        return view.reports[node]?.shards.first { $0.shard == shard }
+        return report(of: node) != nil ? nil : "no report from the agent of \(node) yet"
     }
 
     // MARK: - How current the status is
 
     private func judgement(of record: GroupRecord) -> GroupJudgement {
-        guard let summary = leaderView.groups.first(where: { $0.group == record.name }) else {
+        guard let summary = leaderView[record.name] else {
             return unseen(record)
         }
         let standing = ClusterStatus.Standing(
@@ -169,9 +157,7 @@ extension StatusReport {
         guard record.phase == .running else { return }
         let age = view.leaderViewAt.map { (now - $0).wholeSeconds } ?? "some time"
         judgement.standing.serving = nil
-        let master = ShardID(
-            group: record.name, generation: record.generation, rank: .master)
-        if let own = worker.shards[master]?.report,
+        if let own = ownReport[record.shard(.master)],
             own.state == .ready || own.state == .unresponsive
         {
             let answers = own.state == .ready && own.why.isEmpty
@@ -192,7 +178,7 @@ extension StatusReport {
     /// requests. A restarted agent does not know the groups until a leader has contacted it.
     func serving(_ groups: [ClusterStatus.Group], _ router: ClusterStatus.Router?) -> Bool? {
         guard view.agreed.isCaughtUp else { return nil }
-        let engines = groups.filter { $0.role != "store" }
+        let engines = groups.filter { $0.role != Role.store.rawValue }
         guard !engines.isEmpty else {
             // After the loss of all disks, engines may serve that no plan contains yet.
             let told = view.knownReports.flatMap(\.shards)

@@ -86,7 +86,7 @@ extension StatusReport {
         }
         let told: [NodeNote] =
             digest == configuration.deploymentDigest
-            ? directory.notes
+            ? ownReport.notes
             : view.knownReports.filter { $0.deploymentDigest == digest }.flatMap(\.notes)
         for case .deploymentDifference(let difference) in told { return difference }
         return "its agent has not reported the differences yet"
@@ -95,7 +95,7 @@ extension StatusReport {
     /// The digest of the deployment in a node's file, according to its last report.
     private func fileDigest(of node: NodeID) -> UInt64? {
         if node == local { return configuration.deploymentDigest }
-        guard directory.membership.state(of: node) == .alive else { return nil }
+        guard membership.state(of: node) == .alive else { return nil }
         return view.reports[node]?.deploymentDigest
     }
 
@@ -111,9 +111,7 @@ extension StatusReport {
         }
         guard !pending.isEmpty else { return nil }
         let down = plan.groups.map(\.name).first { name in
-            let record = state.record(of: name)
-            return state.isWanted(name) && !pending.contains(name)
-                && (record.phase != .running || record.servesSince == nil)
+            state.isWanted(name) && !pending.contains(name) && !state.record(of: name).hasServed
         }
         var why: String?
         var isHalted = false
@@ -152,17 +150,7 @@ extension StatusReport {
             // A forced drain ends a rank even if no other node can take it.
             cordon.kind != .force || state.record(of: $0.group).phase == .running
         }
-        let isEmpty = left.isEmpty && !mayRunAnything(node)
-        return isEmpty ? "drained" : "draining"
-    }
-
-    /// Whether shards may run on the node. True if the node has sent no report.
-    private func mayRunAnything(_ node: NodeID) -> Bool {
-        let reports =
-            node == local
-            ? worker.shards.values.map(\.report)
-            : view.reports[node]?.shards
-        guard let reports else { return true }
-        return reports.contains { !$0.state.isOver }
+        let runsNothing = report(of: node)?.shards.allSatisfy(\.state.isOver) == true
+        return left.isEmpty && runsNothing ? "drained" : "draining"
     }
 }

@@ -15,7 +15,7 @@ extension StatusReport {
         _ quorum: ClusterStatus.Quorum
     ) -> [String] {
         var reasons: [String] = []
-        if let outsideText = directory.outsideText { return [outsideText] }
+        if let outsideText { return [outsideText] }
         if !quorum.ok {
             let isEnough = quorum.have >= quorum.need
             reasons.append(
@@ -76,11 +76,17 @@ extension StatusReport {
         // A follower communicates only with its leader. The leader's view contains the number of voters that answer.
         let follows = consensus.role == .follower && consensus.leader != nil
         let here = view.votersHere
-        let missing = consensus.quorum.voters.filter { !here.contains($0) }
         return ClusterStatus.Quorum(
             have: follows ? leaderView.voters : here.count, need: consensus.quorum.size,
-            voters: consensus.quorum.voters.count, missing: missing.map(\.name),
+            voters: consensus.quorum.voters.count, missing: view.missingVoters.map(\.name),
             ok: consensus.hasQuorum, why: whyNoLeader)
+    }
+
+    /// The answer to a request that needs a leader.
+    var refusalWithoutLeader: PeerAnswer {
+        if let outsideText { return .refused(.unavailable, outsideText) }
+        let text = "no leader is known: \(whyNoLeader ?? "it has just gone")"
+        return .refused(.unavailable, text, advice: Advice.missing)
     }
 
     /// Why there is no leader, as far as this node can tell. Nil if there is one.
@@ -88,14 +94,14 @@ extension StatusReport {
         guard !consensus.hasQuorum else { return nil }
         let quorum = consensus.quorum
         let here = view.votersHere
-        let missing = quorum.voters.filter { !here.contains($0) }
+        let missing = view.missingVoters
         let count = "\(here.count) of \(quorum.voters.count) voters are here"
         guard here.count >= quorum.size else {
             return "\(count), \(quorum.size) are needed" + missing.names(after: ", missing: ")
         }
         if let wait = waitForMemories { return "\(count), and \(wait)" }
         if consensus.memoryRank == .behind {
-            let remembering = directory.memories.told.filter { $0.value.cluster != nil }.map(\.key)
+            let remembering = memories.told.filter { $0.value.cluster != nil }.map(\.key)
                 .sorted()
             return
                 "\(count). \(local) remembers less of the cluster than others, and waits until one of them "
@@ -123,17 +129,17 @@ extension StatusReport {
 
     /// The nodes whose memories this node waits for before the cluster starts or continues. Nil if it waits for none.
     private var waitForMemories: String? {
-        guard consensus.memoryRank == .undecided, !directory.unasked.isEmpty,
-            let deadline = directory.memories.deadline(for: consensus.memory), deadline > now
+        guard consensus.memoryRank == .undecided, !unasked.isEmpty,
+            let deadline = memories.deadline(for: consensus.memory), deadline > now
         else { return nil }
         return
-            "they wait for \(directory.unasked.names) until \(wall.text(of: deadline, at: now)), as "
-            + "\(directory.unasked.count == 1 ? "it" : "they") may know newer orders"
+            "they wait for \(unasked.names) until \(wall.text(of: deadline, at: now)), as "
+            + "\(unasked.count == 1 ? "it" : "they") may know newer orders"
     }
 
     /// The effect of the missing quorum on running engines, for `status`.
     private var isolationText: String {
-        guard let limit = configuration.isolation, let loss = worker.quorumLoss else {
+        guard let limit = configuration.isolation, let loss = quorumLoss else {
             return "engines continue to run, and nothing is restarted"
         }
         if loss.hasStoppedAll {

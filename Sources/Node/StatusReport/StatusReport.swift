@@ -15,9 +15,21 @@ import WireProtocol
 struct StatusReport: NodePart {
     let view: NodeView
     let consensus: Raft
-    let directory: Directory
-    let worker: Worker
-    let controller: Controller?
+    let membership: Swim
+    /// The current report of this node. It is newer than the one that the leader has.
+    var ownReport: NodeReport
+    /// The log findings of this node and, on a leader, of all others.
+    var findings: [NodeID: NodeLogFindings] = [:]
+    var quorumLoss: QuorumLoss?
+    /// Why this node does not belong to the cluster. Nil if it belongs to it.
+    var outsideText: String?
+    var clocks = ClockComparison()
+    /// The memories of the other nodes, and the nodes that have not sent theirs.
+    var memories = MemorySurvey()
+    var unasked: [NodeID] = []
+
+    /// The newest known report of a node.
+    func report(of node: NodeID) -> NodeReport? { node == local ? ownReport : view.reports[node] }
 
     /// The status of the cluster as this node knows it now.
     var status: ClusterStatus {
@@ -54,7 +66,6 @@ struct StatusReport: NodePart {
 
     /// Why the leader cannot make a plan. The leader may be another node.
     var planFailure: String? {
-        if let controller { return controller.planFailure }
         for case .planFailure(let why) in view.leader.map({ notes(of: $0.node) }) ?? [] {
             return why
         }
@@ -86,11 +97,8 @@ struct StatusReport: NodePart {
 
     private var memberStatus: [ClusterStatus.Member] {
         view.contacts.everyone.map { node in
-            let member = directory.membership.member(node.node)
-            let age = member.map { now - $0.since } ?? .zero
-            let since = WallTime(
-                millisecondsSinceEpoch: wall.millisecondsSinceEpoch
-                    - age.nanoseconds / 1_000_000)
+            let member = membership.member(node.node)
+            let since = wall + ((member?.since ?? now) - now)
             return ClusterStatus.Member(
                 node: node.node.name, address: node.address,
                 state: member?.state.rawValue ?? MemberState.dead.rawValue, since: since,
@@ -101,7 +109,7 @@ struct StatusReport: NodePart {
     }
 
     private func role(of node: NodeID) -> String {
-        if !members.contains(where: { $0.node == node }) { return "leaving" }
+        if !view.contacts.isMember(node) { return "leaving" }
         let participants = consensus.participants
         if participants.quorum.contains(node) { return "voter" }
         return participants.contains(node) ? "learner" : "joining"
@@ -109,12 +117,7 @@ struct StatusReport: NodePart {
 
     // MARK: - Notes
 
-    /// For itself, this node has newer notes than its last report.
-    private func notes(of node: NodeID) -> [NodeNote] {
-        node == local
-            ? worker.notes + directory.notes + (controller?.notes ?? [])
-            : view.reports[node]?.notes ?? []
-    }
+    private func notes(of node: NodeID) -> [NodeNote] { report(of: node)?.notes ?? [] }
 
     private func fileDifferences(of node: NodeID) -> String? {
         let told = notes(of: node).compactMap { note in
@@ -172,9 +175,9 @@ struct StatusReport: NodePart {
 
     /// The nodes whose clocks certainly differ from this node's clock by more than the tolerance.
     var clockNotes: [String] {
-        members.map(\.node).compactMap { node in
+        view.contacts.names.compactMap { node in
             guard node != local, absentSince(node) == nil,
-                let ahead = directory.clocks.ahead(of: node, at: now), ahead.isSane,
+                let ahead = clocks.ahead(of: node, at: now), ahead.isSane,
                 ahead.earliest > Self.clockTolerance || ahead.latest < -Self.clockTolerance
             else { return nil }
             let tenths = abs(ahead.middle) / 100_000

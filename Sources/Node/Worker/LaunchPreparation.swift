@@ -62,7 +62,7 @@ extension Worker {
         switch finding {
         case .version(let version):
             if sglang != version {
-                actions.append(.log(.info, "SGLang \(version) is installed here"))
+                log(.info, "SGLang \(version) is installed here")
             }
             sglang = version
         case .unreadable: break
@@ -70,8 +70,7 @@ extension Worker {
             let instead =
                 sglang.map { "taken to be \($0), as before" }
                 ?? "engines start with the profile as it is written"
-            actions.append(
-                .log(.warning, "the installed SGLang is not known (\(why)); \(instead)"))
+            log(.warning, "the installed SGLang is not known (\(why)); \(instead)")
         }
         prepare(shard) { worker, group, profile, deployment in
             if let refusal = finding.refusal { return worker.drive(shard, .failed(refusal)) }
@@ -114,18 +113,22 @@ extension Worker {
             interface: configuration.interface,
             sglang: deployment.engine.isSGLang ? sglang : nil)
         if deployment.engine == .rehearsal { spec.selectRehearsedVersion(of: profile) }
-        if let sglang, group.role.isEngine, !spec.translations.isEmpty {
-            let told = spec.translations.map(\.summary).joined(separator: "; ")
-            actions.append(
-                .log(
-                    .info,
-                    "\(shard) is launched with arguments translated for SGLang \(sglang): \(told)"))
+        if let sglang, group.role.isEngine {
+            logTranslations(of: shard, spec, for: "SGLang \(sglang)")
         }
         guard deployment.engine.isSGLang, spec.routerPython != nil else {
             return actions.append(.launch(shard, spec, deployment.engine))
         }
         launchQuestions[shard] = .router(spec)
         actions.append(.findRouter(shard, spec))
+    }
+
+    private mutating func logTranslations(
+        of shard: ShardID, _ spec: LaunchSpec, for program: String
+    ) {
+        guard !spec.translations.isEmpty else { return }
+        let changes = spec.translations.map(\.summary).joined(separator: "; ")
+        log(.info, "\(shard) is launched with arguments translated for \(program): \(changes)")
     }
 
     // MARK: - The installed router
@@ -146,11 +149,10 @@ extension Worker {
             runsBuiltIn(shard)
             launchRouter(shard, Self.builtInRouterCommand, isBuiltIn: true)
         case .unknown(let why):
-            actions.append(
-                .log(
-                    .warning,
-                    "router: which router is installed could not be found out, so it is "
-                        + "launched as published: \(why)"))
+            log(
+                .warning,
+                "router: which router is installed could not be found out, so it is "
+                    + "launched as published: \(why)")
             actions.append(.launch(shard, spec, engine))
         }
     }
@@ -160,22 +162,14 @@ extension Worker {
             let spec = LaunchSpec.make(
                 profile: try profile.withRouter(command), modelPath: deployment.modelPath,
                 group: group, rank: shard.rank, interface: worker.configuration.interface)
-            if !spec.translations.isEmpty {
-                let changes = spec.translations.map(\.summary).joined(separator: "; ")
-                let program = command.joined(separator: " ")
-                worker.actions.append(
-                    .log(
-                        .info,
-                        "\(shard) is launched with arguments translated for \(program): \(changes)")
-                )
-            }
+            worker.logTranslations(of: shard, spec, for: command.joined(separator: " "))
             worker.actions.append(.launch(shard, spec, isBuiltIn ? .rehearsal : deployment.engine))
         }
     }
 
     mutating func runsBuiltIn(_ shard: ShardID) {
         builtInRouter = shard
-        actions.append(.log(.warning, NodeNote.builtInRouter.text(on: local)))
+        log(.warning, NodeNote.builtInRouter.text(on: local))
     }
 
     // MARK: - Stop before the launch

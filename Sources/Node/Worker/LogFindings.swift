@@ -91,6 +91,6 @@ extension Worker {
         if report.state == .unresponsive || (report.state == .ready && !report.why.isEmpty) {
             return true
         }
-        return leaderView.groups.first { $0.group == shard.group }?.condition == .degraded
+        return leaderView[shard.group]?.condition == .degraded
     }
 }

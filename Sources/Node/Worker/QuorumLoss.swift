@@ -22,7 +22,7 @@ extension Worker {
         guard let limit = configuration.isolation else { return }
         guard !view.hasQuorum else {
             if quorumLoss?.hasStoppedAll == true {
-                actions.append(.log(.info, "this node is in contact with a majority again"))
+                log(.info, "this node is in contact with a majority again")
             }
             quorumLoss = nil
             return
@@ -30,11 +30,10 @@ extension Worker {
         var loss = quorumLoss ?? QuorumLoss(since: now)
         if loss.since + limit <= now, !loss.hasStoppedAll {
             loss.hasStoppedAll = true
-            actions.append(
-                .log(
-                    .error,
-                    "no contact with a majority for \(limit.wholeSeconds): this node stops what it "
-                        + "runs (isolation: stop-after)"))
+            log(
+                .error,
+                "no contact with a majority for \(limit.wholeSeconds): this node stops what it "
+                    + "runs (isolation: stop-after)")
         }
         quorumLoss = loss
         if loss.hasStoppedAll { stopAll(loss, after: limit) }

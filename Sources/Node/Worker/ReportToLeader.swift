@@ -38,8 +38,11 @@ struct LastSent<Value: Equatable & Sendable>: Sendable {
 extension Worker {
     mutating func tellLeader() -> [WireMessage] {
         var messages: [WireMessage] = []
+        logFindings = logFindings.filter {
+            $0.key.generation >= state.record(of: $0.key.group).generation
+        }
         // The findings are sent before the report, so that the leader knows the reason when it learns of an end.
-        let findings = currentFindings()
+        let findings = currentFindings
         if sentFindings.isNews(findings, to: view.leader, at: now) {
             messages.append(.findings(findings))
         }
@@ -71,11 +74,8 @@ extension Worker {
 
     /// The findings of all shards. They are sent even if there are none, because the message also tells which
     /// commands this node reads.
-    private mutating func currentFindings() -> NodeLogFindings {
-        logFindings = logFindings.filter {
-            $0.key.generation >= state.record(of: $0.key.group).generation
-        }
-        return NodeLogFindings(
+    var currentFindings: NodeLogFindings {
+        NodeLogFindings(
             node: local,
             shards: logFindings.keys.sorted().map { shard in
                 ShardLogFindings(shard: shard, findings: logFindings[shard]?.all ?? [])
@@ -85,7 +85,7 @@ extension Worker {
     /// The report of a shard on this node. Ranks other than 0 are not probed. If their processes are stopped or stuck,
     /// the report says so. For rank 0 only stopped processes are reported, before the probe times out. A process that
     /// is stuck in the kernel may still answer.
-    func report(of shard: ShardID) -> ShardReport? {
+    private func report(of shard: ShardID) -> ShardReport? {
         guard var report = shards[shard]?.report else { return nil }
         report.formerCluster = formerCluster(of: shard)
         if report.state == .ready, report.why.isEmpty, let still = logFindings[shard]?.still,
@@ -112,12 +112,9 @@ extension Worker {
         guard let document, digest != inventoryDigest || inventory == nil else { return }
         let bytes = document.utf8.count
         guard bytes <= Self.inventoryLimitBytes else {
-            actions.append(
-                .log(
-                    .warning,
-                    "the inventory of this node is too long to be sent to the leader (\(bytes) bytes)"
-                )
-            )
+            log(
+                .warning,
+                "the inventory of this node is too long to be sent to the leader (\(bytes) bytes)")
             return
         }
         inventoryDigest = digest
@@ -173,7 +170,7 @@ extension Worker {
         guard let machine = shards[shard], machine.isRunning, let seen = machine.schedulers,
             seen.ended.isEmpty, seen.running < seen.expected
         else { return false }
-        return leaderView.groups.first { $0.group == shard.group }?.condition == .ready
+        return leaderView[shard.group]?.condition == .ready
             && state.record(of: shard.group).hasServed
             && state.record(of: shard.group).generation == shard.generation
     }

@@ -56,7 +56,7 @@ extension Worker {
     }
 
     private func isServing(_ group: GroupName) -> Bool {
-        let condition = leaderView.groups.first { $0.group == group }?.condition
+        let condition = leaderView[group]?.condition
         return condition == .ready || condition == .degraded && state.record(of: group).hasServed
     }
 
@@ -70,7 +70,7 @@ extension Worker {
         var notes: [String] = []
         if case .fixed(let admits) = answer { notes = fixedRouterNotes(of: shard, admits) }
         for note in notes where router?.notes.contains(note) == false {
-            actions.append(.log(.warning, note))
+            log(.warning, note)
         }
         router?.notes = notes
     }

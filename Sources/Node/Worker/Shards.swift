@@ -13,7 +13,7 @@ extension Worker {
         var wanted: [ShardID: PlannedGroup] = [:]
         for record in state.groups where record.phase == .running {
             guard let group = record.launched, let rank = group.rank(of: local) else { continue }
-            let shard = ShardID(group: record.name, generation: record.generation, rank: rank)
+            let shard = record.shard(rank)
             if !view.isFenced(shard) { wanted[shard] = group }
         }
         return wanted
@@ -37,8 +37,6 @@ extension Worker {
             quorumLoss?.hasStoppedAll != true
         else { return }
         for shard in wanted.keys.sorted() where shards[shard] == nil {
-            shards[shard] = ShardMachine(
-                shard: shard, policy: configuration.supervision, wall: wall)
             drive(shard, .begin)
         }
     }
@@ -55,10 +53,9 @@ extension Worker {
 
     mutating func drive(_ shard: ShardID, _ input: ShardInput) {
         if shards[shard] == nil {
-            // This shard is not known here. Only the shim of a shard from an earlier run of this agent can send such
-            // input.
+            // A shard becomes known when it begins, or when its shim from an earlier run of this agent reports.
             switch input {
-            case .adopted, .exited, .stopped:
+            case .begin, .adopted, .exited, .stopped:
                 shards[shard] = ShardMachine(
                     shard: shard, policy: configuration.supervision, wall: wall)
             default: return
@@ -79,10 +76,7 @@ extension Worker {
         case .launch: prepareLaunch(of: shard)
         case .stop(let grace): stop(shard, grace: grace)
         case .probe(let kind):
-            guard let group = launchedGroup(of: shard) else {
-                drive(shard, .unasked)
-                return
-            }
+            guard let group = launchedGroup(of: shard) else { return drive(shard, .unasked) }
             actions.append(.probe(shard, ProbeTarget(kind, of: group)))
         case .changed: logChange(of: shard)
         }
@@ -98,8 +92,8 @@ extension Worker {
     private mutating func logChange(of shard: ShardID) {
         guard let report = shards[shard]?.report else { return }
         switch report.state {
-        case .exited: actions.append(.log(.warning, "\(shard) ended: \(report.why)"))
-        case .unresponsive: actions.append(.log(.warning, "\(shard) \(report.why)"))
+        case .exited: log(.warning, "\(shard) ended: \(report.why)")
+        case .unresponsive: log(.warning, "\(shard) \(report.why)")
         case .starting, .loading, .ready, .stopping, .stopped, .waiting: break
         }
     }

@@ -45,11 +45,8 @@ extension Worker {
     private func isMasterGone(of shard: ShardID, on node: NodeID) -> Bool {
         guard let report = view.reportOfMaster(on: node) else { return false }
         let master = ShardID(group: shard.group, generation: shard.generation, rank: .master)
-        switch report.shards.first(where: { $0.shard == master })?.state {
-        case .exited, .stopped: return true
-        case .waiting, .starting, .loading, .ready, .unresponsive, .stopping: return false
-        // The node has no such shard. It will not start one either if it has applied the end of the generation.
-        case nil: return report.applied >= view.agreed.endings[shard.group] ?? .zero
-        }
+        // A node without this shard will not start it either if it has applied the end of the generation.
+        return report[master]?.state.isOver
+            ?? (report.applied >= view.agreed.endings[shard.group] ?? .zero)
     }
 }

@@ -93,12 +93,20 @@ struct Worker: NodePart, Sendable {
         }
     }
 
+    mutating func log(_ level: LogLevel, _ text: String) { actions.append(.log(level, text)) }
+
     /// The maximum number of notes. People read them, and every report contains them.
     private static let notesLimit = 20
 
     /// This node was suspended for `pause`. This time does not count for any limit.
     mutating func slept(for pause: Duration) {
         for shard in shards.keys { shards[shard]?.slept(for: pause) }
+    }
+
+    /// Whether a step would do nothing, provided that only the time and the leader's view may have changed.
+    func isIdle(at now: Instant, _ leaderView: LeaderView) -> Bool {
+        nextDeadline.map { $0 > now } != false && stopLimits.isEmpty && basis == Basis(self)
+            && leaderView == view.leaderView
     }
 
     /// When the next step is due even if nothing happens.

@@ -2,7 +2,6 @@
 
 import Base
 public import CBOR
-public import ClusterState
 import Diagnosis
 import Planning
 public import Supervision

@@ -2,7 +2,6 @@
 
 import Base
 public import CBOR
-public import ClusterState
 import Planning
 import Supervision
 

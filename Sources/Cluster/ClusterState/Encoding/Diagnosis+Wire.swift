@@ -4,22 +4,6 @@ import Base
 public import CBOR
 public import Diagnosis
 
-extension NodeLogFindings: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(node, shards, newestCommand) }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(node: fields.next(), shards: fields.next(), newestCommand: fields.next())
-    }
-}
-
-extension ShardLogFindings: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(shard, findings) }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(shard: fields.next(), findings: fields.next())
-    }
-}
-
 extension LogFinding: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(kind, line, time, worldRank, die, accused)
