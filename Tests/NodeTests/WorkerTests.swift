@@ -63,7 +63,7 @@ import WireProtocol
         _ = step()
         _ = step(.shard(shard, .portsChecked(conflict: nil)))
         #expect(step(.sglangFound(shard, .unreadable("main"))) == [])
-        #expect(worker.report(of: shard)?.state.isOver == true)
+        #expect(worker.currentReport[shard]?.state.isOver == true)
     }
 
     @Test mutating func `a shard is stopped with its generation and then forgotten`() {
