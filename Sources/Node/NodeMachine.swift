@@ -453,7 +453,9 @@ public struct NodeMachine: Sendable {
                 .map { $0 + (controller?.caution(with: order) ?? "") }
         }
         let (refusal, events) = agreed.apply(entry, command)
-        actions += events.map { .ledger($0, isNews: agreed.isNews(at: entry.index)) }
+        actions += events.map {
+            .ledger($0, isNews: agreed.isNews(at: entry.index), isOwn: agreed.isOwn(entry))
+        }
         var result = PeerAnswer.accepted(consequence ?? "agreed")
         if let refusal {
             // An order for a state that already holds succeeds. Otherwise the state has changed since the leader's check.
@@ -484,6 +486,7 @@ public struct NodeMachine: Sendable {
     private mutating func roleChanged(_ role: RaftRole, _ term: Term, leader: NodeID?) {
         if role == .leader {
             guard controller == nil else { return }
+            agreed.leads(in: term)
             log(.info, "this node leads in term \(term)")
             controller = Controller(
                 view, term: term, handedOverAt: handedOverAt, lastExamination: examinations,
