@@ -72,6 +72,8 @@ public struct NodeReport: Hashable, Sendable {
         self.notes = notes
         self.metrics = metrics
     }
+
+    public subscript(shard: ShardID) -> ShardReport? { shards.first { $0.shard == shard } }
 }
 
 /// The log findings of a node's shards.
@@ -86,6 +88,10 @@ public struct NodeLogFindings: Hashable, Sendable {
         self.node = node
         self.shards = shards
         self.newestCommand = newestCommand
+    }
+
+    public subscript(shard: ShardID) -> [LogFinding] {
+        shards.first { $0.shard == shard }?.findings ?? []
     }
 }
 
@@ -135,6 +141,8 @@ public struct LeaderView: Hashable, Sendable {
         self.voters = voters
         self.settings = settings
     }
+
+    public subscript(group: GroupName) -> GroupSummary? { groups.first { $0.group == group } }
 }
 
 /// One setting of a configuration file: its name, such as `timing.stable_view`, and its value as text.
