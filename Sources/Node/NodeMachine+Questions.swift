@@ -57,7 +57,7 @@ extension NodeMachine {
             view: view(at: now, wall: wall), consensus: consensus, membership: membership,
             ownReport: ownReport, findings: findings, quorumLoss: worker.quorumLoss,
             outsideText: directory.outsideText, clocks: directory.clocks,
-            memories: directory.memories, unasked: directory.unasked)
+            memories: directory.memories, unasked: directory.unasked, profiles: worker.profiles)
     }
 
     var report: StatusReport { report(at: now, wall: wall) }

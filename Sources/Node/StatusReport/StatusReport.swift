@@ -27,6 +27,8 @@ struct StatusReport: NodePart {
     /// The memories of the other nodes, and the nodes that have not sent theirs.
     var memories = MemorySurvey()
     var unasked: [NodeID] = []
+    /// The profiles that this node has parsed already.
+    var profiles = ParsedProfiles()
 
     /// The newest known report of a node.
     func report(of node: NodeID) -> NodeReport? { node == local ? ownReport : view.reports[node] }

@@ -32,7 +32,7 @@ extension StatusReport {
                 name: $0.name, role: $0.role, result: metrics(of: state.record(of: $0.name)))
         }
         // A spare node must parse the profile for this, so it does so only if there is something to compare.
-        var profiles = worker.profiles
+        var profiles = profiles
         let deployment = groups.contains { $0.metrics != nil } ? state.deployment : nil
         let published = deployment.flatMap { try? profiles.of($0) }?.published
         let targets = TrafficStatus.Targets(
@@ -48,8 +48,7 @@ extension StatusReport {
             guard whyUnknown(node) == nil else { return .failure(.noReport(node)) }
             let shard = ShardID(
                 group: record.name, generation: record.generation, rank: NodeRank(index))
-            let reported = node == local ? worker.metrics : view.reports[node]?.metrics
-            switch reported?.first(where: { $0.shard == shard })?.reading {
+            switch report(of: node)?.metrics.first(where: { $0.shard == shard })?.reading {
             case .summary(let metrics): shards.append(metrics)
             case .off: return .failure(.off)
             case .failed(let why): return .failure(.unreadable(node, why))
