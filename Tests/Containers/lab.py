@@ -131,7 +131,8 @@ class Runtime:
             "podman": f"--root {self.home}/data --runroot {self.home}/run --cgroup-manager cgroupfs --runtime runc "
                       "--events-backend none",
         }
-        write(self.home / "containers.conf", "[containers]\ndefault_ulimits = ['nofile=1024:1024', 'nproc=4096:4096']\n")
+        write(self.home / "containers.conf",
+              "[containers]\npids_limit = 0\ndefault_ulimits = ['nofile=1024:1024', 'nproc=4096:4096']\n")
         # The client records its arguments. It omits those that need more rights than a test machine gives. It
         # always prints a warning, which the agent must not take for an answer.
         write(self.home / "bin" / name, f"""#!/bin/bash

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """Real agents with real container runtimes. `Tests/run containers` provides the runtimes.
 
-The tests run in their own namespaces for network, mounts and processes, so no process or image remains on the machine.
 The arguments are those of unittest. The exit code is 77 if nothing failed but a runtime could not start.
 """
 
@@ -14,6 +13,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import isolation
 import lab
 from lab import IMAGE, PROGRAM, children, exists, parent, run, wait
 
@@ -226,21 +226,11 @@ class Docker(EveryRuntime, unittest.TestCase):
 
 def main():
     if "GLM_TEST_ISOLATED" not in os.environ:
-        unshare = ["unshare", "--net", "--pid", "--ipc", "--mount-proc", "--kill-child"]
-        if error := run(*unshare, "true", check=False):
+        if error := run(*isolation.UNSHARE, "true", check=False):
             print(f"skipped: no container runtime can start here: {error}")
             return SKIPPED
-        # The shell stays process 1, and reaps orphans.
-        os.execvp("unshare", [*unshare, "bash", "-c", 'GLM_TEST_ISOLATED=1 "$@"; exit', "-", sys.executable, *sys.argv])
-    run("ip", "link", "set", "lo", "up")
-    for directory in ("/run", "/dev/shm"):
-        run("mount", "-t", "tmpfs", "-o", "size=64G", "tmpfs", directory)
-    # Docker and Podman write into these directories whatever their options say.
-    for directory in ("/etc", "/opt", "/var/lib"):
-        changes = f"/run/changes{directory}"
-        run("mkdir", "-p", f"{changes}/upper", f"{changes}/work")
-        options = f"lowerdir={directory},upperdir={changes}/upper,workdir={changes}/work"
-        run("mount", "-t", "overlay", "-o", options, "overlay", directory)
+        return isolation.run_isolated("env", "GLM_TEST_ISOLATED=1", sys.executable, *sys.argv)
+    isolation.prepare_namespaces()
     lab.make_image_files()
     result = unittest.main(exit=False, verbosity=2).result
     if not result.wasSuccessful():

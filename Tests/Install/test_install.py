@@ -2,6 +2,7 @@
 
 import os
 import platform
+import re
 import shutil
 import signal
 import unittest
@@ -72,7 +73,7 @@ class NewNodes(NodesTest):
         self.assertIn("\njoin: true", fifth.sh(f"cat {FILE}"))
         first.sh(add)
         wait_until("node-5 has joined", lambda: fifth.status()["ready"])
-        self.glm("upgrade", "-y", code=1, says=["apt or dnf"])
+        self.glm("upgrade", "-y", code=1, says=["a package owns the program on node-5", "rpm --upgrade"])
 
 
 class ServingCluster(NodesTest):
@@ -158,6 +159,22 @@ class ServingCluster(NodesTest):
             os.killpg(command.pid, signal.SIGKILL)
         wait_until("the old program runs", lambda: node.sh(INSTALLED) == before and node.agent() != "0")
 
+    def test_the_old_files_stay_on_a_node_that_cannot_go_back(self):
+        node, program = self.nodes[3], "/usr/local/bin/glm-agent"
+        before = node.sh(f"cksum <{program}")
+        # The failed start leaves a directory that blocks the next replacement of the program.
+        self.fail_start(node, f"grep -q agent-6-linux {program}", f"mkdir -p {program}.glm-new; exit 1")
+        output = self.glm("upgrade", "-y", self.archive("6"), nodes="node-4", code=1, says=["has failed too"])
+        kept = re.search(r"the old files stay in (\S+)", output)[1]
+        self.assertEqual(node.sh(f"cksum <{kept}{program}"), before)
+        node.sh(f"rm -r {program}.glm-new; mv {kept}{program} {program}; systemctl restart glm-agent")
+
+    def test_a_restarted_agent_still_notes_the_host_settings_that_differ(self):
+        node = self.nodes[0]
+        node.sh("systemctl restart glm-agent")
+        wait_until("the note is back", lambda: any(
+            node.name in note and "reserved ports" in note for note in node.status()["notes"]), 30)
+
     # The configuration
 
     def shown(self):
@@ -169,16 +186,17 @@ class ServingCluster(NodesTest):
         shutil.copy(self.directory / "key", node.path(node.sh(f"echo ~{user}/.ssh/id_ed25519")))
         node.sh(f"chown -R {user} ~{user}/.ssh")
 
-    def test_config_push_from_a_node_restarts_its_agent_too_and_keeps_the_own_lines_of_others(self):
+    def test_config_push_from_a_node_restarts_its_agent_too_and_keeps_the_own_lines_and_mode_of_others(self):
         first, agents, own = self.nodes[0], self.agents(), "interface: lo # only this node"
         self.give_key(first)
         shutil.copy(self.directory / "known", first.path("/root/.ssh/known_hosts"))
-        self.nodes[2].sh(f"echo '{own}' >>{FILE}")
+        self.nodes[2].sh(f"echo '{own}' >>{FILE}; chmod 600 {FILE}")
         self.glm("config", "diff", says=["node-1, node-2, node-3, node-4:\n  no difference"])
         first.sh(f"echo 'timing: {{stop_grace: 21s}}' >>{FILE}")
         self.glm("config", "diff", code=3, says=["node-1:\n  no difference", "stop_grace: 21s"])
         first.sh("glm-agent config push --yes && glm-agent config diff")
         self.glm("config", "show", "node-3", says=[own, "node: node-3", "stop_grace: 21s"])
+        self.assertEqual(self.everywhere(f"stat -c %a {FILE}"), ["640", "640", "600", "640"])
         self.assertFalse([old for old, new in zip(agents, self.agents()) if old == new])
 
     def test_config_push_refuses_a_mistake_and_another_secret(self):
@@ -194,7 +212,7 @@ class ServingCluster(NodesTest):
         node, other = self.nodes[2], f"{SECRET}-2"
         self.temporarily(node, f"echo another >{other}", f"rm {other}")
         file = self.write("new.yaml", self.shown().replace(SECRET, other))
-        self.glm("config", "push", "-y", file, code=1, says=["node-3 has another secret"])
+        self.glm("config", "push", "-y", file, code=1, says=["the secret is different on node-3"])
         self.assertEqual(node.sh(f"cat {other}"), "another")
 
     def test_config_diff_hides_keys(self):
@@ -215,6 +233,19 @@ class ServingCluster(NodesTest):
         self.glm("config", "push", "-y", "--restart-groups", file)
         wait_until("decode-0 has restarted", lambda: self.ready_engines()[3:] != self.engines[3:])
         self.engines[3:] = self.ready_engines()[3:]
+
+    def test_config_push_needs_permission_if_engines_run_and_no_agent_answers(self):
+        node, before = self.nodes[3], self.everywhere(INSTALLED)
+        push = ["config", "push", "-y", self.write("new.yaml", self.shown() + "# a comment\n")]
+        for fault, repair in [(f"echo 'control_socket: /run/none' >>{FILE}", f"sed -i '$d' {FILE}"),
+                              ("systemctl stop glm-agent", "systemctl start glm-agent")]:
+            node.sh(fault)
+            try:
+                self.glm(*push, nodes="node-4", code=1, says=["effect is not known on node-4", "--restart-groups"])
+                self.assertNotIn("not known", self.glm(*push, "--dry-run", nodes="node-1,node-4"))
+            finally:
+                node.sh(repair)
+        self.assertEqual(self.everywhere(INSTALLED), before)
 
     # Weights
 

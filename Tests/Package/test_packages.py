@@ -46,6 +46,15 @@ class Packages(NodesTest):
             node.sh(f"{PATH}{install} /tmp/old; systemctl enable --now glm-agent")
             self.assertEqual(engine(node), first_engine)
 
+        # `upgrade` prints the commands for a node with a package.
+        node, new = self.nodes[0], f"{self.directory}/glm-agent-999-linux-{platform.machine()}"
+        shutil.copy(self.directory / "new.deb", f"{new}.deb")
+        first_engine = engine(node)
+        command = self.glm("upgrade", f"{new}.tar.gz", nodes=node.name, code=1).splitlines()[0]
+        run(*self.network.inside("switch", "sh", "-c", f"cd {self.directory} && {command}"))
+        self.assertIn("Version: 999", node.sh("dpkg --status glm-agent"))
+        self.assertEqual(engine(node), first_engine)
+
         # Other work on the machine only makes a run slower, so the fastest run is judged.
         loop = "TIMEFORMAT=%R; for _ in {1..101}; do time glm-agent status >/dev/null; done 2>&1"
         seconds = sorted(map(float, self.nodes[0].sh(loop).split()))

@@ -104,8 +104,8 @@ extension Agent {
         runTuning({ [tuning] in tuning.differences(from: $0) }, completion: completion)
     }
 
-    /// Compares the host's settings with the required ones, or changes them, before an engine starts.
-    private func tune(completion: @escaping () -> Void) {
+    /// Compares the host's settings with the required ones, or changes them, for a new or an adopted engine.
+    func tune(completion: @escaping () -> Void) {
         switch configuration.hostTuning {
         case .off: completion()
         case .check:

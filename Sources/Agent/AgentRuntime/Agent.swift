@@ -98,6 +98,8 @@ public final class Agent: ControlSource {
     let tuning: Host.HostTuning
     /// The queue for reading and writing host settings.
     let tuningQueue: FileQueue
+    /// Whether an engine was adopted, and its host settings were not yet checked. The check needs the plan.
+    private var isTuningDue = false
     var control: [ControlServer] = []
     /// The environment of this process. Engines inherit it if no scripts are sourced.
     let environment: [String: String]
@@ -289,6 +291,10 @@ public final class Agent: ControlSource {
         }
         isStepping = false
         if let deadline { timer?.arm(at: deadline) }
+        if isTuningDue, state.plan != nil {
+            isTuningDue = false
+            tune {}
+        }
     }
 
     private func perform(_ action: NodeAction) {
@@ -373,6 +379,7 @@ public final class Agent: ControlSource {
         case .started(let processID): runs(shard, processID, .started(processID: processID))
         case .adopted(let processID):
             if processID == nil { logUnknown(shard) }
+            isTuningDue = true
             runs(shard, processID, .adopted(processID: processID))
         case .lingers(let processIDs): lingers(shard, processIDs)
         case .schedulers(let finding): give(.shard(shard, .schedulers(finding)))

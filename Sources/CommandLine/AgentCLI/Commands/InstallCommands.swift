@@ -82,9 +82,15 @@ private func complete(
     _ shared: inout SharedConfiguration, _ nodes: [RemoteNode], _ current: [SharedConfiguration?]
 ) throws {
     try shared.complete(from: current)
-    let others = zip(nodes, current).filter {
-        $1?.secret != nil && $1?.secret?.key != shared.secret?.key
+    // The new configuration may name another file than the current one.
+    let secrets = try zip(nodes, current).map { node, current -> [NodeFile] in
+        let path = try shared.text.adapted(to: current?.text).path("secret_file")
+        let named = try path.flatMap { try node.files([$0])[$0] }
+        return [current?.secret, named].compactMap { $0 }
     }
+    shared.secret = shared.secret ?? secrets.joined().first
+    let key = shared.secret?.key
+    let others = zip(nodes, secrets).filter { _, files in files.contains { $0.key != key } }
     guard others.isEmpty else {
         throw CommandFailure(
             "the secret is different on " + others.map(\.0.name).joined(separator: ", "),
@@ -96,13 +102,22 @@ private func complete(
 
 func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
     var programs = ProgramFiles(invocation)
-    let changes = try RemoteNode.connect(invocation).map { node in
+    let nodes = try RemoteNode.connect(invocation)
+    // Going back would need the old package, which a node does not keep.
+    let packaged = nodes.filter { $0[.program] == ProgramFiles.packaged }
+    guard packaged.isEmpty else {
+        let names = packaged.map(\.name).joined(separator: ", ")
+        invocation.console.outRaw(
+            packaged.map(programs.packageUpgrade).joined(separator: " &&\n") + "\n")
+        throw CommandFailure(
+            "nothing was changed, because a package owns the program on \(names)",
+            whatToDo: "Run the commands above. They upgrade these nodes one after the other. "
+                + "To upgrade other nodes, name only those with --nodes.")
+    }
+    let changes = try nodes.map { node in
         guard node[.program] == ProgramFiles.program else {
             throw CommandFailure(
-                "\(node.name) has no \(ProgramFiles.program)",
-                whatToDo: node[.program] == ProgramFiles.packaged
-                    ? "Its program comes from a package. Upgrade it with apt or dnf."
-                    : "Use `glm-agent install`.")
+                "\(node.name) has no \(ProgramFiles.program)", whatToDo: "Use `glm-agent install`.")
         }
         return try NodeChange(node, wanted: programs.files(for: node))
     }

@@ -3,6 +3,7 @@
 
 import Base
 import EventLoop
+import Node
 
 struct FleetUpdate {
     private let invocation: Invocation
@@ -54,7 +55,7 @@ struct FleetUpdate {
             return (change.node.name, change.steps(version: lines.first ?? "") + warnings)
         }
         console.show(byNode(steps))
-        let effects = try changes.flatMap { try $0.effectOnGroups() }.uniqued
+        let effects = try effectOnGroups()
         guard !effects.isEmpty else { return }
         console.show(byNode([("the groups", effects)]))
         guard mayRestartGroups || invocation.arguments.has(.onlyShow) else {
@@ -63,6 +64,24 @@ struct FleetUpdate {
                 whatToDo: "To accept this, add --restart-groups. Or run `glm-agent apply FILE` "
                     + "first, and then `glm-agent config push FILE`.")
         }
+    }
+
+    /// What happens to running groups when all agents have the new files. Empty if they continue.
+    /// Each agent knows all groups, so one answer is enough.
+    private func effectOnGroups() throws -> [String] {
+        let jobs = try changes.compactMap { try $0.startComparison() }
+        let answers = try jobs.filter { $0.succeeds() }.values()
+        guard !answers.isEmpty else {
+            return try jobs.map {
+                "engines run, and the effect is not known on \(try $0.complaint())"
+            }
+        }
+        return try answers.flatMap { answer -> [String] in
+            let view = DifferenceView(
+                answer: try DeploymentDifference(json: JSONValue(parsing: answer)))
+            return view.groups(.ends).map { "\($0) would end" }
+                + (view.groups(.restarts).isEmpty ? [] : view.summary)
+        }.uniqued
     }
 
     private typealias Done = (change: NodeChange, health: RemoteNode.Health)
@@ -75,11 +94,11 @@ struct FleetUpdate {
             var health = try node.health()
             if health == .silent { health = .answers }
             if health == .ready, mayRestartGroups { health = .confirmed }
-            let serving = mayRestartGroups ? [] : try node.engines(onlyServing: true)
+            let serving = mayRestartGroups ? [] : try node.reportedGroups(onlyServing: true)
             if change.restarts { console.out("\(node.name): the agent restarts") }
             let job = try change.start(expecting: health, within: limit)
             guard job.succeeds() else { throw try failure(of: job, undoing: done) }
-            let running = try node.engines()
+            let running = try node.reportedGroups()
             if let lost = serving.first(where: { !running.contains($0) }) {
                 throw CommandFailure(
                     "\(lost) has ended during the change of \(node.name), so no further node is changed",

@@ -2,8 +2,6 @@
 // directory on the node. There they are checked before anything is replaced.
 
 import Base
-import EventLoop
-import Node
 import YAML
 
 struct NodeChange {
@@ -15,6 +13,8 @@ struct NodeChange {
     let enables: Bool
     /// Hardened hosts do not run programs from /tmp or /var/tmp.
     let stage = "/usr/local/lib/glm-agent-stage-\(UInt32.random(in: 0...UInt32.max))"
+    /// Whether the files will differ from those with which the agent has last started.
+    private let isOutdated: Bool
     private let wanted: [String: NodeFile]
     private let found: [String: NodeFile]
 
@@ -32,20 +32,14 @@ struct NodeChange {
         }
         let all = wanted.keys.sorted()
         let found = try node.files(all)
-        for path in all where wanted[path]?.mode == "600" {
-            guard let secret = found[path], secret.key != wanted[path]?.key else { continue }
-            throw CommandFailure(
-                "\(node.name) has another secret in \(path), and a secret is never replaced",
-                whatToDo: "Move that file away if it is not needed, and run this command again.")
-        }
         let paths = all.filter { path in
             let isExposed =
-                wanted[path]?.mode == "600" && found[path]?.mode.hasSuffix("00") == false
+                wanted[path]?.isSecret == true && found[path]?.mode.hasSuffix("00") == false
             return found[path]?.checksum != wanted[path]?.checksum || isExposed
         }
         // An operator may have edited a file on the node after the agent has read it.
         let edited = all.filter { found[$0]?.changed ?? 0 > Int(node[.started]) ?? .max }
-        let isOutdated = (paths + edited).contains { !$0.hasPrefix(ProgramFiles.share) }
+        isOutdated = (paths + edited).contains { !$0.hasPrefix(ProgramFiles.share) }
         (self.node, self.wanted, self.found, self.paths) = (node, wanted, found, paths)
         starts = node.isStarted ? isOutdated : installs
         enables = installs && node[.enabled] != "enabled"
@@ -65,12 +59,17 @@ struct NodeChange {
     /// Copies the files to the stage. Then the new program prints its version and checks the new configuration.
     func startCheck() throws -> ShellJob {
         var script = Array("make_stage \(stage)\n".utf8)
-        func put(_ file: NodeFile?, _ path: String) {
+        func put(_ file: NodeFile?, _ path: String, mode: String? = nil) {
             guard let file else { return }
-            script += (shellLine(["put", path, file.mode, "\(file.bytes.count)"]) + "\n").utf8
+            script +=
+                (shellLine(["put", path, mode ?? file.mode, "\(file.bytes.count)"]) + "\n").utf8
             script += file.bytes
         }
-        for path in paths { put(wanted[path], "\(stage)/new\(path)") }
+        for path in paths {
+            // The operator may have chosen the mode of a file.
+            let keepsMode = wanted[path]?.isSecret == false && path != ProgramFiles.program
+            put(wanted[path], "\(stage)/new\(path)", mode: keepsMode ? found[path]?.mode : nil)
+        }
         if let file = wanted[defaultConfiguration] {
             // The copy for the check names the files in the stage.
             var text = ConfigurationText(file.text, origin: node.name)
@@ -96,7 +95,7 @@ struct NodeChange {
             if path == ProgramFiles.program {
                 let old = node[.version].isEmpty ? "" : " instead of \(node[.version])"
                 lines.append("  \(version) for \(node[.architecture])\(old)")
-            } else if let old = found[path], let new = wanted[path], new.mode != "600" {
+            } else if let old = found[path], let new = wanted[path], !new.isSecret {
                 lines += changedLines(from: old.text, to: new.text).map { "  " + $0 }
             }
         }
@@ -108,16 +107,13 @@ struct NodeChange {
         return lines + (enables ? ["enable the unit"] : [])
     }
 
-    /// What happens to running groups when all agents have the new files. Empty if they continue.
+    /// Asks the agent how the new files change the deployment. Nil if no engine can be affected.
     /// A new program alone can change the deployment, because it contains the published profiles.
-    func effectOnGroups() throws -> [String] {
-        guard restarts, try !node.engines().isEmpty else { return [] }
-        let job = try node.start(["ask", program, "plan", "--json", "--diff", configuration])
-        guard job.succeeds() else { return ["the effect is not known: \(try job.complaint())"] }
-        let view = DifferenceView(
-            answer: try DeploymentDifference(json: JSONValue(parsing: job.output())))
-        return view.groups(.ends).map { "\($0) would end" }
-            + (view.groups(.restarts).isEmpty ? [] : view.summary)
+    func startComparison() throws -> ShellJob? {
+        guard isOutdated, try node[.shims] != "0" || !node.reportedGroups().isEmpty else {
+            return nil
+        }
+        return try node.start(["ask", program, "plan", "--json", "--diff", configuration])
     }
 
     /// Installs the new files. The node goes back by itself if its agent does not reach this health.
@@ -142,27 +138,5 @@ struct NodeChange {
             "activate", "\(stage)/\(tree)", "\(stage)/\(other)", "\(health.rawValue)",
             "\(Int(limit.inSeconds))",
         ] + paths
-    }
-}
-
-extension RemoteNode {
-    /// The status as plain JSON, because the agent may have another version. Nil if the agent does not answer.
-    func status() throws -> JSONValue? {
-        let job = try start(["ask", "glm-agent", "status", "--json"])
-        if job.wait() == .exited(code: 255) { try job.value() }
-        let answers = job.succeeds() || job.wait() == .exited(code: ExitCode.notReady.rawValue)
-        return answers ? try JSONValue(parsing: job.output()) : nil
-    }
-
-    /// The groups that have processes, such as `decode-0 generation 3`.
-    func engines(onlyServing: Bool = false) throws -> [String] {
-        try (status()?["groups"]?.arrayValue ?? []).compactMap { group in
-            let runs = (group["ranks"]?.arrayValue ?? []).contains {
-                $0["pid"]?.integerValue != nil
-            }
-            guard runs, !onlyServing || group["serving"] == true else { return nil }
-            return
-                "\(group["name"]?.stringValue ?? "") generation \(group["generation"]?.integerValue ?? 0)"
-        }
     }
 }

@@ -1,6 +1,7 @@
 // The program, its unit and its manual for a node. They come from an archive, or else from the running program.
 
 import EventLoop
+import Planning
 
 struct ProgramFiles {
     static let program = "/usr/local/bin/glm-agent"
@@ -19,6 +20,22 @@ struct ProgramFiles {
         let files = try byArchitecture[node[.architecture]] ?? load(for: node)
         byArchitecture[node[.architecture]] = files
         return files
+    }
+
+    /// The shell command that upgrades the package of a node. The package is expected beside the named archive.
+    func packageUpgrade(of node: RemoteNode) -> String {
+        let (system, kind) = ("-linux-\(node[.architecture]).", node[.package])
+        let stems = invocation.arguments.positionals.compactMap { file in
+            file.ranges(of: system).last.map { String(file[..<$0.lowerBound]) }
+        }
+        let file = "\(stems.first ?? "glm-agent-\(programVersion)")\(system)\(kind)"
+        let copy = "glm-agent-new.\(kind)"
+        let install = kind == "deb" ? ["dpkg", "--install", copy] : ["rpm", "--upgrade", copy]
+        let steps = [
+            "cat >\(copy)", node.asRoot(install), "rm \(copy)",
+            node.asRoot(["glm-agent", "wait", "ready"]),
+        ]
+        return "\(node.ssh) \(shellQuoted(steps.joined(separator: " && "))) <\(shellQuoted(file))"
     }
 
     private func load(for node: RemoteNode) throws -> [String: NodeFile] {

@@ -19,7 +19,8 @@ struct RemoteNode {
     private var facts: [Substring: Substring] = [:]
 
     enum Fact: Substring {
-        case address, port, user, architecture, program, version, rsync, unit, enabled, started
+        case address, port, user, architecture, program, version, rsync, package, shims
+        case unit, enabled, started
     }
 
     /// The output of `health`.
@@ -54,6 +55,26 @@ struct RemoteNode {
 
     func health() throws -> Health {
         Int(try start(["health"]).value().prefix(1)).flatMap(Health.init) ?? .silent
+    }
+
+    /// The status as plain JSON, because the agent may have another version. Nil if the agent does not answer.
+    func status() throws -> JSONValue? {
+        let job = try start(["ask", "glm-agent", "status", "--json"])
+        if job.wait() == .exited(code: 255) { try job.value() }
+        let answers = job.succeeds() || job.wait() == .exited(code: ExitCode.notReady.rawValue)
+        return answers ? try JSONValue(parsing: job.output()) : nil
+    }
+
+    /// The groups whose processes the agent reports, such as `decode-0 generation 3`.
+    func reportedGroups(onlyServing: Bool = false) throws -> [String] {
+        try (status()?["groups"]?.arrayValue ?? []).compactMap { group in
+            let runs = (group["ranks"]?.arrayValue ?? []).contains {
+                $0["pid"]?.integerValue != nil
+            }
+            guard runs, !onlyServing || group["serving"] == true else { return nil }
+            return
+                "\(group["name"]?.stringValue ?? "") generation \(group["generation"]?.integerValue ?? 0)"
+        }
     }
 
     /// The files that exist, by their paths.
@@ -142,6 +163,7 @@ struct NodeFile {
     /// The time of the last change on the node, in seconds since 1970.
     var changed = 0
 
+    var isSecret: Bool { mode == "600" }
     var text: String { String(decoding: bytes, as: UTF8.self) }
 
     init(_ content: some Sequence<UInt8>, mode: String = "644") {
