@@ -38,6 +38,8 @@ struct Worker: NodePart, Sendable {
     var unwatchedSince: [ShardID: Instant] = [:]
     /// The agent's notes about this node for operators.
     var agentNotes: [String] = []
+    /// The metrics of the shards. A change causes no message, because the next periodic report contains it.
+    var metrics: [ShardMetrics] = []
     /// The digest and the document of this node's inventory.
     var inventoryDigest: InventoryDigest?
     var inventory: SentInventory?
@@ -85,6 +87,7 @@ struct Worker: NodePart, Sendable {
         case .routerFound(let shard, let finding): routerFound(shard, finding)
         case .routerAnswered(let shard, let answer): routerAnswered(shard, answer)
         case .inventoried(let digest, let document): inventoried(digest, document)
+        case .measured(let measured): metrics = measured
         case .noted(let notes): agentNotes = Array(notes.prefix(Self.notesLimit))
         case .inherited(let shard, let cluster, let isBuiltInRouter):
             launchers[shard] = cluster
@@ -93,12 +96,20 @@ struct Worker: NodePart, Sendable {
         }
     }
 
+    mutating func log(_ level: LogLevel, _ text: String) { actions.append(.log(level, text)) }
+
     /// The maximum number of notes. People read them, and every report contains them.
     private static let notesLimit = 20
 
     /// This node was suspended for `pause`. This time does not count for any limit.
     mutating func slept(for pause: Duration) {
         for shard in shards.keys { shards[shard]?.slept(for: pause) }
+    }
+
+    /// Whether a step would do nothing, provided that only the time and the leader's view may have changed.
+    func isIdle(at now: Instant, _ leaderView: LeaderView) -> Bool {
+        nextDeadline.map { $0 > now } != false && stopLimits.isEmpty && basis == Basis(self)
+            && leaderView == view.leaderView
     }
 
     /// When the next step is due even if nothing happens.
