@@ -87,7 +87,7 @@ class Lab(unittest.TestCase):
             "cluster": "lab", "nodes": [{"name": name, "address": address} for name, address in NODES.items()],
             "node": node, "secret_file": "secret", "state_directory": node, "control_socket": f"{node}.sock",
             "http_listen": f"{NODES[node]}:7601", "engine": "rehearsal", "model_path": "/model", "host_tuning": "off",
-            "profile": "glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms",
+            "profile": "glm-5.1-w4a8-1p1d-32p-in64k-out1k-55.2ms-2026-12",  # It publishes both target times.
             "timing": {"backoff_initial": "500ms", "restart_budget": 2, "stable_view": "10m", "stop_grace": "2s"},
         } | self.settings | settings))
         self.agents[node] = self.spawn(node, *wrapper, PROGRAM, "run", "--with-input", "--config", file)
