@@ -433,10 +433,11 @@ public struct NodeMachine: Sendable {
             case .proposed, .refused, .transferred, .readable, .unreadable:
                 perform(requests.hear(effect, applied: agreed.index))
             case .rejected(let reason, let sender): rejected(reason, from: sender)
-            case .wentOn(let forgetful): wentOn(without: forgetful)
+            case .wentOn(let forgetful):
+                controller?.unasked = directory.unasked
+                log(.warning, directory.continuationText(without: forgetful))
             case .disk(let node, let news):
-                let level: LogLevel = news == .trusted ? .info : .warning
-                log(level, "\(node) \(news)")
+                log(news == .trusted ? .info : .warning, "\(node) \(news)")
             case .roleChanged(let role, let term, let leader):
                 roleChanged(role, term, leader: leader)
             }
@@ -520,18 +521,4 @@ public struct NodeMachine: Sendable {
         (leaderView.groups, leaderView.reports) = ([], [])
     }
 
-    /// Raft continues with the memory of this node, although most voters remember less.
-    private mutating func wentOn(without forgetful: [NodeID]) {
-        let silent = directory.unasked
-        controller?.unasked = silent
-        let lost = forgetful.filter { !silent.contains($0) }
-        let reasons = [
-            lost.isEmpty ? nil : "\(lost.names) lost what they remembered of the cluster",
-            silent.isEmpty ? nil : "\(silent.names) did not answer",
-        ].compactMap { $0 }
-        log(
-            .warning,
-            "\(reasons.joined(separator: ", and ")): this node remembers the most, and the cluster continues with "
-                + "its log")
-    }
 }

@@ -18,10 +18,12 @@ public enum Files {
     ) throws(UVError) -> [UInt8] {
         let file = try OpenFile(path, .read)
         var bytes: [UInt8] = []
-        var chunk = [UInt8](repeating: 0, count: 64 * 1024)
+        // Most files have a few bytes, and filling the buffer with zeros would cost more than reading them.
+        let chunk = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 64 * 1024)
+        defer { chunk.deallocate() }
         while true {
             let count = try systemCall("read", path) {
-                Glibc.read(file.descriptor, &chunk, chunk.count)
+                Glibc.read(file.descriptor, chunk.baseAddress, chunk.count)
             }
             guard count > 0 else { return bytes }
             bytes += chunk[..<count]

@@ -30,7 +30,8 @@ struct Sizes {
             note(text.utf8.count, .characters, path)
             return
         }
-        if let bytes = value as? [UInt8] {
+        // An empty array of any type can be cast to bytes.
+        if let bytes = value as? [UInt8], !bytes.isEmpty {
             note(bytes.count, .bytes, path)
             return
         }

@@ -46,6 +46,17 @@ extension Directory {
 
     var hasAskedAll: Bool { memories.isComplete(of: otherNames) }
 
+    /// The warning that Raft continues with the memory of this node, although most voters remember less.
+    func continuationText(without forgetful: [NodeID]) -> String {
+        let silent = unasked
+        let lost = forgetful.filter { !silent.contains($0) }
+        let reasons = [
+            lost.isEmpty ? nil : "\(lost.names) lost what they remembered of the cluster",
+            silent.isEmpty ? nil : "\(silent.names) did not answer",
+        ].compactMap { $0 }.joined(separator: ", and ")
+        return "\(reasons): this node remembers the most, and the cluster continues with its log"
+    }
+
     /// Gives up this node's memory if a different cluster continues.
     private mutating func giveWay() {
         // Both sides compare the memories that they sent to each other. Otherwise each could consider its own cluster

@@ -14,11 +14,14 @@ struct HostReader: Sendable {
     func read() -> NodeInventory {
         let scan = ProcessScan(files)
         var found = NodeInventory()
+        found.holders = scan.holders
+        read(into: &found.kernel)
+        // The check of every minute uses no other facts from files.
+        guard request.scope != .dies else { return found }
         found.hostName = files.word("/proc/sys/kernel/hostname").value ?? ""
         found.pciFunctions = pciFunctions()
         found.deviceFiles = (files.names("/dev").value ?? []).compactMap(DieID.init(deviceName:))
             .sorted()
-        found.holders = scan.holders
         found.roceAddresses = roceAddresses()
         found.interfaces = interfaces()
         found.ownAddressesInHosts = HostFiles.addresses(
@@ -29,7 +32,6 @@ struct HostReader: Sendable {
         found.weights = weights()
         SoftwareReader(files: files, environment: environment).read(into: &found.software)
         read(scan, into: &found.firewall)
-        read(into: &found.kernel)
         return found
     }
 
