@@ -141,7 +141,7 @@ import Testing
             argv("decode-0").suffix(2) == [
                 "--speculative-draft-model-path", "/weights/glm-5.1-draft",
             ])
-        #expect(argv("prefill-2").last == "--enable-metrics")
+        #expect(argv("prefill-2").last == "--enable-cache-report")
         #expect(!argv("prefill-2").contains("--deepep-mode"))
         #expect(argv("router").suffix(2) == ["--policy", "cache_aware"])
         #expect(argv("router").filter { $0 == "--prefill" }.count == 3)
@@ -169,7 +169,9 @@ import Testing
             profile: profile, modelPath: "/w", plan: made, group: GroupName("mixed-0"),
             rank: .master, interface: "eth0")
         #expect(
-            spec.argv.dropFirst(3) == ["--host", "10.0.0.1", "--port", "30000", "--tp", "8"])
+            spec.argv.dropFirst(3) == [
+                "--enable-metrics", "--host", "10.0.0.1", "--port", "30000", "--tp", "8",
+            ])
         let visible = EnvironmentVariable("ASCEND_RT_VISIBLE_DEVICES", "8,9,10,11,12,13,14,15")
         #expect(spec.environment.contains(visible))
     }
