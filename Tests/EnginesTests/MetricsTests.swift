@@ -16,6 +16,11 @@ import Testing
         #"sglang:num_queue_reqs{dp_rank="\#(dp)",pp_rank="\#(pp)",priority="\#(priority)",tp_rank="\#(tp)"} \#(count).0"#
     }
 
+    @Test func `a name may have an underscore instead of the colon, and sums stay finite`() {
+        let line = "sglang_num_requests_total 1e308"
+        #expect(read([line, line])[.requests] == 1e18)
+    }
+
     @Test func `a metric is read with its labels, and a page may end at any byte`() {
         let text = #"""
             # TYPE sgl_router_worker_health gauge

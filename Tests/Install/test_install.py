@@ -191,6 +191,7 @@ class ServingCluster(NodesTest):
         self.give_key(first)
         shutil.copy(self.directory / "known", first.path("/root/.ssh/known_hosts"))
         self.nodes[2].sh(f"echo '{own}' >>{FILE}; chmod 600 {FILE}")
+        self.nodes[3].sh(f"chmod 644 {FILE}")
         self.glm("config", "diff", says=["node-1, node-2, node-3, node-4:\n  no difference"])
         first.sh(f"echo 'timing: {{stop_grace: 21s}}' >>{FILE}")
         self.glm("config", "diff", code=3, says=["node-1:\n  no difference", "stop_grace: 21s"])

@@ -52,6 +52,18 @@ import Testing
             "prefill prefill_queue"
         ),
         ("slow transfers", pair(prefill: [.transferSeconds: 20], late), "network transfer"),
+        (
+            "no transfer ends",
+            pair(prefill: [.requests: 0, .prefillSeconds: 0, .sending: 9], [.firstTokens: 0]),
+            "network transfer"
+        ),
+        ("no answer begins", pair([.firstTokens: 0]), "unknown"),
+        (
+            "a short transfer does not fill decode",
+            pair(
+                prefill: [.queueSeconds: 0, .prefillSeconds: 0.05], noRoom,
+                [.cacheUsage: 0.95, .running: 2]), "memory decode_queue"
+        ),
         ("slow tokens", pair([.tokenGapSeconds: 60]), "decode decode"),
         (
             "tokens miss by more",

@@ -21,7 +21,8 @@ struct MetricsPage: Sendable {
     }
 
     private static let selectors = SGLang.Metric.allCases.flatMap { metric in
-        metric.names.map { text in
+        // Some proxies write `sglang_name` for `sglang:name`.
+        (metric.names + metric.names.map { $0.replacing(":", with: "_") }).map { text in
             let parts = text.split { "{=\"}".contains($0) }.map { String($0) }
             return Selector(
                 metric: metric, name: Array(parts[0].utf8),

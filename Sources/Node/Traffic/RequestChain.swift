@@ -74,7 +74,9 @@ struct RequestChain {
             return link("computing", seconds, seconds, per: prompts)
         case .transfer:
             let seconds = prefill[.transferSeconds]
-            return link("sending the cache", seconds, seconds, per: prompts)
+            // Only the gauge shows transfers that never end.
+            let requests = prompts > 0 ? seconds : prefill[.sending]
+            return link("sending the cache", requests, seconds, per: prompts)
         case .decodeQueue:
             let seconds = decode[.roomMilliseconds] / 1000 + decode[.queueSeconds]
             return link(

@@ -29,12 +29,10 @@ struct Verdict {
             return found(
                 .decode, .decode, "Generating is slow at a concurrency of \(count)", add("decode"))
         }
-        if evidence.isEmpty {
-            return Bottleneck(
-                kind: .unknown,
-                sentence:
-                    "The engines have requests, but sent no token in the last \(window): see `glm-agent status`."
-            )
+        let isStalled = chain.decode[.firstTokens] == 0 && chain.decode[.awaitingCache] > 1
+        if evidence.isEmpty || isStalled {
+            let finding = "The engines have requests, but began no answer in the last \(window)"
+            return found(.unknown, nil, finding, "see `glm-agent status`")
         }
         let isCompared =
             tokenExcess > 0 || targets.timeToFirstTokenSeconds != nil && firstTokenExcess > 0
@@ -76,6 +74,7 @@ struct Verdict {
         // Decode reserves room before prefill begins. So a queue at prefill or on the network also fills decode.
         let isBackedUp =
             chain.decode[.awaitingCache] > chain.decode[.running] && sorted[1] != .prefill
+            && seconds(sorted[1]) > Self.toleratedWaitSeconds
         return sorted[0] == .decodeQueue && isBackedUp ? sorted[1] : sorted[0]
     }
 

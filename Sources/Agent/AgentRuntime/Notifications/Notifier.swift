@@ -19,12 +19,12 @@ final class Notifier {
     private lazy var timer = LoopTimer(agent.loop) { [weak self] in self?.advance() }
     private var leaderlessTimer: LoopTimer?
 
-    /// Whether this node knows a leader.
-    var hasLeader = false {
+    /// Whether this node knows a leader. Nil before its first step.
+    var hasLeader: Bool? {
         didSet {
             guard hasLeader != oldValue else { return }
             leaderlessTimer = nil
-            if hasLeader { return }
+            if hasLeader == true { return }
             leaderlessTimer = agent.loop.after(Self.leaderlessLimit) { [weak self] in
                 self?.postLeaderless()
             }

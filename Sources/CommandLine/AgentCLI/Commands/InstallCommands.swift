@@ -9,7 +9,7 @@ func installNodes(_ invocation: Invocation) throws -> ExitCode {
     let shared = try configurationToInstall(invocation, nodes, current)
     let entries = try shared.text.nodes()
     let status = try nodes.first(where: \.isStarted)?.status()
-    let members = status?["members"]?.arrayValue?.compactMap { $0["address"]?.stringValue }
+    let members = status?.members.compactMap(\.address)
     var programs = ProgramFiles(invocation)
     var advice: [String] = []
     let changes = try zip(nodes, current).map { node, current in

@@ -66,9 +66,11 @@ struct NodeChange {
             script += file.bytes
         }
         for path in paths {
-            // The operator may have chosen the mode of a file.
+            // The operator may have chosen the mode of a file. A file that is not for all users can contain keys of webhooks.
             let keepsMode = wanted[path]?.isSecret == false && path != ProgramFiles.program
-            put(wanted[path], "\(stage)/new\(path)", mode: keepsMode ? found[path]?.mode : nil)
+            var mode = keepsMode ? found[path]?.mode : nil
+            if wanted[path]?.mode.last == "0" { mode = mode.map { "\($0.dropLast())0" } }
+            put(wanted[path], "\(stage)/new\(path)", mode: mode)
         }
         if let file = wanted[defaultConfiguration] {
             // The copy for the check names the files in the stage.

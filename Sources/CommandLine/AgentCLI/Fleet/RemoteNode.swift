@@ -57,24 +57,34 @@ struct RemoteNode {
         Int(try start(["health"]).value().prefix(1)).flatMap(Health.init) ?? .silent
     }
 
-    /// The status as plain JSON, because the agent may have another version. Nil if the agent does not answer.
-    func status() throws -> JSONValue? {
+    /// Only the needed fields of the status, because the agent may have another version.
+    struct Status: Decodable {
+        struct Member: Decodable { let address: String? }
+        struct Rank: Decodable { let pid: Int? }
+        struct Group: Decodable {
+            let name: String
+            let generation: Int
+            let serving: Bool
+            let ranks: [Rank]
+        }
+
+        let members: [Member]
+        let groups: [Group]
+    }
+
+    /// Nil if the agent does not answer.
+    func status() throws -> Status? {
         let job = try start(["ask", "glm-agent", "status", "--json"])
         if job.wait() == .exited(code: 255) { try job.value() }
         let answers = job.succeeds() || job.wait() == .exited(code: ExitCode.notReady.rawValue)
-        return answers ? try JSONValue(parsing: job.output()) : nil
+        return answers ? try Status(json: JSONValue(parsing: job.output())) : nil
     }
 
     /// The groups whose processes the agent reports, such as `decode-0 generation 3`.
     func reportedGroups(onlyServing: Bool = false) throws -> [String] {
-        try (status()?["groups"]?.arrayValue ?? []).compactMap { group in
-            let runs = (group["ranks"]?.arrayValue ?? []).contains {
-                $0["pid"]?.integerValue != nil
-            }
-            guard runs, !onlyServing || group["serving"] == true else { return nil }
-            return
-                "\(group["name"]?.stringValue ?? "") generation \(group["generation"]?.integerValue ?? 0)"
-        }
+        try (status()?.groups ?? [])
+            .filter { $0.ranks.contains { $0.pid != nil } && (!onlyServing || $0.serving) }
+            .map { "\($0.name) generation \($0.generation)" }
     }
 
     /// The files that exist, by their paths.

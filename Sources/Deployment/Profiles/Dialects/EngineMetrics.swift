@@ -5,7 +5,7 @@ public import Base
 /// One number for each metric of an engine.
 public struct EngineMetrics: Hashable, Sendable {
     static let gauges: [SGLang.Metric] = [
-        .running, .queued, .awaitingRoom, .awaitingCache, .cacheUsage,
+        .running, .queued, .sending, .awaitingRoom, .awaitingCache, .cacheUsage,
     ]
     static let counters: [SGLang.Metric] = [
         .requests, .firstTokens, .firstTokenSeconds, .tokenGaps, .tokenGapSeconds, .decodedTokens,
@@ -23,9 +23,10 @@ public struct EngineMetrics: Hashable, Sendable {
     public init() {}
 
     /// A missing metric is zero, because SGLang creates a series only with its first value.
+    /// The upper limit keeps sums finite.
     public subscript(metric: SGLang.Metric) -> Double {
         get { values[metric] ?? 0 }
-        set { values[metric] = newValue > 0 ? newValue : nil }
+        set { values[metric] = newValue > 0 ? min(newValue, 1e18) : nil }
     }
 
     /// The sum of different groups.

@@ -77,6 +77,7 @@ extension SGLang {
         case routerWorkerHealth = "router_worker_health"
         case running, queued, requests, retractions
         case awaitingRoom = "awaiting_room"
+        case sending
         case awaitingCache = "awaiting_cache"
         case cacheUsage = "cache_usage"
         case firstTokens = "first_tokens"

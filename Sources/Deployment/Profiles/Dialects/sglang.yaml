@@ -20,6 +20,7 @@ metrics:
   # Gauges of the schedulers. In decode, a request first awaits room, and then the cache that prefill sends.
   running: sglang:num_running_reqs
   queued: sglang:num_queue_reqs
+  sending: sglang:num_prefill_inflight_queue_reqs
   awaiting_room: sglang:num_decode_prealloc_queue_reqs
   awaiting_cache: sglang:num_decode_transfer_queue_reqs
   cache_usage: sglang:token_usage

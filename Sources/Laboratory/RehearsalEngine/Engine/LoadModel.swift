@@ -144,6 +144,7 @@ final class LoadModel {
             gauges["num_decode_transfer_queue_reqs"] = cache.grantedCount - generating
         } else {
             gauges["num_queue_reqs"] = cache.waitingCount + dies.waitingCount
+            gauges["num_prefill_inflight_queue_reqs"] = network.waitingCount + network.grantedCount
         }
         func line(_ name: String, _ value: Double, rank: Int? = 0, _ label: String = "") -> String {
             let ranks = rank.map { ",pp_rank=\"0\",tp_rank=\"\($0)\"" } ?? ""
