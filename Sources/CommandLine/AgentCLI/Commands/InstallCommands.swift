@@ -112,6 +112,7 @@ func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
         throw CommandFailure(
             "nothing was changed, because a package owns the program on \(names)",
             whatToDo: "Run the commands above. They upgrade these nodes one after the other. "
+                + "Groups restart if the new version changes your profile; its `plan --diff` shows that. "
                 + "To upgrade other nodes, name only those with --nodes.")
     }
     let changes = try nodes.map { node in

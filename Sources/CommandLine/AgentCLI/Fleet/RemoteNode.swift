@@ -64,7 +64,7 @@ struct RemoteNode {
         struct Group: Decodable {
             let name: String
             let generation: Int
-            let serving: Bool
+            let serving: Bool?
             let ranks: [Rank]
         }
 
@@ -83,7 +83,7 @@ struct RemoteNode {
     /// The groups whose processes the agent reports, such as `decode-0 generation 3`.
     func reportedGroups(onlyServing: Bool = false) throws -> [String] {
         try (status()?.groups ?? [])
-            .filter { $0.ranks.contains { $0.pid != nil } && (!onlyServing || $0.serving) }
+            .filter { $0.ranks.contains { $0.pid != nil } && (!onlyServing || $0.serving == true) }
             .map { "\($0.name) generation \($0.generation)" }
     }
 
