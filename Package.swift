@@ -149,8 +149,8 @@ let agent = join(
         "ControlAPI", in: "Agent",
         [
             "Base", "HTTP", "EventLoop", "Membership", "Node", "ClusterState", "Planning",
-            "Profiles", "Diagnosis", "Supervision", "WireProtocol", "YAML",
-        ]),
+            "Profiles", "Diagnosis", "Supervision", "WireProtocol", "YAML", "Ascend", "Doctor",
+        ], resources: [.embedInCode("Page")]),
     module(
         "AgentRuntime", in: "Agent",
         [

@@ -71,7 +71,7 @@ model_path: /data/glm-5.1-w4a8
 # host_tuning: check
 
 # The port for the traffic between agents (TLS 1.3), and the address of the read-only HTTP server for
-# monitoring. The value off turns this server off.
+# the web page and monitoring. The value off turns this server off.
 # peer_port: 7600
 # http_listen: 127.0.0.1:7601
 

@@ -19,12 +19,25 @@ spec:
       # This must be longer than timing.stop_grace.
       terminationGracePeriodSeconds: 60
       containers:
-        # The container has no liveness probe, because the agent restarts the engines itself.
         - name: glm-agent
           image: IMAGE
           imagePullPolicy: IfNotPresent
           command: [/usr/local/bin/glm-agent, run]
           securityContext: {privileged: true}
+          # There is no liveness probe, because its failure would end the container with its serving engines.
+          # Both probes need an http_listen that includes 127.0.0.1:7601, as the default and 0.0.0.0:7601 do.
+          # The agent answers /healthz before it starts an engine, and without a quorum.
+          startupProbe:
+            httpGet: {host: 127.0.0.1, port: 7601, path: /healthz}
+            periodSeconds: 5
+            timeoutSeconds: 3
+            failureThreshold: 60
+          # The pods are ready while the cluster serves. For a Service in front of the router, use /readyz?local=1.
+          readinessProbe:
+            httpGet: {host: 127.0.0.1, port: 7601, path: /readyz}
+            periodSeconds: 5
+            timeoutSeconds: 3
+            failureThreshold: 6
           volumeMounts:
             - {name: program, mountPath: /usr/local/bin/glm-agent, readOnly: true}
             - {name: configuration, mountPath: /etc/glm-agent, readOnly: true}

@@ -16,7 +16,7 @@ import WireProtocol
 final class ControlBench {
     let loop: Loop
     let agent = RememberingAgent()
-    private let server: ControlServer
+    let server: ControlServer
     private let client: HTTPClient
     private let endpoint: Endpoint
 

@@ -112,6 +112,13 @@ extension AgentConfiguration {
 
     private static let anyAddresses = ["0.0.0.0", "::"]
 
+    /// The URL of the web page. If the agent listens on all addresses, the URL has the address of its node.
+    func pageURL(ownAddress: String?) -> String? {
+        guard let listener = httpListen else { return nil }
+        let own = Self.anyAddresses.contains(listener.host) ? ownAddress : nil
+        return "http://\(Endpoint(host: own ?? listener.host, port: listener.port))/"
+    }
+
     private func checkDirectories(_ findings: inout ConfigurationFindings) {
         if hostRoot != "/", !isDirectory(hostRoot) {
             findings.errors.append(diagnostic("host_root", "there is no directory \(hostRoot)"))

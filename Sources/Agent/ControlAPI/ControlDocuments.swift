@@ -1,4 +1,4 @@
-// The documents of the control API. Protocols/control.md specifies them. The agent writes these values, and the command
+// The documents of the control API. Protocols/openapi.yaml specifies them. The agent writes these values, and the command
 // line reads them.
 
 public import Base

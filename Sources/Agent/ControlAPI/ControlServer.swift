@@ -1,5 +1,5 @@
 // The control API over HTTP. The agent's Unix socket accepts all requests. The HTTP listener accepts only requests that
-// change nothing. Protocols/control.md is the specification.
+// change nothing. Protocols/openapi.yaml is the specification.
 
 import Base
 import ClusterState
@@ -69,6 +69,12 @@ public final class ControlServer {
             "/v1/why": withReports(why),
             "/v1/doctor": doctor,
             "/v1/inventory": inventory,
+            "/v1/problems": withReports { [source] in $0.answer(ProblemsAnswer(source.status, source.state)) },
+            "/healthz": health,
+            "/readyz": readiness,
+            "/": pageFile(PackageResources.page_html, "text/html"),
+            "/page.css": pageFile(PackageResources.page_css, "text/css"),
+            "/page.js": pageFile(PackageResources.page_js, "text/javascript"),
         ]
     }
 
@@ -79,6 +85,9 @@ public final class ControlServer {
             "/v1/members": orderMembers, "/v1/drill": drill, "/v1/diff": difference,
         ]
     }
+
+    /// Every method with its path. A test compares them with the OpenAPI description.
+    var routes: [String] { questions.map { "get \($0.key)" } + orders.map { "post \($0.key)" } }
 
     private func route(_ exchange: Exchange) throws {
         let (method, path) = (exchange.request.method, exchange.request.path)
@@ -160,13 +169,14 @@ public final class ControlServer {
         guard let group = exchange["group"] else {
             throw Rejection(.badRequest, "group=NAME is missing", Advice.groups)
         }
-        guard let answer = WhyAnswer(group, source.status, source.state) else {
+        let status = source.status
+        guard let found = status.allGroups.first(where: { $0.name == group }) else {
             let known = (source.state.plan?.groups ?? []).map(\.name.name)
             throw Rejection(
                 .notFound, unknown("group", group, known: known), Advice.groups, isUnknownName: true
             )
         }
-        exchange.answer(answer)
+        exchange.answer(WhyAnswer(found, status, source.state))
     }
 
     /// The environment in a profile may contain secrets, so only the operator may read it.

@@ -1,13 +1,13 @@
-// The answer to `glm-agent why GROUP`.
+// The answer to `glm-agent why GROUP`, and the sentences that both the command line and the page show.
 
 import Base
 import ClusterState
-import Node
+import Diagnosis
+public import Node
 
 extension WhyAnswer {
-    /// Nil if there is no group with that name.
-    init?(_ name: String, _ status: ClusterStatus, _ state: ReplicatedState) {
-        guard let group = status.allGroups.first(where: { $0.name == name }) else { return nil }
+    init(_ group: ClusterStatus.Group, _ status: ClusterStatus, _ state: ReplicatedState) {
+        let name = group.name
         let ranks = group.ranks.filter { !$0.why.isEmpty }
         self.init(
             group: name, state: group.state, generation: group.generation, why: group.why,
@@ -30,5 +30,67 @@ extension WhyAnswer {
         case "stopped": "for an operator: glm-agent start \(group.name)"
         default: nil
         }
+    }
+}
+
+// MARK: - Sentences
+
+extension WhyAnswer {
+    /// The last failure, if it explains the current state of the group, or its last restart if it serves. A failure is
+    /// outdated if the group has served since or has ended for another reason.
+    public var presentFailure: ClusterStatus.Failure? {
+        guard let failed = lastFailure?.generation else { return nil }
+        let hasEndedSince = generation > failed + 1 || lastRestart?.ended.value ?? 0 > failed
+        let isPresent =
+            switch state {
+            case "backoff", "failed": true
+            case "degraded", "stopped": false
+            case "ready": !hasEndedSince
+            default: !hasEndedSince && lastRestart?.readyAt == nil
+            }
+        return isPresent ? lastFailure : nil
+    }
+
+    /// Whether the generation after the last failure has a problem of its own.
+    public var hasNewProblem: Bool {
+        state == "waiting" || (state == "ready" && !(why.isEmpty && ranks.isEmpty))
+    }
+
+    /// The state of the group, and what it waits for.
+    public var stateSentences: [String] {
+        let head = "\(group) is \(state) (generation \(generation))"
+        guard let waitsFor else { return [head + (why.isEmpty ? "" : ": \(why.printable)")] }
+        return [head, "\(state == "backoff" ? "It pauses after" : "It waits:") \(waitsFor.printable)"]
+    }
+
+    /// The problems that the ranks report. A group may have some although its state is `ready`.
+    public var rankSentences: [String] {
+        ranks.map { "Rank \($0.rank) on \($0.node) is \($0.state): \($0.why.printable)" }
+    }
+
+    /// What failed first and where, why, and what to do. `emphasized` marks the title of the failure.
+    public func sentences(
+        of failure: ClusterStatus.Failure, emphasized: (String) -> String = { $0 }
+    ) -> (what: String, why: String, remedy: String) {
+        let wait = state == "failed" ? " The group waits for `glm-agent restart \(group)`." : ""
+        guard let told = failure.diagnosis else {
+            return (
+                "What failed first: \(failure.why.printable)", "Why: no log names a cause.",
+                "What to do: run `glm-agent doctor`, and read the logs (`glm-agent logs`).\(wait)"
+            )
+        }
+        // If the table has no cause for a line, the line itself is the best information.
+        let needsLine =
+            [.unknown, .wrapper].contains(told.role) || FailureKind.seenByAgents.contains(told.kind)
+            || told.kind == FailureKind.notStarted.id
+        var place = "rank \(told.rank) on \(told.node)"
+        if let die = told.die { place += ", die \(die)" }
+        if let rank = told.worldRank { place += " (rank \(rank) of the world)" }
+        for rival in told.rivals { place += " or rank \(rival)" }
+        return (
+            "What failed first: \(place): \(emphasized(told.title)) (\(told.kind))",
+            "Why: \(told.meaning)." + (needsLine ? " Seen: \(told.line.printable)" : ""),
+            "What to do: \(told.remedy).\(wait)"
+        )
     }
 }

@@ -13,6 +13,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var node: String
     public var cluster: String
     public var version: String
+    /// The URL of this node's web page. Nil if the node has no HTTP listener.
+    public var page: String?
     public var term: UInt64
     /// The node that leads, if one is known.
     public var leader: String?

@@ -53,7 +53,8 @@ private func stay(_ cluster: RehearsalCluster, _ console: Console) {
     }
     while !cluster.isInterrupted, cluster.failedAgent == nil {
         if console.isTerminal, let status = cluster.status() {
-            live.draw(status, below: ([hint] + Array(kills.suffix(3))).text + "\n")
+            let page = "In a browser: \(status.page.shown)"
+            live.draw(status, below: ([hint, page] + Array(kills.suffix(3))).text + "\n")
         }
         for _ in 0..<10 where !cluster.isInterrupted {
             live.pause(.milliseconds(100))

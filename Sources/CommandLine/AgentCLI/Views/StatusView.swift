@@ -18,7 +18,7 @@ struct StatusView {
 
     /// The most important part comes first, because a live view cuts the text at the height of the terminal.
     var text: String {
-        paragraphs(summary, reasons, table(of: status.groups), router, members, notes)
+        paragraphs(summary, reasons, table(of: status.groups), router, members, notes, page)
     }
 
     /// The text for small terminals: one line per group, those with the most serious problems first, and then the
@@ -27,7 +27,7 @@ struct StatusView {
         // Lines that are cut here appear in full below.
         let reasons = status.reasons.isEmpty ? [] : reasonList
         let head = (summary + overview).map(cut)
-        return paragraphs(head, reasons, table(of: sortedGroups), router, members, notes)
+        return paragraphs(head, reasons, table(of: sortedGroups), router, members, notes, page)
     }
 
     // MARK: - Parts
@@ -169,6 +169,12 @@ struct StatusView {
     private var reasonList: [String] {
         [screen.styled("NOT READY BECAUSE", .heading)]
             + status.reasons.map { "  \($0.printable)" }
+    }
+
+    private var page: [String] {
+        guard let url = status.page else { return [] }
+        let isLocal = url.hasPrefix("http://127.") || url.hasPrefix("http://[::1]")
+        return ["In a browser: \(url)" + (isLocal ? " (on this host, or through ssh -L)" : "")]
     }
 
     private var notes: [String] {

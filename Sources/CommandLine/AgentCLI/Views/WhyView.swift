@@ -14,68 +14,34 @@ struct WhyView {
     var showsEvidence = false
 
     var text: String {
-        guard isPresent, let failure = answer.lastFailure else {
+        guard let failure = answer.presentFailure else {
             let never =
                 answer.lastFailure == nil
                 ? ["", "No generation of it has failed, as far as is remembered."] : []
-            return (state + ranks + restart + never).text
+            return (state + restart + never).text
         }
         if showsEvidence {
             return paragraphs(
-                summary(of: failure), state + ranks + restart, evidence(of: failure) + others)
+                summary(of: failure), state + restart, evidence(of: failure) + others)
         }
         // A problem of the next generation is as urgent as the failure.
-        let hasNewProblem =
-            answer.state == "waiting"
-            || (answer.state == "ready" && !(answer.why.isEmpty && ranks.isEmpty))
-        return paragraphs(summary(of: failure), hasNewProblem ? state + ranks : [])
+        return paragraphs(summary(of: failure), answer.hasNewProblem ? state : [])
     }
 
     private func summary(of failure: ClusterStatus.Failure) -> [String] {
         let head =
             "\(answer.group) is \(answer.state). Generation \(failure.generation) ended \(screen.age(of: failure.time)) ago."
-        guard let told = failure.diagnosis else {
-            return [
-                "\(head) What failed first: \(failure.why.printable)", "Why: no log names a cause.",
-                "What to do: run `glm-agent doctor`, and read the logs (`glm-agent logs`).\(nextStep)",
-            ]
-        }
-        // If the table has no cause for a line, the line itself is the best information.
-        let needsLine =
-            [.unknown, .wrapper].contains(told.role) || FailureKind.seenByAgents.contains(told.kind)
-            || told.kind == FailureKind.notStarted.id
-        let rivals = told.rivals.map { " or rank \($0)" }.joined()
-        return [
-            "\(head) What failed first: \(place(told))\(rivals): \(screen.styled(told.title, .bad)) (\(told.kind))",
-            "Why: \(told.meaning)." + (needsLine ? " Seen: \(told.line.printable)" : ""),
-            "What to do: \(told.remedy).\(nextStep)",
-        ]
+        let (what, why, remedy) = answer.sentences(of: failure) { screen.styled($0, .bad) }
+        let launch = nextLaunch.map { " The group is launched again \($0)." }
+        let hint = showsEvidence ? "" : " Add -v to see the evidence."
+        return ["\(head) \(what)", why, remedy + launch.shown + hint]
     }
 
-    private var nextStep: String {
-        let launch = screen.text(ofLaunch: answer.nextLaunch).map {
-            " The group is launched again \($0)."
-        }
-        let next =
-            answer.state == "failed"
-            ? " The group waits for `glm-agent restart \(answer.group)`." : launch
-        return next.shown + (showsEvidence ? "" : " Add -v to see the evidence.")
-    }
+    private var nextLaunch: String? { screen.text(ofLaunch: answer.nextLaunch) }
 
     private var state: [String] {
-        let why = answer.why.printable
-        let head = "\(answer.group) is \(answer.state) (generation \(answer.generation))"
-        guard let waits = answer.waitsFor else { return [head + (why.isEmpty ? "" : ": \(why)")] }
-        let next = screen.text(ofLaunch: answer.nextLaunch)
-        return [
-            head,
-            "\(answer.state == "backoff" ? "It pauses after" : "It waits:") \(waits.printable)",
-        ] + (next.map { ["It is launched again \($0)."] } ?? [])
-    }
-
-    /// The problems that the ranks report. A group may have some although its state is `ready`.
-    private var ranks: [String] {
-        answer.ranks.map { "Rank \($0.rank) on \($0.node) is \($0.state): \($0.why.printable)" }
+        let launch = nextLaunch.map { ["It is launched again \($0)."] } ?? []
+        return answer.stateSentences + launch + answer.rankSentences
     }
 
     /// The last restart, unless a failure of the group caused it.
@@ -95,31 +61,12 @@ struct WhyView {
         return [head] + line + doubts(told) + (isUnexplained ? lastLines(of: failure) : [])
     }
 
-    /// Whether the last failure explains the current state of the group, or its last restart if it serves. A failure is
-    /// outdated if the group has served since or has ended for another reason.
-    private var isPresent: Bool {
-        guard let failed = answer.lastFailure?.generation else { return false }
-        let hasEndedSince =
-            answer.generation > failed + 1 || answer.lastRestart?.ended.value ?? 0 > failed
-        switch answer.state {
-        case "backoff", "failed": return true
-        case "degraded", "stopped": return false
-        case "ready": return !hasEndedSince
-        default: return !hasEndedSince && answer.lastRestart?.readyAt == nil
-        }
-    }
-
     /// The last log lines of the rank that failed, and where to find the rest of the log.
     private func lastLines(of failure: ClusterStatus.Failure) -> [String] {
         let lines = failure.logTail.suffix(5)
         guard !lines.isEmpty else { return [] }
         let shard = "\(answer.group).g\(failure.generation).r\(failure.rank.shown)"
         return ["The last lines of that rank (all: glm-agent logs \(shard)):"] + lines.map(quoted)
-    }
-
-    private func place(_ told: ClusterStatus.Diagnosis) -> String {
-        "rank \(told.rank) on \(told.node)" + (told.die.map { ", die \($0)" } ?? "")
-            + (told.worldRank.map { " (rank \($0) of the world)" } ?? "")
     }
 
     private func doubts(_ told: ClusterStatus.Diagnosis) -> [String] {
@@ -155,4 +102,16 @@ struct WhyView {
     }
 
     private func quoted(_ line: String) -> String { "  | \(line.printable)" }
+}
+
+extension ProblemsAnswer {
+    /// The output of `glm-agent why` without a group.
+    func text(on screen: Screen) -> String {
+        let texts = problems.map { problem in
+            let style: Style = problem.severity == .error ? .bad : .attention
+            let head = "\(screen.styled(problem.severity.rawValue, style)): \(problem.title)"
+            return ([head] + problem.sentences.map { "  \($0.printable)" }).text
+        }
+        return texts.joined(separator: "\n").or("No problem is known.\n")
+    }
 }

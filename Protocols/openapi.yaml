@@ -1,0 +1,654 @@
+openapi: 3.1.0
+info:
+  title: glm-agent
+  version: "1"
+  description: >-
+    The HTTP interface of an agent. Every agent answers, leader or not, with or without a quorum. Only the control socket
+    accepts the operations with the tag `operator`. control.md explains the listeners, events, restarts, metrics and checks.
+servers:
+  - {url: "http://127.0.0.1:7601", description: The read-only listener. The setting http_listen has its address.}
+  - {url: "http://agent", description: "The control socket: curl --unix-socket /run/glm-agent/agent.sock"}
+
+paths:
+  /:
+    get:
+      summary: The web page
+      responses:
+        "200": {description: The page., content: {text/html: {}}}
+  /page.css:
+    get:
+      summary: The style sheet of the page
+      responses:
+        "200": {description: The style sheet., content: {text/css: {}}}
+  /page.js:
+    get:
+      summary: The script of the page
+      responses:
+        "200": {description: The script., content: {text/javascript: {}}}
+  /healthz:
+    get:
+      summary: Whether the agent runs
+      description: The answer does not depend on the leader, the quorum or the engines.
+      responses:
+        "200": {description: The event loop of the agent runs., content: {text/plain: {}}}
+  /readyz:
+    get:
+      summary: Whether clients should send requests
+      description: >-
+        The answer is 200 if `serving` of the status is true. It is also 200 if `serving` is unknown and the agent knows a
+        plan, because engines continue to serve without a leader. Otherwise it is 503 with the reason.
+      parameters:
+        - name: local
+          in: query
+          schema: {$ref: "#/components/schemas/Switch"}
+          description: >-
+            This node must also have the router or, in a deployment without a router, rank 0 of a group that is not down.
+      responses:
+        "200": {description: Send requests., content: {text/plain: {}}}
+        default: {$ref: "#/components/responses/Refused"}
+  /metrics:
+    get:
+      summary: Metrics for Prometheus
+      responses:
+        "200": {description: OpenMetrics 1.0., content: {application/openmetrics-text: {}}}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/status:
+    get:
+      summary: The cluster as this node knows it
+      description: The answer also contains state that the leader has not confirmed lately. `age_seconds` is its age.
+      parameters:
+        - $ref: "#/components/parameters/confirmed"
+      responses:
+        "200":
+          description: The status.
+          content: {application/json: {schema: {$ref: status.schema.json}}}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/members:
+    get:
+      summary: The nodes and the leader
+      parameters:
+        - $ref: "#/components/parameters/confirmed"
+      responses:
+        "200":
+          description: The members of the status.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Members"}}}
+        default: {$ref: "#/components/responses/Refused"}
+    post:
+      summary: Change the nodes of the cluster, or which of them votes or leads
+      tags: [operator]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/MembersOrder"}}}
+      responses:
+        "200": {$ref: "#/components/responses/Accepted"}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/plan:
+    get:
+      summary: The committed plan, with every address and port
+      parameters:
+        - $ref: "#/components/parameters/confirmed"
+      responses:
+        "200":
+          description: Before the first plan, `profile` is null, `epoch` is 0 and `groups` is empty.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Plan"}}}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/problems:
+    get:
+      summary: Everything that is wrong now, in the sentences of `glm-agent why`
+      responses:
+        "200":
+          description: Errors come first. A group that starts normally has no problem.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Problems"}}}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/why:
+    get:
+      summary: The reason for the state of a group
+      parameters:
+        - name: group
+          in: query
+          required: true
+          schema: {type: string}
+          description: The name of a group, or `router`.
+      responses:
+        "200":
+          description: The part of the status that concerns the group.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Why"}}}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/deployment:
+    get:
+      summary: The replicated deployment
+      description: The environment of a profile may contain secrets. The answer is 404 if there is no such deployment yet.
+      tags: [operator]
+      parameters:
+        - name: before
+          in: query
+          schema: {type: boolean}
+          description: >-
+            Return the deployment that `glm-agent apply --undo` restores. It is the last one that was replaced. During a
+            rollout it is the one that the remaining groups still run.
+      responses:
+        "200":
+          description: The deployment.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Deployment"}}}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/events:
+    get:
+      summary: The events, oldest first
+      parameters:
+        - name: after
+          in: query
+          schema: {type: integer, minimum: 0, default: 0}
+          description: Return only events with a higher sequence number.
+        - name: follow
+          in: query
+          schema: {$ref: "#/components/schemas/Switch"}
+          description: Keep the stream open, and send new events when they are committed.
+      responses:
+        "200":
+          description: One event per line.
+          content:
+            application/x-ndjson:
+              schema: {$ref: "#/components/schemas/Event"}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/restarts:
+    get:
+      summary: The last 200 restarts, and the repairs of each group
+      responses:
+        "200":
+          description: The restarts are in the order in which their generations ended.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Restarts"}}}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/logs:
+    get:
+      summary: The last lines of the log of a shard, or of all ranks of a group
+      parameters:
+        - name: shard
+          in: query
+          required: true
+          schema: {type: string}
+          description: >-
+            A group (`decode-0`, `router`), a rank of the newest generation (`prefill-0/1`), or a shard (`prefill-0.g3.r1`).
+            For a rank that was never started, the answer is 404.
+        - name: lines
+          in: query
+          schema: {type: integer, minimum: 0, maximum: 100000, default: 50}
+          description: The number of lines.
+        - name: since
+          in: query
+          schema: {$ref: "status.schema.json#/$defs/time"}
+          description: Omit last lines that are older. Engines write local time, and the agent assumes its own time zone.
+        - name: follow
+          in: query
+          schema: {$ref: "#/components/schemas/Switch"}
+          description: >-
+            Continue with new lines over every stop and start of the group. Wait for a missing log and for an unreachable
+            node.
+      responses:
+        "200":
+          description: The lines.
+          headers:
+            Tail-Bytes: {schema: {type: integer}, description: The size of the last lines. The rest of the body is new.}
+            Ranks: {schema: {type: integer}, description: The number of ranks whose lines are merged.}
+          content: {text/plain: {}}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/doctor:
+    get:
+      summary: Examine every node
+      description: The doctor changes, resets and ends nothing. Only the control socket accepts the parameters.
+      parameters:
+        - name: stress
+          in: query
+          schema: {$ref: "#/components/schemas/Switch"}
+          description: Each node also runs a load for about a second and measures it.
+        - name: preflight
+          in: query
+          schema: {$ref: "#/components/schemas/Switch"}
+          description: >-
+            The SGLang of each node also parses its planned commands, in the environment of the engines and within 120 s.
+            This is part of check 7. Nothing is started.
+      responses:
+        "200":
+          description: Lines of progress, and then one line with the result.
+          content:
+            application/x-ndjson:
+              schema: {oneOf: [{$ref: "#/components/schemas/Progress"}, {$ref: "#/components/schemas/Examination"}]}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/inventory:
+    get:
+      summary: The current inventory of every node
+      parameters:
+        - name: node
+          in: query
+          schema: {type: string}
+          description: Ask only the leader, for the last inventory of this node. The answer is one document and comes at once.
+      responses:
+        "200":
+          description: Without `node`, lines of progress, and then one line with every configured node.
+          content:
+            application/x-ndjson:
+              schema: {oneOf: [{$ref: "#/components/schemas/Progress"}, {$ref: "#/components/schemas/Inventories"}]}
+            application/json:
+              schema: {$ref: "#/components/schemas/KnownInventory"}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/restart:
+    post:
+      summary: End the generation of a group and launch the next one, with a fresh restart budget
+      tags: [operator]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, required: [group], properties: {group: {type: string}}}}}
+      responses:
+        "200": {$ref: "#/components/responses/Accepted"}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/stop:
+    post:
+      summary: Stop a group or the deployment. The agents continue to run
+      tags: [operator]
+      requestBody:
+        content: {application/json: {schema: {$ref: "#/components/schemas/GroupOrder"}}}
+      responses:
+        "200": {$ref: "#/components/responses/Accepted"}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/start:
+    post:
+      summary: Let a group or the deployment run again
+      tags: [operator]
+      requestBody:
+        content: {application/json: {schema: {$ref: "#/components/schemas/GroupOrder"}}}
+      responses:
+        "200": {$ref: "#/components/responses/Accepted"}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/cordon:
+    post:
+      summary: Give a node no new ranks. It keeps those that it has
+      tags: [operator]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/NodeOrder"}}}
+      responses:
+        "200": {$ref: "#/components/responses/Accepted"}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/drain:
+    post:
+      summary: Cordon a node and move each of its ranks to a spare
+      description: If a rank has no spare, the answer is 503 and nothing changes. With `force`, its group stops.
+      tags: [operator]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/NodeOrder"}}}
+      responses:
+        "200": {$ref: "#/components/responses/Accepted"}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/uncordon:
+    post:
+      summary: Take back a cordon or a drain
+      tags: [operator]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/NodeOrder"}}}
+      responses:
+        "200": {$ref: "#/components/responses/Accepted"}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/apply:
+    post:
+      summary: Run another deployment
+      description: The cluster then ignores configuration files that still contain a replaced deployment.
+      tags: [operator]
+      requestBody:
+        content: {application/json: {schema: {$ref: "#/components/schemas/DeploymentOrder"}}}
+      responses:
+        "200": {$ref: "#/components/responses/Accepted"}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/diff:
+    post:
+      summary: Show what a deployment would change, and change nothing
+      description: >-
+        The running generation is compared with the next one, so a dist-init port that changes with the generation differs
+        too. The change of a group is `none` if its launch is equal byte by byte at the same generation.
+      tags: [operator]
+      requestBody:
+        content: {application/json: {schema: {$ref: "#/components/schemas/DeploymentOrder"}}}
+      responses:
+        "200":
+          description: Lists are in the order of the launch.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Difference"}}}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/drill:
+    post:
+      summary: Inject a fault at once
+      tags: [operator]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Drill"}}}
+      responses:
+        "200":
+          description: The fault was injected.
+          content: {application/json: {schema: {$ref: "#/components/schemas/DrillResult"}}}
+        default: {$ref: "#/components/responses/Refused"}
+
+components:
+  parameters:
+    confirmed:
+      name: confirmed
+      in: query
+      schema: {type: boolean}
+      description: >-
+        Answer only after a majority has confirmed the leader, and this node has applied everything that was committed before
+        the request. If that is not possible, the answer is 503. Every GET request accepts this parameter.
+
+  responses:
+    Accepted:
+      description: The order is committed. A repeated cordon, uncordon, deployment or order about a node is accepted too.
+      content: {application/json: {schema: {$ref: "#/components/schemas/Acceptance"}}}
+    Refused:
+      description: |
+        - 400: A parameter or the body cannot be read.
+        - 403: Only the control socket accepts the request.
+        - 404: There is no such path, node, group or shard, or the object does not exist yet. The error lists the known names.
+        - 405: The path does not support the method.
+        - 409: The order about nodes is harmful, or the order contradicts a newly committed change.
+        - 503: There is no leader or no quorum, the node of a log cannot be reached, or the cluster is not ready.
+        - 504: The order was not committed in time, or the leader did not answer. It may still be committed, so check the events.
+      content: {application/json: {schema: {$ref: "#/components/schemas/Refusal"}}}
+
+  schemas:
+    Switch: {type: integer, enum: [0, 1], default: 0}
+    Severity: {enum: [ok, info, unknown, warning, error]}
+    Refusal:
+      type: object
+      required: [error, what_to_do, unknown_name]
+      properties:
+        error: {type: string}
+        what_to_do: {type: [string, "null"], description: "Null if there is no remedy, or if `error` contains it."}
+        unknown_name: {type: boolean, description: "The cluster has no node, group or shard of the requested name."}
+    Members:
+      type: object
+      required: [members, leader]
+      properties:
+        members: {type: array, items: {$ref: "status.schema.json#/$defs/member"}}
+        leader: {type: [string, "null"]}
+    Plan:
+      type: object
+      required: [epoch, profile, groups, spares, explanation]
+      properties:
+        epoch: {type: integer}
+        profile: {type: [string, "null"]}
+        groups: {type: array, items: {$ref: "#/components/schemas/PlannedGroup"}}
+        spares: {type: array, items: {type: string}}
+        explanation:
+          type: array
+          items: {type: string}
+          description: Why each rank has its node, and why no plan or no new plan is possible.
+    PlannedGroup:
+      type: object
+      required: [name, role, url, dist_init, bootstrap, store, ranks]
+      properties:
+        name: {type: string}
+        role: {enum: [mixed, prefill, decode, store, router]}
+        url: {type: string}
+        dist_init: {type: [string, "null"], description: "The address for the newest generation. `ports.turns` changes it."}
+        bootstrap: {type: [string, "null"]}
+        store: {type: [string, "null"]}
+        ranks: {type: array, items: {$ref: "#/components/schemas/PlannedRank"}}
+    PlannedRank:
+      type: object
+      required: [rank, node, address]
+      properties:
+        rank: {type: integer}
+        node: {type: string}
+        address: {type: string}
+    Problems:
+      type: object
+      required: [problems]
+      properties:
+        problems: {type: array, items: {$ref: "#/components/schemas/Problem"}}
+    Problem:
+      type: object
+      required: [severity, group, node, dies, title, sentences]
+      properties:
+        severity: {enum: [error, warning]}
+        group: {type: [string, "null"], description: "Null for a problem of a node or of the cluster."}
+        node: {type: [string, "null"], description: "For a group, the node that failed first."}
+        dies: {type: array, items: {type: integer}, description: "The affected dies of that node."}
+        title: {type: string}
+        sentences: {type: array, items: {type: string}, description: "The most important sentence comes first."}
+    Why:
+      type: object
+      required: [group, state, generation, why, waits_for, serving, next_launch, restarts, last_failure, last_restart, ranks, outage]
+      properties:
+        group: {type: string}
+        state: {$ref: "status.schema.json#/$defs/group_state"}
+        generation: {type: integer}
+        why: {type: string}
+        waits_for:
+          type: [string, "null"]
+          description: If the group waits for an operator, this contains the command to type.
+        serving: {$ref: "status.schema.json#/$defs/serving"}
+        next_launch: {oneOf: [{type: "null"}, {$ref: "status.schema.json#/$defs/time"}]}
+        restarts: {type: integer}
+        last_failure: {$ref: "status.schema.json#/$defs/last_failure"}
+        last_restart: {$ref: "status.schema.json#/$defs/last_restart", description: "It may be newer than the last failure."}
+        ranks:
+          type: array
+          items: {$ref: "#/components/schemas/RankProblem"}
+          description: Only the ranks that report a problem.
+        outage: {$ref: "#/components/schemas/Outage"}
+    RankProblem:
+      type: object
+      required: [rank, node, state, why]
+      properties:
+        rank: {type: integer}
+        node: {type: string}
+        state: {type: string}
+        why: {type: string}
+    Outage:
+      description: What users notice if the group is restarted or stopped now. Null if they notice nothing.
+      type: object
+      required: [restart, stop]
+      properties:
+        restart: {type: [string, "null"]}
+        stop: {type: [string, "null"]}
+    Deployment:
+      type: object
+      required: [profile, profile_yaml, model_path, engine]
+      properties:
+        profile: {type: string}
+        profile_yaml: {type: string, description: "The complete profile, with the overrides of the configuration."}
+        model_path: {type: string}
+        engine: {oneOf: [{enum: [sglang, rehearsal]}, {$ref: "#/components/schemas/OwnEngine"}, {$ref: "#/components/schemas/ImageEngine"}]}
+    OwnEngine:
+      type: object
+      required: [command]
+      properties:
+        command: {type: array, items: {type: string}}
+    ImageEngine:
+      type: object
+      required: [image, mounts]
+      properties:
+        image: {type: string}
+        docker_options: {type: [array, "null"], items: {type: string}}
+        mounts: {type: array, items: {type: string}}
+    Event:
+      type: object
+      required: [sequence, time, kind, node, group, generation, text, log_tail, restart]
+      properties:
+        sequence: {type: integer}
+        time: {$ref: "status.schema.json#/$defs/time"}
+        kind: {type: string, description: "control.md lists the kinds."}
+        node: {type: [string, "null"]}
+        group: {type: [string, "null"]}
+        generation: {type: [integer, "null"]}
+        text: {type: string}
+        log_tail:
+          type: array
+          items: {type: string}
+          description: For `ended` and `failed`, the last three log lines of the rank that failed.
+        restart:
+          $ref: "status.schema.json#/$defs/last_restart"
+          description: Null except in a `ready` event that ends a restart.
+    Restarts:
+      type: object
+      required: [restarts, groups]
+      properties:
+        restarts: {type: array, items: {$ref: "status.schema.json#/$defs/restart"}}
+        groups: {type: array, items: {$ref: "#/components/schemas/GroupRepairs"}}
+    GroupRepairs:
+      type: object
+      required: [group, repairs]
+      properties:
+        group: {type: string}
+        repairs: {$ref: "status.schema.json#/$defs/repairs"}
+    Progress:
+      type: object
+      required: [progress]
+      properties:
+        progress: {type: string, description: "Names the nodes that have not answered. It comes once per second."}
+    Examination:
+      type: object
+      required: [worst, checks, findings, failed_groups, unexamined]
+      properties:
+        worst: {$ref: "#/components/schemas/Severity"}
+        checks: {type: array, items: {$ref: "#/components/schemas/Check"}}
+        findings: {type: array, items: {$ref: "#/components/schemas/Finding"}}
+        failed_groups:
+          type: array
+          items: {type: string}
+          description: The groups whose last launch failed, whether or not it is repeated.
+        unexamined:
+          type: array
+          items: {type: string}
+          description: Nodes with /dev/davinci* for which check 1 or 8 has an unknown result.
+    Check:
+      type: object
+      required: [number, name, state]
+      properties:
+        number: {type: integer}
+        name: {type: string}
+        state: {$ref: "#/components/schemas/Severity", description: "That of the most serious finding."}
+    Finding:
+      type: object
+      required: [check, severity, node, dies, evidence, remedy]
+      properties:
+        check: {type: integer}
+        severity: {$ref: "#/components/schemas/Severity"}
+        node: {type: [string, "null"], description: "Null for the cluster as a whole."}
+        dies: {type: array, items: {type: integer}, description: "Empty for the node as a whole."}
+        evidence: {type: string}
+        remedy: {type: string}
+    Inventories:
+      type: object
+      required: [nodes]
+      properties:
+        nodes: {type: array, items: {$ref: "#/components/schemas/NodeInventory"}}
+    NodeInventory:
+      description: A node has either `inventory` or `error`.
+      type: object
+      required: [node]
+      properties:
+        node: {type: string}
+        inventory: {type: object, description: "inventory.md specifies it."}
+        error: {type: string}
+        last_known: {$ref: "#/components/schemas/KnownInventory"}
+    KnownInventory:
+      description: The last inventory that a node has sent to the leader.
+      type: object
+      required: [node, told, inventory]
+      properties:
+        node: {type: string}
+        told: {$ref: "status.schema.json#/$defs/time"}
+        inventory: {type: object, description: "inventory.md specifies it."}
+    GroupOrder:
+      type: object
+      properties:
+        group: {type: [string, "null"], description: "Without a group, the order concerns the whole deployment."}
+    NodeOrder:
+      type: object
+      required: [node]
+      properties:
+        node: {type: string}
+        force: {type: boolean, description: "Only for a drain."}
+    MembersOrder:
+      type: object
+      required: [order, node]
+      properties:
+        order: {enum: [add, remove, promote, demote, lead]}
+        node: {type: string}
+        address: {type: string, description: "An IPv4 or IPv6 address. `add` needs it."}
+        super_pod: {type: string, description: "Only for `add`."}
+        force: {type: boolean, description: "Only for `remove`."}
+    DeploymentOrder:
+      type: object
+      properties:
+        deployment:
+          $ref: "#/components/schemas/Deployment"
+          description: The default is the deployment in the file of the answering node.
+        at_once: {type: boolean, description: "Restart all groups that the given deployment changes together."}
+    Acceptance:
+      type: object
+      required: [accepted, order, group, node, generation, text]
+      properties:
+        accepted: {const: true}
+        order: {type: string, description: "The last word of the path."}
+        group: {type: [string, "null"]}
+        node: {type: [string, "null"]}
+        generation:
+          type: [integer, "null"]
+          description: The generation of the group when the order arrived. After a restart, wait until a higher one is ready.
+        text:
+          type: string
+          description: Tells people what follows. It also names absent agents whose version could not read the order.
+    Difference:
+      type: object
+      required: [profile, from, groups, restart_with_the_store, store_owner]
+      properties:
+        profile: {type: string}
+        from: {type: [string, "null"]}
+        groups: {type: array, items: {$ref: "#/components/schemas/GroupDifference"}}
+        restart_with_the_store: {type: array, items: {type: string}}
+        store_owner: {type: [string, "null"]}
+    GroupDifference:
+      type: object
+      required: [group, change, ranks]
+      properties:
+        group: {type: string}
+        change: {enum: [none, restarts, starts, ends]}
+        generation: {type: integer}
+        ranks: {type: array, items: {$ref: "#/components/schemas/RankDifference"}}
+    RankDifference:
+      type: object
+      required: [rank, node, old_node, difference]
+      properties:
+        rank: {type: integer}
+        node: {type: [string, "null"]}
+        old_node: {type: [string, "null"]}
+        difference: {$ref: "#/components/schemas/LaunchDifference"}
+    LaunchDifference:
+      type: object
+      required: [environment, argv, host]
+      properties:
+        environment: {type: array, items: {$ref: "#/components/schemas/WordChange"}}
+        argv: {type: array, items: {$ref: "#/components/schemas/WordChange"}}
+        host: {type: array, items: {$ref: "#/components/schemas/WordChange"}}
+    WordChange:
+      type: object
+      required: [after, old, new]
+      properties:
+        after: {type: [string, "null"], description: "The last common line or word before the change."}
+        old: {type: array, items: {type: string}}
+        new: {type: array, items: {type: string}}
+    Drill:
+      type: object
+      required: [what, target]
+      properties:
+        what: {enum: [kill-shard, freeze-shard, thaw-shard, kill-agent, freeze-agent]}
+        target: {type: string, description: "A rank such as decode-0/1, or the node of an agent."}
+        seconds: {type: integer, default: 10, maximum: 60, description: "How long an agent is frozen."}
+    DrillResult:
+      type: object
+      required: [what, target, node, struck_at, processes]
+      properties:
+        what: {type: string}
+        target: {type: string}
+        node: {type: string}
+        struck_at: {$ref: "status.schema.json#/$defs/time"}
+        processes: {type: array, items: {type: integer}, description: "The processes that received the signal."}

@@ -1,0 +1,54 @@
+// The answers for browsers and for the probes of load balancers and Kubernetes.
+
+import Base
+import HTTP
+import Node
+
+extension ControlServer {
+    /// The page may load only from the agent. With Trusted Types, the browser refuses to turn any text into HTML.
+    private static let contentSecurityPolicy = [
+        "default-src 'none'", "script-src 'self'", "style-src 'self'", "connect-src 'self'",
+        "img-src data:", "base-uri 'none'", "form-action 'none'", "frame-ancestors 'none'",
+        "require-trusted-types-for 'script'", "trusted-types 'none'",
+    ].joined(separator: "; ")
+
+    /// Answers with a file of the folder `Page`.
+    func pageFile(_ bytes: [UInt8], _ type: String) -> (Exchange) -> Void {
+        { exchange in
+            let headers: HTTPHeaders = [
+                "Content-Type": "\(type); charset=utf-8",
+                "Content-Security-Policy": Self.contentSecurityPolicy,
+                "X-Content-Type-Options": "nosniff", "Cache-Control": "no-cache",
+            ]
+            exchange.responder.respond(HTTPResponse(.ok, headers: headers, body: bytes))
+        }
+    }
+
+    /// Shows only that the event loop runs. A failed probe may end engines, so the cluster must not affect the answer.
+    func health(_ exchange: Exchange) { exchange.responder.respond(.text("ok\n")) }
+
+    /// Shows whether clients should send requests. It asks no other node, so it answers at once.
+    func readiness(_ exchange: Exchange) throws {
+        let status = source.status
+        // Without a leader, the state of the engines is unknown. They continue to serve, so they must keep their traffic.
+        guard status.serving ?? !status.groups.isEmpty else {
+            throw Rejection(
+                .serviceUnavailable, status.reasons.first ?? "the cluster does not serve",
+                "`glm-agent why` explains the problems")
+        }
+        if exchange["local"] == "1", !status.entryNodes.contains(status.node) {
+            throw Rejection(
+                .serviceUnavailable, "\(status.node) takes no requests of clients",
+                "send them to \(status.entryNodes.joined(separator: " or "))")
+        }
+        health(exchange)
+    }
+}
+
+extension ClusterStatus {
+    /// The nodes to which clients send requests: that of the router, or without a router those with a rank 0.
+    fileprivate var entryNodes: [String] {
+        if let router { return [router.node] }
+        return groups.filter { $0.standing.serving != false }.compactMap { $0.ranks.first?.node }
+    }
+}
