@@ -404,12 +404,12 @@ components:
         problems: {type: array, items: {$ref: "#/components/schemas/Problem"}}
     Problem:
       type: object
-      required: [severity, group, node, dies, title, sentences]
+      required: [severity, group, nodes, dies, title, sentences]
       properties:
         severity: {enum: [error, warning]}
         group: {type: [string, "null"], description: "Null for a problem of a node or of the cluster."}
-        node: {type: [string, "null"], description: "For a group, the node that failed first."}
-        dies: {type: array, items: {type: integer}, description: "The affected dies of that node."}
+        nodes: {type: array, items: {type: string}, description: "For a group, the node that failed first."}
+        dies: {type: array, items: {type: integer}, description: "The affected dies of these nodes."}
         title: {type: string}
         sentences: {type: array, items: {type: string}, description: "The most important sentence comes first."}
     Why:

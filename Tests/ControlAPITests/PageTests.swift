@@ -21,7 +21,8 @@ import YAML
         let described = (description["paths"]?.members ?? []).flatMap { path in
             (path.value.members ?? []).map { "\($0.name) \(path.name)" }
         }
-        let different = Set(try ControlBench().server.routes).symmetricDifference(described)
+        let routes = withExtendedLifetime(try ControlBench()) { $0.server.routes }
+        let different = Set(routes).symmetricDifference(described)
         #expect(different.isEmpty)
     }
 
@@ -29,7 +30,9 @@ import YAML
         let bench = try ControlBench(takesOrders: false)
         func codes(serving: Bool?) throws -> [Int] {
             bench.agent.serving = serving
-            return try ["/healthz", "/readyz", "/readyz?local=1"].map { try bench.send(.get, $0).status.code }
+            return try ["/healthz", "/readyz", "/readyz?local=1"].map {
+                try bench.send(.get, $0).status.code
+            }
         }
         let withoutPlan = try codes(serving: nil)
         #expect(withoutPlan == [200, 503, 503])
@@ -41,15 +44,27 @@ import YAML
     @Test func `each recorded status has its problems`() throws {
         let table: KeyValuePairs<String, [String]> = [
             "ready": [], "recovered": [],
-            "backoff": ["error: prefill-0 is backoff"],
-            "gated": [], "no-quorum": [], "unwatched": [], "unplanned": [],
-            "stopped": ["warning: The deployment is stopped"],
+            "backoff": [
+                "error: prefill-0 is down until its next launch",
+                "error: node-2 has an unhealthy die",
+            ],
+            "gated": ["warning: prefill-0 is waiting"],
+            "no-quorum": [
+                "error: node-2 has no leader", "error: No contact with 2 nodes",
+                "warning: Late answers from node-4",
+            ],
+            "unwatched": ["warning: prefill-0 is degraded"],
+            "unplanned": ["error: node-1 has no leader"],
+            "stopped": ["warning: decode-0 is stopped"],
         ]
         for (name, expected) in table {
-            var status = try ClusterStatus(json: JSONValue(parsing: protocolFile("vectors/status/\(name).json")))
+            var status = try ClusterStatus(
+                json: JSONValue(parsing: protocolFile("vectors/status/\(name).json")))
             // Every sample has the same unhealthy die.
             if name != "backoff" { status.members[1].inventory = nil }
-            let found = ProblemsAnswer(status, ReplicatedState()).problems.map { "\($0.severity): \($0.title)" }
+            let found = ProblemsAnswer(status, ReplicatedState()).problems.map {
+                "\($0.severity): \($0.title)"
+            }
             #expect(found == expected, "\(name)")
         }
     }

@@ -135,7 +135,6 @@ class Page(unittest.TestCase):
             self.look("traffic")
 
     def test_a_failure_has_the_sentences_of_why(self):
-        self.open(self.status["leader"])
         def has_given_up():
             group = self.cluster.status()["groups"][1]
             if group["state"] == "ready" and group["generation"] not in failed:
@@ -143,11 +142,12 @@ class Page(unittest.TestCase):
                 self.assertEqual(ask(f"{group['url']}/rehearsal/fault", {"fault": "fail:npu-memory"})[0], 200)
             return group["state"] == "failed"
 
+        self.open(self.status["leader"])
         # The group fails until it waits for an operator. Then its sentences do not change any more.
         failed = set()
         self.addCleanup(self.cluster.run, "restart", "decode-0", "--yes")
         wait_for("five failures", has_given_up, seconds=240)
-        expect(self.find("#problem-decode-0")).to_contain_text(re.compile("is failed.*out of memory on the NPU"))
+        expect(self.find("#problem-decode-0")).to_contain_text(re.compile("has failed.*out of memory on the NPU"))
         why = self.cluster.run("why", "decode-0").replace("`", "")
         sentences = why[why.index("What failed first"):why.index(" Add -v")].splitlines()
         expect(self.find("#problem-decode-0 .sentence")).to_have_text(sentences)
@@ -172,7 +172,7 @@ class Page(unittest.TestCase):
     def test_without_a_quorum_the_data_is_old_and_the_probes_pass(self):
         self.open()
         with self.cluster.frozen(NODES[2:]):
-            expect(self.find("#outdated")).to_contain_text("last heard from a leader")
+            expect(self.find("#outdated")).to_contain_text("has not heard from a leader")
             expect(self.find("#problems")).to_contain_text("no quorum")
             expect(self.find("#spares .node.error")).to_contain_text("dead")
             self.assertEqual(self.probes("node-1"), [200, 200, 200])
@@ -201,7 +201,7 @@ class Page(unittest.TestCase):
     def test_no_text_becomes_html(self):
         hostile = '"><img src=x onerror=alert(1)>' + "x" * 200
         self.status["members"][4]["node"] = hostile
-        problem = {"severity": "error", "node": hostile, "dies": [], "title": hostile, "sentences": [f"`{hostile}`"]}
+        problem = {"severity": "error", "nodes": [hostile], "dies": [], "title": hostile, "sentences": [f"`{hostile}`"]}
         self.open(
             status=self.status | {"cluster": hostile, "notes": [hostile]}, problems={"problems": [problem]},
             events={"sequence": 1, "time": "2026-01-01T00:00:00.000Z", "kind": "ended", "text": hostile})
@@ -219,7 +219,12 @@ class Page(unittest.TestCase):
         self.errors.clear()
 
     def test_100_nodes_fit_on_few_screens(self):
-        self.open(status=with_100_nodes(self.status))
+        problems = [
+            {"severity": "error", "nodes": [f"node-{number}"], "dies": [5], "title": f"Fault {number}", "sentences": ["A cause."]}
+            for number in range(10, 100, 15)]
+        self.open(status=with_100_nodes(self.status), problems={"problems": problems})
+        expect(self.find("#problems summary")).to_have_text("2 more")
+        expect(self.find(".die.error")).to_have_count(6)
         expect(self.find(".die")).to_have_count(1600)
         expect(self.find("#spares .node")).to_have_count(4)
         self.look("100-nodes")

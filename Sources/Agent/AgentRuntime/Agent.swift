@@ -409,7 +409,8 @@ public final class Agent: ControlSource {
 
     public var status: ClusterStatus {
         var status = machine.status(at: loop.now, wall: loop.wallTime)
-        status.page = configuration.pageURL(ownAddress: status.members.first { $0.node == status.node }?.address)
+        status.page = configuration.pageURL(
+            ownAddress: status.members.first { $0.node == status.node }?.address)
         for node in transport?.twins ?? [] {
             status.notes.append(
                 "two agents run as \(node): the cluster uses the one that was started first. Stop "

@@ -69,7 +69,9 @@ public final class ControlServer {
             "/v1/why": withReports(why),
             "/v1/doctor": doctor,
             "/v1/inventory": inventory,
-            "/v1/problems": withReports { [source] in $0.answer(ProblemsAnswer(source.status, source.state)) },
+            "/v1/problems": withReports { [source] in
+                $0.answer(ProblemsAnswer(source.status, source.state))
+            },
             "/healthz": health,
             "/readyz": readiness,
             "/": pageFile(PackageResources.page_html, "text/html"),

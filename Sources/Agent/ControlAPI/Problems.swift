@@ -14,25 +14,32 @@ public struct ProblemsAnswer: Codable, Sendable {
 
     init(_ status: ClusterStatus, _ state: ReplicatedState) {
         var all = Problem.ofCluster(status)
+        let lacksEngine = status.groups.contains { $0.standing.serving == false }
         // If the whole deployment is stopped, the problem of the cluster explains all groups.
         for group in status.allGroups where status.wanted != "stopped" {
             let answer = WhyAnswer(group, status, state)
-            if let problem = Problem(answer, group.standing) { all.append(problem) }
+            guard var problem = Problem(answer, group.standing) else { continue }
+            // A router without engines is a consequence, and must not look like a second cause.
+            if group.role == "router", group.state == "degraded", lacksEngine {
+                problem.severity = .warning
+            }
+            all.append(problem)
         }
-        all += status.members.flatMap(Problem.ofNode)
+        all += Problem.ofAgents(status.members)
+        all += status.members.compactMap(Problem.ofDies)
         problems = all.filter { $0.severity == .error } + all.filter { $0.severity != .error }
     }
 }
 
-/// A problem of a group, of a node, or of the cluster if it names neither.
+/// A problem of a group, of nodes, or of the cluster if it names neither.
 public struct Problem: Codable, Sendable {
     public enum Severity: String, Codable, Sendable { case error, warning }
 
     public var severity: Severity
     public var group: String?
     /// For a group, this is the node that failed first.
-    public var node: String?
-    /// The affected dies of that node.
+    public var nodes: [String] = []
+    /// The affected dies of these nodes.
     public var dies: [Int] = []
     public var title: String
     /// The most important sentence comes first.
@@ -44,21 +51,25 @@ extension Problem {
     fileprivate init?(_ answer: WhyAnswer, _ standing: ClusterStatus.Standing) {
         // The title already has the state of a group that waits.
         let current = Array(answer.stateSentences.suffix(1)) + answer.rankSentences
+        let phrases = [
+            "ready": "reports a problem", "failed": "has failed",
+            "backoff": "is down until its next launch",
+        ]
+        let phrase = phrases[answer.state] ?? "is \(answer.state)"
         self.init(
-            severity: .warning, group: answer.group, title: "\(answer.group) is \(answer.state)",
+            severity: .warning, group: answer.group, title: "\(answer.group) \(phrase)",
             sentences: current)
         switch (answer.state, answer.presentFailure) {
         case ("ready", _):
             // Without a leader, every group has the remark that nobody checks it.
             let isUnchecked = standing.isStale && answer.serving != false
             if isUnchecked || !answer.hasNewProblem { return nil }
-            title += ", but reports a problem"
             if answer.why.isEmpty { sentences = answer.rankSentences }
         case (_, let failure?):
             let (what, why, remedy) = answer.sentences(of: failure)
             sentences = [what, why, remedy] + (answer.hasNewProblem ? current : [])
             severity = .error
-            node = failure.diagnosis?.node.name ?? failure.node
+            nodes = (failure.diagnosis?.node.name ?? failure.node).map { [$0] } ?? []
             dies = failure.diagnosis?.die.map { [$0] } ?? []
         case ("starting", nil), ("stopping", nil): return nil
         case ("stopped", nil): break
@@ -70,37 +81,45 @@ extension Problem {
     fileprivate static func ofCluster(_ status: ClusterStatus) -> [Problem] {
         // The reasons of the status begin with those that concern the whole cluster.
         func problem(_ severity: Severity, _ title: String) -> [Problem] {
-            status.reasons.prefix(1).map { Problem(severity: severity, title: title, sentences: [$0]) }
+            status.reasons.prefix(1).map {
+                Problem(severity: severity, title: title, sentences: [$0])
+            }
         }
         if !status.quorum.ok { return problem(.error, "\(status.node) has no leader") }
         if status.wanted == "stopped" { return problem(.warning, "The deployment is stopped") }
         return status.groups.isEmpty ? problem(.warning, "No group is planned") : []
     }
 
-    fileprivate static func ofNode(_ member: ClusterStatus.Member) -> [Problem] {
-        let node = member.node
-        var problems: [Problem] = []
-        if member.state != "alive", member.role != "leaving" {
-            let fact = member.state == "left" ? "was stopped" : "does not answer"
-            problems.append(
-                Problem(
-                    severity: member.state == "dead" && member.cordon != "drained" ? .error : .warning,
-                    node: node, title: "The agent of \(node) \(fact)",
-                    sentences: [
-                        "The agent at \(member.address) has had the state \(member.state) since \(member.since).",
-                        "What to do: check the node and its network, and run `systemctl status glm-agent` there.",
-                    ]))
+    /// Agents in the same state share one problem, so that the loss of a rack does not hide all other problems.
+    fileprivate static func ofAgents(_ members: [ClusterStatus.Member]) -> [Problem] {
+        let expected = members.filter { $0.role != "leaving" && $0.cordon != "drained" }
+        let check = "check the node and its network, and run `systemctl status glm-agent` there"
+        let table: [(state: String, severity: Severity, title: String, remedy: String)] = [
+            ("dead", .error, "No contact with", check),
+            ("suspect", .warning, "Late answers from", "if this repeats, \(check)"),
+            ("left", .warning, "The agent was stopped on", "run `systemctl start glm-agent` there"),
+        ]
+        return table.compactMap { row in
+            let nodes = expected.filter { $0.state == row.state }.map(\.node)
+            guard let first = nodes.first else { return nil }
+            return Problem(
+                severity: row.severity, nodes: nodes,
+                title: "\(row.title) \(nodes.count == 1 ? first : "\(nodes.count) nodes")",
+                sentences: [
+                    "The agent does not answer on \(nodes.joined(separator: ", ")).",
+                    "What to do: \(row.remedy).",
+                ])
         }
-        if let dies = member.inventory?.unhealthyDies, !dies.isEmpty {
-            problems.append(
-                Problem(
-                    severity: .error, node: node, dies: dies.map(\.value),
-                    title: "\(node) has \(dies.count == 1 ? "an unhealthy die" : "unhealthy dies")",
-                    sentences: [
-                        "npu-smi does not report the health OK for \(dies.shown).",
-                        "What to do: run `glm-agent doctor`, which shows the error codes and the remedy.",
-                    ]))
-        }
-        return problems
+    }
+
+    fileprivate static func ofDies(_ member: ClusterStatus.Member) -> Problem? {
+        guard let dies = member.inventory?.unhealthyDies, !dies.isEmpty else { return nil }
+        return Problem(
+            severity: .error, nodes: [member.node], dies: dies.map(\.value),
+            title: "\(member.node) has \(dies.count == 1 ? "an unhealthy die" : "unhealthy dies")",
+            sentences: [
+                "npu-smi does not report the health OK for \(dies.shown).",
+                "What to do: run `glm-agent doctor`, which shows the error codes and the remedy.",
+            ])
     }
 }

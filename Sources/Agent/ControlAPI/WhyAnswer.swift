@@ -60,7 +60,9 @@ extension WhyAnswer {
     public var stateSentences: [String] {
         let head = "\(group) is \(state) (generation \(generation))"
         guard let waitsFor else { return [head + (why.isEmpty ? "" : ": \(why.printable)")] }
-        return [head, "\(state == "backoff" ? "It pauses after" : "It waits:") \(waitsFor.printable)"]
+        return [
+            head, "\(state == "backoff" ? "It pauses after" : "It waits:") \(waitsFor.printable)",
+        ]
     }
 
     /// The problems that the ranks report. A group may have some although its state is `ready`.

@@ -5,8 +5,9 @@ const POLL_MS = 2000;
 const TIMEOUT_MS = 8000;
 const OLD_AFTER_SECONDS = 10;
 const HISTORY_MS = 5 * 60 * 1000;
-const EVENTS_SHOWN = 12;
+const EVENTS_SHOWN = 8;
 const PROBLEMS_SHOWN = 4;
+const DENSE_ABOVE_NODES = 24;
 const DIES_PER_NODE = 16;
 const SYMBOLS = { good: "✓", warning: "▲", error: "✕", neutral: "○" };
 // The hues of the groups of each role. Red and amber are reserved for problems.
@@ -122,7 +123,7 @@ function problemList({ problems }) {
     element(`article.card.${problem.severity}`, { id: `problem-${problem.group ?? encodeURI(problem.title)}` },
       element("h3", {}, badge(problem.severity, problem.title)), problem.sentences.map(sentence)));
   const more = cards.splice(PROBLEMS_SHOWN);
-  return cards.length > 0 && section("problems", "Problems", "glm-agent why", cards,
+  return cards.length > 0 && section("problems", "Problems", "", cards,
     more.length > 0 && element("details", {}, element("summary", {}, `${more.length} more`), more));
 }
 
@@ -147,7 +148,7 @@ function sparkline(history, field) {
 }
 
 function trafficPanel({ status: { traffic }, history }) {
-  if (!traffic) return section("traffic", "Traffic", "No engine serves.");
+  if (!traffic) return section("traffic", "Traffic", "no figures at the moment");
   const figure = (title, field, format) =>
     element("div.card", { id: field },
       remark(title),
@@ -184,6 +185,7 @@ function dies(member, rank, problems) {
   const reported = member.inventory?.dies;
   const cells = Array.from({ length: Math.max(DIES_PER_NODE, reported ?? 0) }, (_, die) => {
     if (faulty.includes(die)) return element("span.die.error", { title: `die ${die}` }, SYMBOLS.error);
+    if (member.state !== "alive") return element("span.die.unknown", { title: `die ${die}` });
     const isUsed = rank?.state === "ready" || member.inventory?.held_dies.includes(die);
     return element(isUsed ? "span.die.used" : "span.die", { title: `die ${die}` });
   });
@@ -196,20 +198,22 @@ function logLink(shard) {
 }
 
 function nodeTile({ status, problems }, member, group, rank) {
-  const own = problems.filter((problem) => problem.node === member.node);
+  const own = problems.filter((problem) => problem.nodes.includes(member.node));
   const progress = rank?.progress && list(rank.progress.phase, rank.progress.fraction && percent(rank.progress.fraction));
   const reported = member.inventory?.dies;
-  const state = list(
-    rank && `rank ${rank.rank}`, progress || rank?.state, member.state !== "alive" && `agent ${member.state}`,
-    member.cordon, reported != null && reported !== DIES_PER_NODE && `${reported} dies`);
+  const unusual = list(
+    member.state !== "alive" && `agent ${member.state}`, member.cordon,
+    reported != null && reported !== DIES_PER_NODE && `${reported} dies`);
+  const state = list(rank && `rank ${rank.rank}`, progress || rank?.state, unusual) || "no rank";
+  const isUsual = !unusual && (!rank || rank.state === "ready");
   // Several groups may share a node.
   return element(`details.node.${own[0]?.severity ?? ""}`, { id: `node-${member.node}-${group?.name ?? "free"}` },
     element("summary", {},
       element("span.heading", {},
         element("b", {}, own.length ? badge(own[0].severity, member.node) : member.node),
-        member.node === status.leader && element("span.remark", {}, "leader")),
+        member.node === status.leader && element("span.remark.usual", {}, "leader")),
       dies(member, rank, own),
-      element("span.remark", {}, state || (own.length ? "no rank" : "spare"))),
+      element(isUsual ? "span.remark.usual" : "span.remark", {}, state)),
     own.map((problem) => sentence(problem.sentences[0])),
     remark(rank?.why),
     remark(list(member.address, member.role)),
@@ -237,9 +241,9 @@ function groupCard(data, group) {
   // The router and the transfer store use no dies.
   const body = hues
     ? element("div.nodes", {}, group.ranks.filter(member).map((rank) => nodeTile(data, member(rank), group, rank)))
-    : element("div.service", {},
+    : element("div.heading", {},
       element("b", {}, group.node ?? group.ranks[0].node), element("p", {}, group.url), logLink(group.name));
-  return element(`article.card.group.${hues?.[index % hues.length] ?? ""}`, { id: `group-${group.name}` },
+  return element(`article.card.group.${hues?.[index % hues.length] ?? "service"}`, { id: `group-${group.name}` },
     element("div.heading", {},
       element("h3", {}, group.name), badge(tone, group.stale ? `was ${group.state}` : group.state)),
     remark(list(
@@ -255,9 +259,9 @@ function groupList(data) {
   const placed = new Set(groups.filter((group) => HUES[group.role]).flatMap((group) => group.ranks.map((rank) => rank.node)));
   const free = members.filter((member) => !placed.has(member.node));
   return section("groups", "Groups and nodes", "dies: ■ in use, □ free, ✕ faulty",
-    element("div.groups", {}, cards,
+    element(members.length > DENSE_ABOVE_NODES ? "div.groups.dense" : "div.groups", {}, cards,
       free.length > 0 && element("article.card.group", { id: "spares" },
-        element("h3", {}, "Spares"), remark("nodes without a rank"),
+        element("h3", {}, "Spares"), remark(`${free.length} of ${members.length} nodes`),
         element("div.nodes", {}, free.map((member) => nodeTile(data, member))))));
 }
 
@@ -284,7 +288,10 @@ function outdated() {
   }
   const { node, age_seconds: age } = latest.status;
   if (age === null) return `This data is not confirmed. ${node} has not heard from a leader yet.`;
-  return age > OLD_AFTER_SECONDS ? `This data is old. ${node} last heard from a leader ${duration(age)} ago.` : null;
+  if (age <= OLD_AFTER_SECONDS) return null;
+  // A screen reader repeats the warning when it changes, so it changes only once a minute.
+  const atLeast = Math.max(OLD_AFTER_SECONDS, age - (age % 60));
+  return `This data is old. ${node} has not heard from a leader for more than ${duration(atLeast)}.`;
 }
 
 function render() {
