@@ -50,7 +50,15 @@ paths:
     get:
       summary: Metrics for Prometheus
       responses:
-        "200": {description: OpenMetrics 1.0., content: {application/openmetrics-text: {}}}
+        "200": {description: The text format 0.0.4 of Prometheus., content: {text/plain: {}}}
+  /v1/targets:
+    get:
+      summary: All nodes, also the dead ones, for the HTTP service discovery of Prometheus
+      description: The port is that of this agent's `http_listen`. If it is off, the answer is 404.
+      responses:
+        "200":
+          description: One entry for each node.
+          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/ScrapeTarget"}}}}
         default: {$ref: "#/components/responses/Refused"}
   /v1/status:
     get:
@@ -324,6 +332,16 @@ paths:
         "200":
           description: The fault was injected.
           content: {application/json: {schema: {$ref: "#/components/schemas/DrillResult"}}}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/notify:
+    post:
+      summary: Send a test message to each webhook of this agent
+      description: The answer comes within 12 seconds. It is 404 if the agent has no webhook.
+      tags: [operator]
+      responses:
+        "200":
+          description: The result for each webhook.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Webhooks"}}}
         default: {$ref: "#/components/responses/Refused"}
 
 components:
@@ -652,3 +670,29 @@ components:
         node: {type: string}
         struck_at: {$ref: "status.schema.json#/$defs/time"}
         processes: {type: array, items: {type: integer}, description: "The processes that received the signal."}
+    ScrapeTarget:
+      type: object
+      required: [targets, labels]
+      properties:
+        targets: {type: array, items: {type: string}}
+        labels: {$ref: "#/components/schemas/ScrapeLabels"}
+    ScrapeLabels:
+      type: object
+      required: [cluster, node]
+      properties:
+        cluster: {type: string}
+        node: {type: string}
+    Webhooks:
+      type: object
+      required: [webhooks]
+      properties:
+        webhooks: {type: array, items: {$ref: "#/components/schemas/Webhook"}}
+    Webhook:
+      description: The counts omit test messages.
+      type: object
+      required: [name, failure, delivered_events, dropped_events]
+      properties:
+        name: {type: string, description: "The place in the configuration file."}
+        failure: {type: [string, "null"], description: "Null if the receiver has accepted the message."}
+        delivered_events: {type: integer}
+        dropped_events: {type: integer}

@@ -43,7 +43,7 @@ class OpenAPI(unittest.TestCase):
         with self.subTest(f"{method} {target}"):
             parameters = {resolved(parameter)["name"] for parameter in operation.get("parameters", [])}
             self.assertLessEqual(set(urllib.parse.parse_qs(url.query)), parameters)
-            if body is not None:
+            if "requestBody" in operation:
                 validate(body, operation["requestBody"]["content"]["application/json"]["schema"])
             code, media_type, text = ask(self.listener + target, body)
             if "operator" in operation.get("tags", []):
@@ -87,4 +87,11 @@ class OpenAPI(unittest.TestCase):
         self.check("/readyz?local=1", expected=503)
         self.check("/v1/start", {})
         self.check("/v1/members", {"order": "demote", "node": "node-5"})
+
+        # The rehearsal restarts a killed agent, which then reads its file again.
+        self.check("/v1/notify", {}, expected=404)
+        with open(f"{self.cluster.directory}/node-1/agent.yaml", "a") as file:
+            file.write(f"notify: [{{url: '{self.listener}/no-receiver'}}]\n")
+        self.cluster.run("drill", "kill-agent", "node-1", "--yes")
+        self.check("/v1/notify", {})
         self.assertEqual(self.checked, OPERATIONS)

@@ -69,6 +69,7 @@ public final class ControlServer {
             "/v1/why": withReports(why),
             "/v1/doctor": doctor,
             "/v1/inventory": inventory,
+            "/v1/targets": targets,
             "/v1/problems": withReports { [source] in
                 $0.answer(ProblemsAnswer(source.status, source.state))
             },
@@ -85,6 +86,7 @@ public final class ControlServer {
             "/v1/restart": order, "/v1/stop": order, "/v1/start": order, "/v1/apply": order,
             "/v1/cordon": order, "/v1/uncordon": order, "/v1/drain": order,
             "/v1/members": orderMembers, "/v1/drill": drill, "/v1/diff": difference,
+            "/v1/notify": notify,
         ]
     }
 
@@ -139,7 +141,7 @@ public final class ControlServer {
     // MARK: - Questions
 
     private func metrics(_ exchange: Exchange) {
-        let body = Array(Metrics(source.status, source.state).text.utf8)
+        let body = Array(Metrics(source.status, source.state, source.webhooks).text.utf8)
         exchange.responder.respond(
             HTTPResponse(.ok, headers: ["Content-Type": Metrics.contentType], body: body))
     }
