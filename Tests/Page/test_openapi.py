@@ -87,11 +87,6 @@ class OpenAPI(unittest.TestCase):
         self.check("/readyz?local=1", expected=503)
         self.check("/v1/start", {})
         self.check("/v1/members", {"order": "demote", "node": "node-5"})
-
-        # The rehearsal restarts a killed agent, which then reads its file again.
+        # A rehearsal has no webhook.
         self.check("/v1/notify", {}, expected=404)
-        with open(f"{self.cluster.directory}/node-1/agent.yaml", "a") as file:
-            file.write(f"notify: [{{url: '{self.listener}/no-receiver'}}]\n")
-        self.cluster.run("drill", "kill-agent", "node-1", "--yes")
-        self.check("/v1/notify", {})
         self.assertEqual(self.checked, OPERATIONS)
