@@ -1,4 +1,4 @@
-"""Three agents on loopback addresses that run profile.yaml. This file starts and asks; it judges nothing."""
+"""Three agents on loopback addresses that run profile.yaml. The scripts beside this file use them."""
 
 import contextlib
 import json
@@ -6,6 +6,7 @@ import pathlib
 import secrets
 import signal
 import subprocess
+import sys
 import time
 import urllib.error
 import urllib.request
@@ -27,6 +28,12 @@ def ask(url, body=None):
         if not isinstance(error.reason, ConnectionRefusedError):
             raise
         return None, ""
+
+
+def expect(what, found, wanted):
+    if found != wanted:
+        sys.exit(f"FAILED  {what}: expected {wanted!r}, found {found!r}")
+    print(f"    {what}: {found}", flush=True)
 
 
 def wait_for(what, condition, seconds=120):
@@ -52,7 +59,7 @@ class Agents:
 
     def start(self, address, settings):
         file = self.directory / f"{address}.yaml"
-        file.write_text(json.dumps(settings | {
+        file.write_text(json.dumps({
             "cluster": "real-engine",
             "nodes": ADDRESSES,
             "node": address,
@@ -64,7 +71,7 @@ class Agents:
             "ascend_environment": "inherit",
             "host_tuning": "off",
             "launch_gate": "off",
-        }))
+        } | settings))
         with open(self.directory / f"{address}.log", "w") as log:
             return subprocess.Popen(
                 [self.program, "run", "--with-input", "--config", file],
