@@ -15,6 +15,7 @@ import urllib.parse
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROGRAM = os.environ.get("GLM_AGENT", ROOT / ".build/debug/glm-agent")
+PROFILE = ROOT / "Tests/Page/profile.yaml"
 NODES = [f"node-{number}" for number in range(1, 6)]
 
 
@@ -45,7 +46,7 @@ def ask(url, body=None, over=None):
 @contextlib.contextmanager
 def rehearsal():
     with tempfile.TemporaryDirectory() as directory:
-        command = [PROGRAM, "rehearse", "--count", str(len(NODES)), "--dir", directory]
+        command = [PROGRAM, "rehearse", "--count", str(len(NODES)), "--dir", directory, "--profile", PROFILE]
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
             try:
                 output = ""

@@ -52,7 +52,7 @@ def clients(url, count):
 
     def client():
         while not done.is_set():
-            code, _, text = ask(f"{url}/v1/completions", {"prompt": "one two three", "max_tokens": 8})
+            code, _, text = ask(f"{url}/v1/completions", {"prompt": "one two three " * 8, "max_tokens": 24})
             assert code == 200, text
 
     with concurrent.futures.ThreadPoolExecutor(count) as pool:
@@ -129,9 +129,13 @@ class Page(unittest.TestCase):
         expect(self.find(".die.used")).to_have_count(4 * 16)
         expect(self.find("#events")).to_contain_text("ready")
         expect(self.find(".error")).to_have_count(0)
-        with clients(self.status["router"]["url"], 4):
+        with clients(self.status["router"]["url"], 12):
             expect(self.find(".figures strong")).to_have_text([re.compile("[1-9]")] * 4)
             expect(self.find(".chain li")).to_have_count(5)
+            expect(self.find(".chain .warning")).to_have_text(re.compile("waiting for prefill.*bottleneck"))
+            expect(self.find("#traffic .sentence")).to_contain_text("prefill nodes")
+            # The line gains one point at each update. Deploy/page.png is the upper part of this screenshot.
+            expect(self.find("#requests_per_second path")).to_have_attribute("d", re.compile("(L[^L]+){20}"))
             self.look("traffic")
 
     def test_a_failure_has_the_sentences_of_why(self):

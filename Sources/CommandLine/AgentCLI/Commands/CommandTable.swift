@@ -92,6 +92,7 @@ extension CommandSpec {
             This command answers in three lines: what failed first and where, why, and what to do. It uses
             the logs of all ranks. A group that has not failed shows what it waits for. The file of --bundle
             has the evidence, the status, the events, the profile, and the end of the log of each rank.
+            Without GROUP, the command lists all problems of the cluster, as the web page does.
             """,
         options: [.socket, .json, .slow, .evidence, .bundle, .bundleFile],
         positionals: [

@@ -18,14 +18,14 @@ extension OptionSpec {
 
 func showWhy(_ invocation: Invocation) throws -> ExitCode {
     let arguments = invocation.arguments
-    guard arguments.has(.slow) == invocation.subject.isEmpty else {
-        throw invocation.misuse("why needs either a GROUP or --slow")
-    }
     let wantsBundle = arguments.has(.bundle) || arguments[.bundleFile] != nil
-    if arguments.has(.slow) {
+    if invocation.subject.isEmpty {
         guard !wantsBundle else { throw invocation.misuse("--bundle needs a GROUP") }
-        return try showWhySlow(invocation)
+        if arguments.has(.slow) { return try showWhySlow(invocation) }
+        let answer: ProblemsAnswer = try invocation.control.get("/v1/problems")
+        return invocation.show(answer) { answer.text(on: $0) }
     }
+    guard !arguments.has(.slow) else { throw invocation.misuse("--slow takes no GROUP") }
     let answer = try invocation.control.why(invocation.subject)
     guard wantsBundle else {
         return invocation.show(answer) {

@@ -1,0 +1,8 @@
+# A published deployment whose rehearsal engine takes time, so that a dozen clients must wait for prefill.
+profile: rehearsal-1p1d
+extends: [glm-5.1-w4a8-1p1d-32p-in64k-out1k-55.2ms-2026-12]
+environment:
+  GLM_REHEARSAL_PREFILL_SECONDS: 0.04
+  GLM_REHEARSAL_TRANSFER_SECONDS: 0.005
+  GLM_REHEARSAL_TOKEN_SECONDS: 0.03
+  GLM_REHEARSAL_MEMORY_TOKENS: 4000
