@@ -132,8 +132,9 @@ class Page(unittest.TestCase):
         with clients(self.status["router"]["url"], 12):
             expect(self.find(".figures strong")).to_have_text([re.compile("[1-9]")] * 4)
             expect(self.find(".chain li")).to_have_count(5)
-            expect(self.find(".chain .warning")).to_have_text(re.compile("waiting for prefill.*bottleneck"))
+            expect(self.find(".chain > .warning")).to_have_text(re.compile("waiting for prefill.*bottleneck"))
             expect(self.find("#traffic .sentence")).to_contain_text("prefill nodes")
+            expect(self.find("#time_per_token_seconds")).to_contain_text("published: 55.2 ms")
             # The line gains one point at each update. Deploy/page.png is the upper part of this screenshot.
             expect(self.find("#requests_per_second path")).to_have_attribute("d", re.compile("(L[^L]+){20}"))
             self.look("traffic")
@@ -160,8 +161,8 @@ class Page(unittest.TestCase):
         expect(self.find("#verdict")).to_have_text("✕ Not serving")
         self.assertEqual(self.probes("node-1"), [200, 503, 503])
         self.look("failure")
-        everything = self.cluster.run("why").replace("`", "").splitlines()
-        expect(self.find("#problems .sentence")).to_have_text([line for line in everything if line.startswith(" ")])
+        for sentence in sentences:
+            self.assertIn(sentence, self.cluster.run("why").replace("`", ""))
 
     def test_the_page_says_that_its_agent_has_stopped_and_recovers(self):
         self.open("node-5")
@@ -222,7 +223,7 @@ class Page(unittest.TestCase):
             self.page.evaluate("url => fetch(url, {mode: 'no-cors'})", self.urls["node-2"])
         self.errors.clear()
 
-    def test_100_nodes_fit_on_few_screens(self):
+    def test_100_nodes_fit_on_two_screens(self):
         problems = [
             {"severity": "error", "nodes": [f"node-{number}"], "dies": [5], "title": f"Fault {number}", "sentences": ["A cause."]}
             for number in range(10, 100, 15)]
@@ -232,4 +233,4 @@ class Page(unittest.TestCase):
         expect(self.find(".die")).to_have_count(1600)
         expect(self.find("#spares .node")).to_have_count(4)
         self.look("100-nodes")
-        self.assertLess(self.find("#groups").bounding_box()["height"], 3 * DESKTOP["height"])
+        self.assertLess(self.find("#groups").bounding_box()["height"], 2 * DESKTOP["height"])

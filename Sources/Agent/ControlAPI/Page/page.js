@@ -162,7 +162,7 @@ function trafficPanel({ status: { traffic }, history }) {
     return element(isBottleneck ? "li.warning" : "li", {},
       remark(link.title),
       element("p", {}, element("b", {}, number(link.requests)),
-        list(" requests", link.seconds != null && `${duration(link.seconds)} each`)),
+        list(" requests", link.seconds != null && duration(link.seconds))),
       element("progress", { max: most, value: link.requests, "aria-hidden": true }),
       isBottleneck && badge("warning", "bottleneck"));
   });
@@ -246,10 +246,10 @@ function groupCard(data, group) {
   return element(`article.card.group.${hues?.[index % hues.length] ?? "service"}`, { id: `group-${group.name}` },
     element("div.heading", {},
       element("h3", {}, group.name), badge(tone, group.stale ? `was ${group.state}` : group.state)),
+    body,
     remark(list(
       `generation ${group.generation}`, group.next_launch && `next launch at ${clock(group.next_launch)}`,
       group.serving && groupLoad(status.traffic?.groups.find((load) => load.name === group.name)))),
-    body,
     problem ? sentence(problem.sentences[0]) : remark(group.why));
 }
 
@@ -261,8 +261,9 @@ function groupList(data) {
   return section("groups", "Groups and nodes", "dies: ■ in use, □ free, ✕ faulty",
     element(members.length > DENSE_ABOVE_NODES ? "div.groups.dense" : "div.groups", {}, cards,
       free.length > 0 && element("article.card.group", { id: "spares" },
-        element("h3", {}, "Spares"), remark(`${free.length} of ${members.length} nodes`),
-        element("div.nodes", {}, free.map((member) => nodeTile(data, member))))));
+        element("h3", {}, "Spares"),
+        element("div.nodes", {}, free.map((member) => nodeTile(data, member))),
+        remark(`${free.length} of ${members.length} nodes`))));
 }
 
 function eventList({ events }) {
