@@ -60,7 +60,7 @@ function update(old, wanted) {
 
 const numberFormat = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 });
 const number = (value) => (value == null ? "–" : numberFormat.format(Math.round(value * 100) / 100));
-const percent = (fraction) => `${Math.round(fraction * 100)} %`;
+const percent = (fraction) => `${Math.round(fraction * 100)}\u00a0%`;
 const list = (...parts) => parts.filter(Boolean).join(" · ");
 const remark = (text) => text && element("p.remark", {}, text);
 const section = (id, title, note, ...content) =>
