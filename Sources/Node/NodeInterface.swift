@@ -74,22 +74,13 @@ public enum OperatorRequest: Hashable, Sendable {
     case refresh
 }
 
-/// Whether the published router is installed on a node.
+/// Which router is installed on a node.
 public enum RouterFinding: Hashable, Sendable {
-    case installed, missing
-    /// This command starts the installed router: another module, or the full path of an executable.
-    case other([String])
+    /// This command starts the router: a Python module, or the full path of an executable.
+    case installed([String])
+    case missing
     /// The check failed for this reason.
     case unknown(String)
-}
-
-extension RouterFinding {
-    /// Reads the answer of the router's Python: the name of a module, or the path of an executable.
-    public init(found name: String, by python: String, wanted: RouterProgram) {
-        let command = name.contains("/") ? [name] : [python, "-m", name]
-        let found = RouterProgram(command: command) ?? wanted
-        self = found.name == wanted.name && wanted.isModule ? .installed : .other(command)
-    }
 }
 
 /// The SGLang version that is installed on a node.

@@ -156,12 +156,4 @@ private let suspicious = """
         #expect(missing.1.complaints.contains("there is no file"))
     }
 
-    @Test func `a stream is split into lines correctly, however its pieces are cut`() {
-        var lines: [String] = []
-        let cutter = LineCutter { lines.append($0) }
-        for piece in ["one\ntw", "o\n\nthr", "ee\r\nfour"] { cutter.take(piece) }
-        #expect(lines == ["one", "two", "", "three\r"])
-        cutter.finish()
-        #expect(lines.last == "four")
-    }
 }

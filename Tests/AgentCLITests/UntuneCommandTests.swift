@@ -14,8 +14,7 @@ struct UntuneCommandTests {
     private let node: PretendNode
     private var directory: String { node.directory + "/agent" }
     private var tuning: HostTuning {
-        HostTuning(
-            SystemHostTuner(root: HostRoot(node.directory)), stateDirectory: directory)
+        HostTuning(root: HostRoot(node.directory), stateDirectory: directory)
     }
 
     init() throws {

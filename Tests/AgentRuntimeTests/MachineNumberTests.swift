@@ -77,7 +77,7 @@ import Testing
         let configuration = try AgentConfiguration.load("\(root)/agent/agent.yaml")
         _ = try Agent(
             loop, configuration, version: "test", host: .current(),
-            tuner: SystemHostTuner(root: HostRoot(root)), environment: [:], log: AgentLog(loop))
+            environment: [:])
         let text = try Files.read("\(root)/agent/consensus/identity")
         return try #require(JSONValue(parsing: text)["id"]?.stringValue)
     }

@@ -44,15 +44,17 @@ import Testing
     @Test func `a snapshot has only variables that the scripts set or changed, none of the shell`()
         throws
     {
-        let before = [Variable("PATH", "/bin"), Variable("HOME", "/root"), Variable("EMPTY", "")]
+        let before = [
+            NamedValue("PATH", "/bin"), NamedValue("HOME", "/root"), NamedValue("EMPTY", ""),
+        ]
         let text =
             "PATH=/a:/bin\0HOME=/root\0EMPTY=x\0LINES=one\ntwo=2\0PWD=/\0_=/bin/env\0=x\0none\0"
         let snapshot = EnvironmentSnapshot(
             scripts: ["/s"], from: before, to: EnvironmentSnapshot.variables(text))
         #expect(
             snapshot.variables == [
-                Variable("EMPTY", "x"), Variable("LINES", "one\ntwo=2"),
-                Variable("PATH", "/a:$PATH"),
+                NamedValue("EMPTY", "x"), NamedValue("LINES", "one\ntwo=2"),
+                NamedValue("PATH", "/a:$PATH"),
             ])
         #expect(snapshot.hash.count == 64)
         #expect(
@@ -76,9 +78,11 @@ import Testing
 
     @Test(arguments: machines.indices) func `a hypervisor is recognised`(index: Int) {
         let machine = Self.machines[index]
-        let signs = HypervisorSigns(
-            firmware: machine.firmware, processors: machine.processors, kind: machine.kind,
-            deviceTree: nil)
-        #expect(signs.hypervisor.value == machine.says)
+        let files = [
+            "/sys/class/dmi/id/sys_vendor": machine.firmware.first,
+            "/sys/class/dmi/id/product_name": machine.firmware.dropFirst().first,
+            "/proc/cpuinfo": machine.processors, "/sys/hypervisor/type": machine.kind,
+        ]
+        #expect(HostFiles.hypervisor { files[$0] ?? nil }.value == machine.says)
     }
 }

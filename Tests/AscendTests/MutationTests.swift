@@ -9,7 +9,7 @@ import Testing
 @Suite struct MutationTests {
     static let samples = [
         "info-a3-25", "info-a3-26", "info-a2-24", "info-a3-unreadable-die", "map-a3", "map-a2",
-        "list-a3", "health-die-ok", "health-die-alarm", "health-card",
+        "list-a3", "health-die-ok", "health-die-alarm",
         "spod-info", "vnic-up", "link-down", "net-health", "tls-on", "ping-sound", "ping-lost",
         "hccn.conf", "driver-version.info", "toolkit-install.info", "atb-version.info", "limits",
         "mounts", "ecc-a3", "error-8005", "error-card",

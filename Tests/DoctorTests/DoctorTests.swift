@@ -241,7 +241,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
 @Suite struct DoctorTests {
     private func speeds(_ values: [Int?]) -> Diagnosis {
         let speeds = values.enumerated().map { index, value in
-            NodeSpeed(
+            NodeFact(
                 NodeID("node-\(index + 1)"),
                 value.map {
                     .known(SpeedMeasure(millionStepsPerSecond: $0, memoryMegabytesPerSecond: 9000))

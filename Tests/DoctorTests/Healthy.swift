@@ -9,15 +9,15 @@ enum Healthy {
     static func node(_ number: Int) throws -> NodeExamination {
         var node = NodeExamination(
             inventory: try inventory(number),
-            environment: [Variable("PATH", "/usr/bin"), Variable("HCCL_BUFFSIZE", "400")])
+            environment: [NamedValue("PATH", "/usr/bin"), NamedValue("HCCL_BUFFSIZE", "400")])
         node.address = "10.20.0.\(number)"
         node.interface = "eth0"
         node.shards = [
             PlannedShard(
                 name: "prefill-0/\(number - 1)", role: .prefill,
                 environment: [
-                    Variable("ASCEND_MF_STORE_URL", "tcp://10.20.0.1:26670"),
-                    Variable("HCCL_SOCKET_IFNAME", "eth0"),
+                    NamedValue("ASCEND_MF_STORE_URL", "tcp://10.20.0.1:26670"),
+                    NamedValue("HCCL_SOCKET_IFNAME", "eth0"),
                 ], unset: ["https_proxy"],
                 reservedPorts: [PortRange(first: 60000, last: 60031)].compactMap { $0 })
         ]

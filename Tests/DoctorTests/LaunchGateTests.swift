@@ -84,7 +84,7 @@ import Testing
         func gate(_ commands: Fact<[ReadCommand]>) throws -> [GateFinding] {
             let cluster = ClusterExamination(
                 nodes: try Healthy.cluster().nodes,
-                preflights: [NodePreflight(NodeID("node-2"), commands)])
+                preflights: [NodeFact(NodeID("node-2"), commands)])
             return Diagnosis(of: cluster).gate().filter { $0.check == .versions }
         }
         let gap = Gap(.timedOut, "python3", "gave no answer")

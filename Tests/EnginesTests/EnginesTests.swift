@@ -68,7 +68,7 @@ final class Workbench {
     // MARK: - Launching
 
     func spec(
-        _ argv: [String], environment: [EnvironmentVariable] = [], unset: [String] = [],
+        _ argv: [String], environment: [NamedValue] = [], unset: [String] = [],
         source: [String] = []
     ) -> LaunchSpec {
         LaunchSpec(

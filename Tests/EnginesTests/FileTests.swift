@@ -31,11 +31,11 @@ extension EnginesTests {
             let spec = LaunchSpec(
                 node: NodeID("n1"), group: shard.group, role: .prefill, rank: .master,
                 environment: [
-                    EnvironmentVariable("A", "1"), EnvironmentVariable("A", "ü\"\n"),
+                    NamedValue("A", "1"), NamedValue("A", "ü\"\n"),
                 ],
                 unset: ["x"], source: ["/s.sh"], argv: ["python3", "", "-m"],
                 host: Planning.HostTuning(
-                    sysctl: [EnvironmentVariable("vm.x", "0")], governor: "performance")
+                    sysctl: [NamedValue("vm.x", "0")], governor: "performance")
             )
             let launch = ShardLaunch(
                 shard: shard, spec: spec, engine: engine, stateDirectory: "/var/lib/x",

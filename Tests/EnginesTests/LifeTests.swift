@@ -118,8 +118,8 @@ extension EnginesTests {
                 ["/bin/bash", "-c", #"env -0 > "$1"; shift; printf '%s\n' "$@""#, "bash"]
                     + [bench.state + "/dump"] + words,
                 environment: [
-                    EnvironmentVariable("BOTH", "set"), EnvironmentVariable("LITERAL", "$HOME 'x'"),
-                    EnvironmentVariable("TWICE", "1"), EnvironmentVariable("TWICE", "2"),
+                    NamedValue("BOTH", "set"), NamedValue("LITERAL", "$HOME 'x'"),
+                    NamedValue("TWICE", "1"), NamedValue("TWICE", "2"),
                 ],
                 unset: ["GLM_TEST_UNSET", "http_proxy"], source: [sourced])
             bench.host.launch(bench.shard, spec, .sglang)
@@ -147,12 +147,12 @@ extension EnginesTests {
             let bench = try Workbench()
             let spec = bench.spec(
                 ["/bin/bash", "-c", "env -0 > \(bench.state)/dump"],
-                environment: [EnvironmentVariable("BOTH", "set")], unset: ["OF_BASE"],
+                environment: [NamedValue("BOTH", "set")], unset: ["OF_BASE"],
                 source: ["/no/such/set_env.sh"])
             let base = [
-                EnvironmentVariable("PATH", "/usr/bin:/bin"), EnvironmentVariable("BOTH", "base"),
-                EnvironmentVariable("LD_LIBRARY_PATH", "/usr/local/Ascend/cann/lib64"),
-                EnvironmentVariable("OF_BASE", "x"), EnvironmentVariable("LINES", "a\nb='c'"),
+                NamedValue("PATH", "/usr/bin:/bin"), NamedValue("BOTH", "base"),
+                NamedValue("LD_LIBRARY_PATH", "/usr/local/Ascend/cann/lib64"),
+                NamedValue("OF_BASE", "x"), NamedValue("LINES", "a\nb='c'"),
             ]
             bench.host.launch(bench.shard, spec, .sglang, base: base)
             #expect(bench.runToEnd())

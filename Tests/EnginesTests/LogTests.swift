@@ -90,7 +90,8 @@ extension EnginesTests {
             var buffer = LineBuffer(limitBytes: 4)
             #expect(buffer.append(Array("ab\ncdef".utf8)) == ["ab"])
             #expect(buffer.append(Array("ghijk".utf8)) == ["cdef", "ghij"])
-            #expect(buffer.append(Array("\n\n".utf8)) == ["k", ""])
+            #expect(buffer.rest == "k")
+            #expect(buffer.append(Array("\r\n\n".utf8)) == ["k\r", ""])
         }
     }
 }

@@ -52,7 +52,7 @@ extension EnginesTests {
             try Files.makeDirectories("\(path)/debug/plog")
             let spec = LaunchSpec(
                 node: NodeID("a"), group: bench.shard.group, role: .decode, rank: bench.shard.rank,
-                environment: [EnvironmentVariable("ASCEND_PROCESS_LOG_PATH", path)], unset: [],
+                environment: [NamedValue("ASCEND_PROCESS_LOG_PATH", path)], unset: [],
                 source: [], argv: ["/bin/sleep", "1000"], host: .none)
             bench.host.launch(bench.shard, spec, .sglang)
             #expect(bench.runToStart())

@@ -35,7 +35,7 @@ extension EnginesTests {
                 "debug/plog/plog-1_1.log",
                 "[ERROR] HCCL(1,python3):2026-05-06-07:08:01.100.000 [a.cc:1]EI0020 port\n")
             try write("debug/plog/notes.txt", "EI0008")
-            let environment = [EnvironmentVariable("ASCEND_PROCESS_LOG_PATH", path)]
+            let environment = [NamedValue("ASCEND_PROCESS_LOG_PATH", path)]
             let plog = try #require(PlogDirectory(environment, processID: own))
             let found = plog.read(until: 1_900_000_000_000_000, zone: 0)
             #expect(found.findings.map(\.kind) == ["EI0016", "EI0006"])
@@ -58,7 +58,7 @@ extension EnginesTests {
             let spec = LaunchSpec(
                 node: NodeID("b"), group: bench.shard.group, role: .decode, rank: bench.shard.rank,
                 environment: [
-                    EnvironmentVariable("ASCEND_PROCESS_LOG_PATH", "\(bench.state)/ascend")
+                    NamedValue("ASCEND_PROCESS_LOG_PATH", "\(bench.state)/ascend")
                 ],
                 unset: [], source: [],
                 argv: [Workbench.helper, "schedulers", "TP4", "TP5", "TP6", "TP7"]
@@ -154,7 +154,7 @@ extension EnginesTests {
         }
 
         @Test func `a missing log directory is no error`() throws {
-            let environment = [EnvironmentVariable("ASCEND_PROCESS_LOG_PATH", "/nonexistent/x")]
+            let environment = [NamedValue("ASCEND_PROCESS_LOG_PATH", "/nonexistent/x")]
             let plog = try #require(PlogDirectory(environment, processID: getpid()))
             #expect(plog.read(until: 0, zone: 0) == PlogDirectory.Account())
         }
@@ -164,7 +164,7 @@ extension EnginesTests {
             let path = "\(bench.state)/ascend"
             try Files.makeDirectories("\(path)/debug")
             try Files.replace("\(path)/debug/plog", with: [], permissions: 0o600)
-            let environment = [EnvironmentVariable("ASCEND_PROCESS_LOG_PATH", path)]
+            let environment = [NamedValue("ASCEND_PROCESS_LOG_PATH", path)]
             let plog = try #require(PlogDirectory(environment, processID: getpid()))
             let account = plog.read(until: 0, zone: 0)
             #expect(account.findings.isEmpty && account.failure?.contains("plog") == true)

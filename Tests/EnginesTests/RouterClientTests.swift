@@ -1,6 +1,7 @@
 // The requests that sglang-router accepts.
 
 import Base
+import EventLoop
 import HTTP
 import Supervision
 import Testing
@@ -9,11 +10,32 @@ import Testing
 
 extension EnginesTests {
     @Suite struct RouterClients {
-        private let router = Endpoint(host: "127.0.0.1", port: 6688)
+        private let router = "http://127.0.0.1:6688/workers"
+
+        @Test func `a POST goes to the next path after a 404, and that path is remembered`() throws
+        {
+            let loop = try Loop()
+            var seen: [String] = []
+            let server = try HTTPServer(loop, listen: .tcp(Endpoint(host: "127.0.0.1", port: 0))) {
+                seen.append("\($0.method.rawValue) \($0.path)")
+                $1.respond(HTTPResponse($0.path == "/new" ? .ok : .notFound))
+            }
+            defer { server.close() }
+            let endpoint = try #require(server.boundEndpoint)
+            let client = EndpointClient(try HTTPClient(loop), timeLimit: .seconds(30))
+            for _ in 1...2 {
+                var status: HTTPStatus?
+                client.send({ .json(.post, $0, [:]) }, to: ["/old", "/new"], of: endpoint) {
+                    status = try? $0.get().status
+                }
+                #expect(loop.run(within: .seconds(30)) { status == .ok })
+            }
+            #expect(seen == ["POST /old", "POST /new", "POST /new"])
+        }
 
         @Test func `a prefill worker is added with its bootstrap port`() throws {
             let worker = RouterWorker(url: "http://a:8000", role: .prefill, bootstrapPort: 8998)
-            let request = try #require(RouterClient.request(.add(worker), to: router))
+            let request = RouterClient.request(.add(worker), to: router)
             #expect(request.method == .post && request.url == "http://127.0.0.1:6688/workers")
             let body = try JSONValue(parsing: request.body)
             #expect(body["url"]?.stringValue == "http://a:8000")
@@ -25,15 +47,15 @@ extension EnginesTests {
         func `other workers are added with their type only`(role: Role, kind: String) throws {
             let worker = RouterWorker(url: "http://a:8001", role: role, bootstrapPort: nil)
             let body = try JSONValue(
-                parsing: RouterClient.request(.add(worker), to: router)?.body ?? [])
+                parsing: RouterClient.request(.add(worker), to: router).body)
             #expect(body["worker_type"]?.stringValue == kind)
             #expect(body["bootstrap_port"] == nil)
         }
 
         @Test func `a worker is removed by its identity`() {
             let request = RouterClient.request(.remove(identity: "7", url: "http://a"), to: router)
-            #expect(request?.method == .delete)
-            #expect(request?.url == "http://127.0.0.1:6688/workers/7")
+            #expect(request.method == .delete)
+            #expect(request.url == "http://127.0.0.1:6688/workers/7")
         }
 
         @Test func `the list of workers is parsed, and an invalid list is an error`() {

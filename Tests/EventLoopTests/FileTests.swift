@@ -86,7 +86,6 @@ extension EventLoopTests {
                         if case .success = result { told.record(byte) }
                     }
                 }
-                #expect(queue?.backlog == 50)
                 queue = nil
                 loop.run()
                 #expect(told.values == Array(0..<50))

@@ -13,7 +13,6 @@ extension EventLoopTests {
             var server: StreamConnection?
             var clientBytes: [UInt8] = []
             var serverBytes: [UInt8] = []
-            var clientDrained = 0
             var serverFinished = false
             var clientClosed: StreamCloseReason?
             var serverClosed: StreamCloseReason?
@@ -33,7 +32,6 @@ extension EventLoopTests {
                     case .opened: opened = true
                     case .received(let bytes): self?.clientBytes += bytes
                     case .peerFinished: Issue.record("the client allows no half-close")
-                    case .drained: self?.clientDrained += 1
                     case .closed(let reason): self?.clientClosed = reason
                     }
                 }
@@ -46,7 +44,7 @@ extension EventLoopTests {
                     case .received(let bytes): self?.serverBytes += bytes
                     case .peerFinished: self?.serverFinished = true
                     case .closed(let reason): self?.serverClosed = reason
-                    case .opened, .drained: break
+                    case .opened: break
                     }
                 }
             }
@@ -77,11 +75,11 @@ extension EventLoopTests {
             #expect(taken < 10_000, "the queue never filled")
             let queued = pair.client?.queuedBytes ?? 0
             #expect(queued <= 1 << 20)
-            #expect(!pair.loop.run(within: .milliseconds(20)) { pair.clientDrained > 0 })
+            #expect(!pair.loop.run(within: .milliseconds(20)) { !pair.serverBytes.isEmpty })
             pair.server?.resumeReading()
             let expected = taken * block.count
             #expect(pair.loop.run(within: patience) { pair.serverBytes.count == expected })
-            #expect(pair.clientDrained == 1)
+            #expect(pair.client?.write(block) == true)
             #expect(pair.serverBytes.suffix(block.count) == block[...])
         }
 

@@ -50,7 +50,7 @@ import Testing
     @Test(arguments: ["data: ", "", ": ", "event"])
     func `an event that exceeds the size limit is refused`(beginning: String) {
         var parser = EventStreamParser(limitBytes: 100)
-        #expect(throws: EventStreamError(limitBytes: 100)) {
+        #expect(throws: PlainError("an event of more than 100 bytes")) {
             _ = try parser.take(Array(beginning.utf8))
             for _ in 0..<20 { _ = try parser.take(Array("0123456789".utf8)) }
         }
@@ -58,7 +58,7 @@ import Testing
 
     @Test func `many data lines of one event are refused above the size limit`() {
         var parser = EventStreamParser(limitBytes: 100)
-        #expect(throws: EventStreamError(limitBytes: 100)) {
+        #expect(throws: PlainError("an event of more than 100 bytes")) {
             for _ in 0..<20 { _ = try parser.take(Array("data: 0123456789\n".utf8)) }
         }
     }

@@ -148,13 +148,7 @@ struct HostTests {
     ) throws -> String {
         let descriptor = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue), 0)
         defer { close(descriptor) }
-        var address = try #require(ServiceNotifier.address(name))
-        let bound = withUnsafePointer(to: &address.storage) { pointer in
-            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                bind(descriptor, $0, address.length)
-            }
-        }
-        try #require(bound == 0)
+        try #require(ServiceNotifier.address(name)?.bind(descriptor) == 0)
         send()
         var buffer = [UInt8](repeating: 0, count: 256)
         let count = recv(descriptor, &buffer, buffer.count, Int32(MSG_DONTWAIT))

@@ -49,7 +49,7 @@ private final class TunedTree {
     }
 
     /// A new object, as after a restart: it knows only what is on the disk.
-    var tuning: HostTuning { HostTuning(tuner, stateDirectory: state) }
+    var tuning: HostTuning { HostTuning(root: tuner.root, stateDirectory: state) }
 }
 
 @available(*, unavailable) extension TunedTree: Sendable {}
@@ -200,7 +200,7 @@ private func ports(_ text: String) throws -> PortSet { PortSet(try PortRange.lis
         let whole = String(decoding: try Files.read(tree.record), as: UTF8.self)
         let text = damage == "flip" ? whole.replacing("60", with: "61") : damage
         try Files.replace(tree.record, with: Array(text.utf8))
-        #expect(throws: HostRecordError.self) { try tree.tuning.putBack() }
+        #expect(throws: PlainError.self) { try tree.tuning.putBack() }
         let more = tree.tuning.apply([.governor("performance")])
         #expect(more.first?.found.contains("does not change it") == true)
         #expect(try tree.text(TunedTree.cpu0) == "powersave")

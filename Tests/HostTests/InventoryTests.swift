@@ -354,7 +354,7 @@ struct InventoryTests {
             loop, root: HostRoot(node.directory), environment: node.environment)
         var sound: [String: Bool?] = [:]
         for address in ["192.4.2.199", "192.4.2.197", "192.4.2.195"] {
-            collector.fabric.ping(from: DieID(0), to: address) {
+            collector.ping(from: DieID(0), to: address) {
                 sound[address] = $0.value?.isSound
             }
         }

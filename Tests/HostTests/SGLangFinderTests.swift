@@ -1,5 +1,6 @@
 // The SGLang version that a Python interpreter reports, and the errors if it reports none.
 
+import Base
 import EventLoop
 import Glibc
 import Host
@@ -8,10 +9,10 @@ import Testing
 @Suite(.timeLimit(.minutes(1))) struct SGLangFinderTests {
     private func answer(
         of python: String, within limit: Duration = .seconds(20)
-    ) throws -> Result<String, SGLangFinder.Failure>? {
+    ) throws -> Result<String, PlainError>? {
         let loop = try Loop()
         let finder = SGLangFinder(loop, environment: ["PATH": "/usr/bin:/bin"])
-        var answer: Result<String, SGLangFinder.Failure>?
+        var answer: Result<String, PlainError>?
         finder.find(python: python, source: ["/nonexistent/set_env.sh"], within: limit) {
             answer = $0
         }
@@ -36,10 +37,10 @@ import Testing
 
     private func hasRouter(
         _ python: String, within limit: Duration = .seconds(20)
-    ) throws -> Result<Bool, SGLangFinder.Failure>? {
+    ) throws -> Result<Bool, PlainError>? {
         let loop = try Loop()
         let finder = SGLangFinder(loop, environment: ["PATH": "/usr/bin:/bin"])
-        var answer: Result<Bool, SGLangFinder.Failure>?
+        var answer: Result<Bool, PlainError>?
         let routers = [("sglang_router.launch_router", true), ("sgl-router", false)]
         finder.findRouter(among: routers, python: python, source: [], within: limit) {
             answer = $0.map { $0 != nil }

@@ -39,8 +39,8 @@ struct VendorToolTests {
     @Test func `hccn_tool is asked about one die at a time, and once again if it is busy`() throws {
         let node = try PretendNode(["hccn_busy": "2", "hccn_busy_once": "1"])
         let loop = try Loop()
-        let fabric = FabricTool(
-            CommandRunner(loop, root: HostRoot(node.directory), environment: node.environment))
+        let fabric = InventoryCollector(
+            loop, root: HostRoot(node.directory), environment: node.environment)
         var pings: [Fact<FabricPing>] = []
         for die in 0..<4 { fabric.ping(from: DieID(die), to: "192.0.2.1") { pings.append($0) } }
         _ = loop.run(within: patience) { pings.count == 4 }

@@ -65,7 +65,7 @@ import Testing
     @Test func `the next launch uses a router that was installed later`() throws {
         var cluster = try cluster(.missing)
         cluster.settle()
-        cluster.simulation.configuration.routerFinding = .installed
+        cluster.simulation.configuration.routerFinding = .published
         cluster.pass(.seconds(10))
         #expect(cluster.launches == cluster.processes.count, "what runs is not switched")
         #expect(try cluster.ask(0, .propose(.restart(Self.router))).isAccepted)
@@ -81,7 +81,7 @@ import Testing
 
     @Test func `a serving worker that sgl-router has not registered is named`() throws {
         var (cluster, node, shard) = try searching()
-        cluster.simulation.give(.routerFound(shard, .other(["/bin/sgl-router"])), to: node)
+        cluster.simulation.give(.routerFound(shard, .installed(["/bin/sgl-router"])), to: node)
         cluster.settle()
         #expect(tells(cluster, "arguments translated for /bin/sgl-router"))
         cluster.simulation.give(.routerAnswered(shard, .fixed(admits: [:])), to: node)
@@ -89,7 +89,7 @@ import Testing
     }
 
     @Test func `an installed router is launched without a note`() throws {
-        var cluster = try cluster(.installed)
+        var cluster = try cluster(.published)
         cluster.settle()
         cluster.pass(.seconds(3))
         #expect(tells(cluster, "router.g1.r0 is launched as sglang"), "\(cluster.story)")
@@ -120,7 +120,7 @@ import Testing
         cluster.simulation.give(.routerFound(shard, .missing), to: node)
         cluster.pass(.seconds(2))
         #expect(cluster.processes(of: "router").isEmpty && !tells(cluster, "is launched as"))
-        cluster.simulation.configuration.routerFinding = .installed
+        cluster.simulation.configuration.routerFinding = .published
         #expect(try cluster.ask(node, .propose(.start(Self.router))).isAccepted)
         cluster.settle()
         #expect(tells(cluster, "router.g2.r0 is launched as sglang"), "\(cluster.story)")
@@ -130,7 +130,7 @@ import Testing
     @Test func `a second answer to the check does not launch another router`() throws {
         var (cluster, node, shard) = try searching()
         cluster.simulation.give(.routerFound(shard, .missing), to: node)
-        cluster.simulation.give(.routerFound(shard, .installed), to: node)
+        cluster.simulation.give(.routerFound(shard, .published), to: node)
         cluster.settle()
         #expect(count(cluster, "router.g1.r0 is launched as") == 1, "\(cluster.story)")
     }
@@ -150,4 +150,8 @@ import Testing
             #expect(try cluster.status(index).notes == ["\(name): \(note(name))"])
         }
     }
+}
+
+extension RouterFinding {
+    fileprivate static let published = installed(["python3", "-m", "sglang_router.launch_router"])
 }

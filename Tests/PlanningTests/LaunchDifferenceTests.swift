@@ -11,7 +11,7 @@ import Testing
     ) -> LaunchSpec {
         LaunchSpec(
             node: NodeID("n1"), group: GroupName("prefill-0"), role: .prefill, rank: .master,
-            environment: environment.map { EnvironmentVariable($0.0, $0.1) }, unset: unset,
+            environment: environment.map { NamedValue($0.0, $0.1) }, unset: unset,
             source: [], argv: argv, host: .none)
     }
 

@@ -174,7 +174,7 @@ func failure(_ profile: Profile, _ candidates: [Candidate], after previous: Plan
         let spec = LaunchSpec.make(
             profile: profile, modelPath: "/w", plan: made, group: GroupName("prefill-1"),
             rank: .master, interface: "eth0")
-        let devices = EnvironmentVariable("ASCEND_RT_VISIBLE_DEVICES", "8,9,10,11,12,13,14,15")
+        let devices = NamedValue("ASCEND_RT_VISIBLE_DEVICES", "8,9,10,11,12,13,14,15")
         #expect(spec.environment.contains(devices))
         #expect(
             failure(profile, nodes(1)) == "needs 2 nodes, but 1 are configured; add 1 to "

@@ -17,7 +17,7 @@ import Testing
     }
 
     @Test func `a rank table of version 1.0 has the format of the HCCL guide`() throws {
-        let table = try RankTable(
+        let table = RankTable(
             version: .servers, servers: [server(1, pod: nil), server(2, pod: nil)])
         let text = """
             {"status":"completed","version":"1.0","server_count":"2","server_list":[
@@ -32,7 +32,7 @@ import Testing
     }
 
     @Test func `a rank table of version 1.2 also contains host addresses and super pods`() throws {
-        let table = try RankTable(
+        let table = RankTable(
             version: .superPods, servers: [server(1, dies: [0], addresses: false)])
         let text = """
             {"status":"completed","version":"1.2","server_count":"1","server_list":[
@@ -45,7 +45,7 @@ import Testing
 
     @Test func `devices are sorted by number, and servers of one super pod are consecutive`() throws
     {
-        let table = try RankTable(
+        let table = RankTable(
             version: .superPods,
             servers: [
                 server(1, pod: "a", dies: [10, 2, 1]), server(2, pod: "b"), server(3, pod: "a"),
@@ -59,24 +59,18 @@ import Testing
         #expect(table.json["super_pod_list"]?[0]?["server_list"]?.arrayValue?.count == 2)
     }
 
-    @Test func `a rank table with missing or duplicate entries is refused with the reason`() {
-        func failure(
-            _ version: RankTable.Version, _ servers: [RankTable.Server]
-        ) -> RankTableFailure? {
-            #expect(throws: RankTableFailure.self) {
-                try RankTable(version: version, servers: servers)
-            }
+    @Test func `a rank table names the values that it lacks`() {
+        let noAddress = "device 0 of node_1 has no address"
+        let rows: [(RankTable.Version, [RankTable.Server], String)] = [
+            (.servers, [server(1, dies: [])], "node_1 has no devices"),
+            (.superPods, [server(1, pod: nil)], "the super pod of node_1 is unknown"),
+            (.servers, [server(1, addresses: false)], noAddress),
+            (.superPods, [server(1, pod: "a", addresses: false), server(2, pod: "b")], noAddress),
+        ]
+        for (version, servers, gap) in rows {
+            #expect(
+                RankTable(version: version, servers: servers).gaps.first?.hasPrefix(gap) == true)
         }
-        #expect(failure(.servers, []) == .noServers)
-        #expect(failure(.servers, [server(1), server(1)]) == .serverTwice("node_1"))
-        #expect(failure(.servers, [server(1, dies: [])]) == .noDevices("node_1"))
-        #expect(failure(.servers, [server(1, dies: [3, 3])]) == .deviceTwice("node_1", 3))
-        #expect(failure(.superPods, [server(1, pod: nil)]) == .noSuperPod("node_1"))
-        #expect(
-            failure(.servers, [server(1, addresses: false)]) == .noDeviceAddress("node_1", 0))
-        #expect(
-            failure(
-                .superPods, [server(1, pod: "a", addresses: false), server(2, pod: "b")])
-                == .noDeviceAddress("node_1", 0))
+        #expect(RankTable(version: .superPods, servers: [server(1, addresses: false)]).gaps == [])
     }
 }

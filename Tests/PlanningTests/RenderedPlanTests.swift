@@ -170,7 +170,7 @@ import Testing
             rank: .master, interface: "eth0")
         #expect(
             spec.argv.dropFirst(3) == ["--host", "10.0.0.1", "--port", "30000", "--tp", "8"])
-        let visible = EnvironmentVariable("ASCEND_RT_VISIBLE_DEVICES", "8,9,10,11,12,13,14,15")
+        let visible = NamedValue("ASCEND_RT_VISIBLE_DEVICES", "8,9,10,11,12,13,14,15")
         #expect(spec.environment.contains(visible))
     }
 
@@ -185,7 +185,7 @@ import Testing
             rank: NodeRank(1), interface: "eth0")
         #expect(spec.argv.contains("[fd00::3]:5000"))
         #expect(spec.argv.contains("fd00::4"))
-        let store = EnvironmentVariable("ASCEND_MF_STORE_URL", "tcp://[fd00::1]:24670")
+        let store = NamedValue("ASCEND_MF_STORE_URL", "tcp://[fd00::1]:24670")
         #expect(spec.environment.contains(store))
     }
 

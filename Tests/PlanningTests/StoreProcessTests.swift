@@ -45,7 +45,7 @@ import Testing
         #expect(spec.argv == ["python3", "-m", "mf_adapter.launch_ascend_mf_store"])
         #expect(
             spec.environment
-                == [EnvironmentVariable("ASCEND_MF_STORE_URL", "tcp://\(store.http)")])
+                == [NamedValue("ASCEND_MF_STORE_URL", "tcp://\(store.http)")])
         #expect(spec.source == profile.source && spec.schedulers == nil)
     }
 

@@ -1,3 +1,4 @@
+import Base
 import Testing
 
 @testable import Profiles
@@ -95,7 +96,9 @@ import Testing
         #expect(try translated(one, "99").translations == [])
         #expect(one.dialectWarning(for: try #require(Version("99"))) != nil)
         #expect(one.dialectWarning(for: try #require(Version("0.5.23"))) == nil)
-        let own = try profile("{}", sglang: ">=99")
+        let open = try profile("{}", sglang: ">=0.5.12")
+        #expect(open.dialectWarning(for: Version(known: "99")) != nil)
+        let own = try profile("{}", sglang: ">=99 <10000")
         #expect(own.dialectWarning(for: try #require(Version("99"))) == nil)
         #expect(throws: DialectRefusal.self) { try translated(own, "0.5.23") }
     }

@@ -228,6 +228,16 @@ private func loop(over array: String, _ commands: String) -> String {
         #expect(profile.roles.count == 1)
     }
 
+    @Test(arguments: [
+        ("Model: A\nsglang serve --tp 2\n**Model**: B\nsglang serve --tp 4", "1, 3"),
+        ("sglang serve --tp 2\nsglang serve --disaggregation-mode decode", "1, 2"),
+    ])
+    func `a page with several deployments is refused with their lines`(page: String, lines: String)
+    {
+        let error = #expect(throws: ConfigurationError.self) { try Imported(page) }
+        #expect(error?.description.contains("has 2 deployments, at the lines \(lines).") == true)
+    }
+
     @Test func `a text without an engine is refused`() {
         #expect(throws: ConfigurationError.self) { try Imported("echo hello") }
     }

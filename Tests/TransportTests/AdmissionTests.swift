@@ -25,7 +25,6 @@ extension TransportTests {
                     #expect(ends.count == 2, "\(agent.lines)")
                 }
                 #expect(a.transport?.refusing.isEmpty == false)
-                #expect((a.transport?.statistics.handshakesRejected ?? 0) >= 2)
             }
         }
 
@@ -71,14 +70,13 @@ extension TransportTests {
                         client?.finishWriting()
                     case .received(let bytes): answer += bytes
                     case .closed: isClosed = true
-                    case .peerFinished, .drained: break
+                    case .peerFinished: break
                     }
                 }
                 #expect(loop.run(within: patience) { isClosed })
                 #expect(answer.isEmpty)
                 client = nil
             }
-            #expect(a.transport?.statistics.handshakesRejected == UInt64(garbage.count))
             #expect(a.lines.count == 1)
         }
 
@@ -91,7 +89,6 @@ extension TransportTests {
                 loop, to: .tcp(a.endpoint), within: patience
             ) { if case .closed(let why) = $0 { reason = why } }
             #expect(loop.run(within: patience) { reason == .endOfStream })
-            #expect(a.transport?.statistics.handshakesRejected == 1)
             withExtendedLifetime(client) {}
         }
 
@@ -118,29 +115,16 @@ extension TransportTests {
             silent = []
         }
 
-        @Test func `a peer from another host than configured is refused unless that is allowed`()
-            throws
-        {
-            for isChecked in [true, false] {
-                let loop = try Loop()
-                let three = try agents(3, on: loop)
-                let (a, b, elsewhere) = (three[0], three[1], three[2])
-                let impostor = Agent(b.node, at: elsewhere.endpoint)
-                try a.start(loop, peers: [b]) { $0.checksPeerHost = isChecked }
-                try impostor.start(loop, peers: [a])
-                #expect(
-                    loop.run(within: patience) {
-                        isChecked ? impostor.failed.count >= 2 : impostor.isConnected(to: a)
-                    })
-                #expect(a.opened.isEmpty == isChecked)
-                #expect(
-                    a.lines.contains {
-                        $0.contains(
-                            "connects from 127.0.0.3, but the node list "
-                                + "has")
-                    }
-                        == isChecked)
-            }
+        @Test func `a peer from another host than configured is refused`() throws {
+            let loop = try Loop()
+            let three = try agents(3, on: loop)
+            let (a, b, elsewhere) = (three[0], three[1], three[2])
+            let impostor = Agent(b.node, at: elsewhere.endpoint)
+            try a.start(loop, peers: [b])
+            try impostor.start(loop, peers: [a])
+            #expect(loop.run(within: patience) { impostor.failed.count >= 2 })
+            #expect(a.opened.isEmpty)
+            #expect(a.lines.contains { $0.contains("connects from 127.0.0.3, but the node list") })
         }
 
         @Test func `an agent with a wrong node name is refused by both sides`() throws {
@@ -159,7 +143,7 @@ extension TransportTests {
 
         @Test(arguments: [0, 16, 31, 257])
         func `a key with a wrong length is refused`(length: Int) {
-            let error = #expect(throws: TLSError.self) {
+            let error = #expect(throws: PlainError.self) {
                 try ClusterKey([UInt8](repeating: 1, count: length))
             }
             #expect(error?.description.contains("has \(length) bytes") == true)
@@ -174,11 +158,11 @@ extension TransportTests {
         @Test func `a contradictory configuration is refused`() throws {
             let loop = try Loop()
             let a = try agents(1, on: loop)[0]
-            #expect(throws: TransportError.self) { try a.start(loop, peers: [a]) }
-            #expect(throws: TransportError.self) { try a.start(loop, peers: [], cluster: "") }
-            #expect(throws: TransportError.self) { try a.start(loop, peers: [], cluster: "") }
+            #expect(throws: PlainError.self) { try a.start(loop, peers: [a]) }
+            #expect(throws: PlainError.self) { try a.start(loop, peers: [], cluster: "") }
+            #expect(throws: PlainError.self) { try a.start(loop, peers: [], cluster: "") }
             try a.start(loop, peers: [])
-            let taken = #expect(throws: TransportError.self) {
+            let taken = #expect(throws: UVError.self) {
                 try Agent(NodeID("z"), at: a.endpoint).start(loop, peers: [])
             }
             #expect(taken?.description.contains("EADDRINUSE") == true)

@@ -94,16 +94,13 @@ extension TransportTests {
             let a = try agents(1, on: loop)[0]
             try a.start(loop, peers: [])
             let before = try Files.list("/proc/self/fd").count
-            for round in 1...1000 {
+            for _ in 1...1000 {
                 let client = try StreamConnection.connect(
                     loop, to: .tcp(a.endpoint), within: patience
                 ) { _ in }
                 _ = client.write([0x16, 0x03])
                 client.closeWhenWritten(within: patience)
-                #expect(
-                    loop.run(within: patience) {
-                        a.transport?.statistics.handshakesRejected == UInt64(round)
-                    })
+                #expect(loop.run(within: patience) { client.closeReason != nil })
             }
             #expect(try Files.list("/proc/self/fd").count < before + 200)
             #expect(a.lines.count == 1)

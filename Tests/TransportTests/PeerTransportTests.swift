@@ -1,7 +1,8 @@
 import Base
 import EventLoop
 import Testing
-import Transport
+
+@testable import Transport
 
 extension TransportTests {
     @Suite struct Peers {
@@ -35,10 +36,6 @@ extension TransportTests {
             }
             #expect(b.frames.map(\.payload.count) == sizes)
             #expect(b.frames.allSatisfy { $0.from == a.node })
-            let statistics = try #require(a.transport?.statistics)
-            #expect(statistics.framesSent == UInt64(sizes.count))
-            #expect(statistics.bytesSent == UInt64(sizes.reduce(0, +)))
-            #expect(b.transport?.statistics.bytesReceived == statistics.bytesSent)
         }
 
         @Test func `a frame that is too long or has an unknown receiver is not sent`() throws {
@@ -47,7 +44,6 @@ extension TransportTests {
             #expect(
                 a.transport?.send([UInt8](repeating: 0, count: (4 << 20) + 1), to: b.node) == false)
             #expect(a.transport?.send([1], to: NodeID("nobody")) == false)
-            #expect(a.transport?.statistics.framesDropped == 2)
             #expect(a.transport?.send([1], to: b.node) == true)
             #expect(loop.run(within: patience) { b.frames.count == 1 })
         }
@@ -90,8 +86,8 @@ extension TransportTests {
         {
             let loop = try Loop()
             let (a, b) = try connectedPair(loop)
-            #expect(a.transport?.statistics.streamsSuperseded == 1)
-            #expect(b.transport?.statistics.streamsSuperseded == 1)
+            #expect(a.transport?.local.supersededStreams == 1)
+            #expect(b.transport?.local.supersededStreams == 1)
             #expect(a.opened.count == 1 && b.opened.count == 1)
             #expect(a.closed.isEmpty && b.closed.isEmpty)
         }
@@ -113,7 +109,7 @@ extension TransportTests {
                 loop.run(within: patience) { pair.allSatisfy { $0.frames.count == count } },
                 "\(pair.map(\.frames.count)) of \(count) frames came")
             for agent in pair {
-                #expect(agent.transport?.statistics.streamsSuperseded == 1)
+                #expect(agent.transport?.local.supersededStreams == 1)
                 #expect(agent.closed.isEmpty)
             }
         }
@@ -180,12 +176,11 @@ extension TransportTests {
             // Nobody reads until this callback ends.
             while sent < 1000, a.transport?.send(payload, to: b.node) == true { sent += 1 }
             #expect(sent < 1000)
-            #expect(a.transport?.statistics.framesDropped == 1)
             #expect(loop.run(within: patience) { b.frames.count == sent })
             #expect(a.transport?.send(payload, to: b.node) == true)
         }
 
-        @Test func `a frame above the receiver's limit closes the connection and is counted`()
+        @Test func `a frame above the receiver's limit closes the connection`()
             throws
         {
             let loop = try Loop()
@@ -196,7 +191,6 @@ extension TransportTests {
             try settle(loop, a, b)
             #expect(a.transport?.send([UInt8](repeating: 0, count: 1001), to: b.node) == true)
             #expect(loop.run(within: patience) { !a.closed.isEmpty && !b.closed.isEmpty })
-            #expect(b.transport?.statistics.oversizedFrames == 1)
             #expect(
                 b.closed.first?.reason == .lost(because: "a frame of 1001 bytes, over 1000"))
             // The sender learns that the peer's agent is still alive.
@@ -219,7 +213,7 @@ extension TransportTests {
             #expect(loop.run(within: patience) { a.isConnected(to: c) && c.isConnected(to: a) })
             #expect(loop.run(within: patience) { !b.closed.isEmpty })
             #expect(b.closed.first?.reason.isAgentGone == false)
-            #expect(throws: TransportError.self) {
+            #expect(throws: PlainError.self) {
                 try a.transport?.setPeers([c.node: Endpoint(host: "c.example", port: 1)])
             }
             #expect(a.isConnected(to: c))

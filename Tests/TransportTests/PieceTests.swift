@@ -29,7 +29,7 @@ extension TransportTests {
         @Test func `a frame that is too long is refused as soon as its header arrives`() {
             var decoder = FrameDecoder(limitBytes: 10)
             decoder.append([0xFF, 0xFF, 0xFF, 0xFF])
-            #expect(throws: OversizedFrame(claimedBytes: 0xFFFF_FFFF, limitBytes: 10)) {
+            #expect(throws: PlainError("a frame of 4294967295 bytes, over 10")) {
                 try decoder.next()
             }
         }
@@ -89,7 +89,7 @@ extension TransportTests {
             try server.seal(Array("rest".utf8))
             var record = server.takeOutput()
             record[record.count - 1] ^= 1
-            #expect(throws: TLSError.self) { try client.open(record) }
+            #expect(throws: PlainError.self) { try client.open(record) }
         }
 
         @Test func `a session refuses an unknown key`() throws {
@@ -97,7 +97,7 @@ extension TransportTests {
             let stranger = try TLSSession(TLSContext(cluster: "c", key: key(7)), .client)
             try stranger.handshake()
             let refusing = try TLSSession(context, .server)
-            #expect(throws: TLSError.self) { try refusing.open(stranger.takeOutput()) }
+            #expect(throws: PlainError.self) { try refusing.open(stranger.takeOutput()) }
             #expect(!refusing.isOpen && !stranger.isOpen)
         }
     }

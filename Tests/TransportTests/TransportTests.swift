@@ -59,8 +59,8 @@ final class Agent {
         case .frame(let payload, let node):
             #expect(isOpen(node), "\(self.node): a frame from \(node), which is not open")
             frames.append((payload, node))
-        case .contested(let node): contested.append(node)
-        case .log(_, let line): lines.append(line)
+        case .contested(let node, _): contested.append(node)
+        case .warning(let line): lines.append(line)
         }
     }
 

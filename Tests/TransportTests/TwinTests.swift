@@ -21,10 +21,9 @@ extension TransportTests {
             let loop = try Loop()
             let three = try agents(3, on: loop)
             let (a, b) = (three[0], three[1])
-            let twin = Agent(b.node, at: three[2].endpoint)
-            try a.start(loop, peers: [b]) {
-                $0.checksPeerHost = false
-            }
+            let twin = Agent(
+                b.node, at: Endpoint(host: b.endpoint.host, port: three[2].endpoint.port))
+            try a.start(loop, peers: [b])
             try b.start(loop, peers: [a]) {
                 $0.machine = 1
                 $0.startedAt = WallTime(millisecondsSinceEpoch: 1000)

@@ -120,7 +120,7 @@ extension Agent {
 
     /// For a node that does not answer, the result has the reason and the last inventory that the leader knows.
     private func inventory(
-        of asked: (node: NodeID, answer: Result<FactsAnswer, NoDocument>),
+        of asked: (node: NodeID, answer: Result<FactsAnswer, PlainError>),
         completion: @escaping (InventoriesAnswer.Node) -> Void
     ) {
         var result = InventoriesAnswer.Node(asked.node)

@@ -31,12 +31,12 @@ extension Agent {
         examiner.listeners.letGo()
         shards?.launch(
             shard, spec, engine, of: machine.consensus.participants.cluster, base: base(for: spec),
-            root: HostRoot(configuration.hostRoot))
+            root: configuration.root)
     }
 
     /// The container in which SGLang is installed; nil if it is on the host.
     var container: Container? {
-        engine.image.map { Container($0, root: HostRoot(configuration.hostRoot)) }
+        engine.image.map { Container($0, root: configuration.root) }
     }
 
     func inherit(_ launch: ShardLaunch) {
@@ -68,7 +68,7 @@ extension Agent {
     /// The initial environment of an engine, and the scripts that must still be sourced.
     func beginning(of spec: LaunchSpec) -> (environment: [String: String], source: [String]) {
         guard let base = base(for: spec) else { return (environment, spec.source) }
-        return (Dictionary(base.map { ($0.name, $0.value) }, uniquingKeysWith: { $1 }), [])
+        return (base.byName, [])
     }
 
     /// Finds out which router is installed, in the environment of the router's launch.
@@ -85,7 +85,8 @@ extension Agent {
         ) { [weak self] answer in
             let finding: RouterFinding =
                 switch answer {
-                case .success(let name?): RouterFinding(found: name, by: python, wanted: own)
+                case .success(let name?):
+                    .installed(name.contains("/") ? [name] : [python, "-m", name])
                 case .success(nil): .missing
                 case .failure(let failure): .unknown("\(failure)")
                 }

@@ -130,17 +130,16 @@ extension Agent {
     }
 
     /// The whole environment of a launch; nil if the engine inherits the agent's and sources the scripts itself.
-    func base(for spec: LaunchSpec) -> [EnvironmentVariable]? {
+    func base(for spec: LaunchSpec) -> [NamedValue]? {
         guard sourcesOnHost,
             !spec.source.isEmpty
         else { return nil }
         switch examiner.engines.current {
         case .known(let made) where made.sources == spec.source:
-            return made.variables.map { EnvironmentVariable($0.name, $0.value) }
+            return made.variables
         case .unknown(let gap) where gap.kind == .notInstalled:
             // There are no scripts. An engine that tried to source them would fail.
-            return environment.sorted { $0.key < $1.key }
-                .map { EnvironmentVariable($0.key, $0.value) }
+            return [NamedValue](byName: environment)
         case .known, .unknown, nil: return nil
         }
     }

@@ -2,7 +2,6 @@
 
 import Base
 import EventLoop
-import Glibc
 import Storage
 
 extension Agent {
@@ -25,8 +24,7 @@ extension Agent {
     public static func setMemoryAside(_ configuration: AgentConfiguration) throws(AgentError) {
         do throws(StorageError) {
             try DurableStore.setAside(
-                "\(configuration.stateDirectory)/consensus",
-                at: WallTime(millisecondsSinceEpoch: Int64(time(nil)) * 1000))
+                "\(configuration.stateDirectory)/consensus", at: Loop.wallTime)
         } catch {
             throw AgentError(error)
         }

@@ -38,21 +38,11 @@ extension Agent {
                 if let refusal = finding.refusal {
                     return tell(shards.map { ReadCommand($0.name, .known(refusal)) })
                 }
-                self.read(shards[...], version, told: [], completion: tell)
+                shards.gatherInTurn(
+                    { shard, done in self.read(shard, version) { done(ReadCommand(shard.name, $0)) }
+                    },
+                    then: tell)
             }
-        }
-    }
-
-    /// Checks the shards one after the other.
-    private func read(
-        _ shards: ArraySlice<ShardOfPlan>, _ version: Version?, told: [ReadCommand],
-        completion: @escaping ([ReadCommand]) -> Void
-    ) {
-        guard let shard = shards.first else { return completion(told) }
-        read(shard, version) { [weak self] refusal in
-            self?.read(
-                shards.dropFirst(), version, told: told + [ReadCommand(shard.name, refusal)],
-                completion: completion)
         }
     }
 

@@ -56,7 +56,7 @@ public struct AgentError: Error, Hashable, Sendable, CustomStringConvertible {
 public final class Agent: ControlSource {
     let loop: Loop
     let configuration: AgentConfiguration
-    let log: AgentLog
+    let log = AgentLog()
     let store: DurableStore
     /// Until when a disk problem that is over stays in `status`.
     var diskNoteTimer: LoopTimer?
@@ -120,12 +120,12 @@ public final class Agent: ControlSource {
     /// - Throws: ``AgentError`` with the remedy.
     public init(
         _ loop: Loop, _ configuration: AgentConfiguration, version: String, host: HostFacts,
-        tuner: SystemHostTuner, environment: [String: String], log: AgentLog
+        environment: [String: String]
     ) throws(AgentError) {
         self.loop = loop
         self.configuration = configuration
-        self.log = log
-        tuning = Host.HostTuning(tuner, stateDirectory: configuration.stateDirectory)
+        tuning = Host.HostTuning(
+            root: configuration.root, stateDirectory: configuration.stateDirectory)
         tuningQueue = FileQueue(loop)
         self.environment = environment
         do {
@@ -133,13 +133,10 @@ public final class Agent: ControlSource {
             self.own = own
             self.interface = interface
             examiner = NodeExaminer(
-                loop, root: HostRoot(configuration.hostRoot), environment: environment,
+                loop, root: configuration.root, environment: environment,
                 sources: configuration.sources,
                 python: configuration.profile.command.first ?? "python3")
-            let opened = try DurableStore.open(
-                directory: "\(configuration.stateDirectory)/consensus", node: own.node,
-                cluster: configuration.cluster,
-                machine: MachineNumber.lasting(HostRoot(configuration.hostRoot)), on: loop)
+            let opened = try configuration.openStore(of: own.node, on: loop)
             store = opened.store
             for repair in opened.repairs { log(.warning, repair) }
             var node = NodeConfiguration(
@@ -174,12 +171,9 @@ public final class Agent: ControlSource {
     /// Opens the listeners, adopts the shards of an earlier run, and joins the cluster.
     /// - Parameters:
     ///   - launcher: the command that starts a shim.
-    ///   - environment: the agent's environment.
     ///   - endsWithInput: whether engines end when the standard input of this process ends.
     /// - Throws: ``AgentError`` if an address or the state directory cannot be used.
-    public func start(
-        launcher: [String], environment: [String: String], endsWithInput: Bool = false
-    ) throws(AgentError) {
+    public func start(launcher: [String], endsWithInput: Bool) throws(AgentError) {
         for warning in configuration.warnings { log(.warning, "\(warning)") }
         timer = LoopTimer(loop) { [weak self] in
             self?.give(.tick)
@@ -217,10 +211,10 @@ public final class Agent: ControlSource {
                 key: try ClusterKey(configuration.secret),
                 listen: Endpoint(host: own.address, port: configuration.peerPort),
                 peers: endpoints(of: machine.contacts))
-            settings.machine = MachineNumber.ofBoot(HostRoot(configuration.hostRoot))
+            settings.machine = MachineNumber.ofBoot(configuration.root)
             settings.startedAt = loop.wallTime
             transport = try PeerTransport(loop, settings) { [weak self] in self?.peerEvent($0) }
-        } catch TransportError.system(let error) {
+        } catch let error as UVError {
             throw AgentError(
                 error, listeningOn: Endpoint(host: own.address, port: configuration.peerPort),
                 field: "peer_port")
@@ -243,7 +237,7 @@ public final class Agent: ControlSource {
     /// Updates the peers after the nodes of the cluster have changed. Their addresses were checked when they were
     /// added.
     private func connect(to contacts: [ConfiguredNode], accepting departed: [ConfiguredNode]) {
-        do throws(TransportError) {
+        do {
             try transport?.setPeers(endpoints(of: contacts), accepting: endpoints(of: departed))
         } catch {
             log(.error, "cannot use the agreed list of nodes: \(error)")
@@ -361,10 +355,10 @@ public final class Agent: ControlSource {
         case .dialFailed(let node, .twin(let reason)):
             give(.streamLost(node))
             refused(asTwinBy: node, reason)
-        case .contested(let node): give(.streamLost(node))
+        case .contested(let node, _): give(.streamLost(node))
         case .closed(let node, let reason), .dialFailed(let node, let reason):
             give(reason.isAgentGone ? .agentGone(node) : .streamLost(node))
-        case .log(let level, let text): log(level == .warning ? .warning : .info, text)
+        case .warning(let text): log(.warning, text)
         }
     }
 

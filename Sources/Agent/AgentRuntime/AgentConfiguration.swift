@@ -7,9 +7,10 @@ public import ClusterState
 public import Doctor
 import EventLoop
 import Glibc
-import Host
+public import Host
 public import Planning
 public import Profiles
+import Storage
 public import Supervision
 public import YAML
 
@@ -48,6 +49,7 @@ public struct AgentConfiguration: Sendable {
     public var isolation: Duration?
     /// The root of the node's file system: `/`, except in tests.
     public var hostRoot: String
+    public var root: HostRoot { HostRoot(hostRoot) }
     public var supervision: SupervisionPolicy { timing.policy }
     /// How long a new leader waits for nodes that the plan needs.
     public var planGrace: Duration { timing.planGrace }
@@ -61,12 +63,16 @@ public struct AgentConfiguration: Sendable {
     /// environment.
     var sources: [String] { ascendEnvironment == .source ? profile.source : [] }
 
+    /// Opens the Raft state of this node.
+    func openStore(of node: NodeID, on loop: Loop) throws -> DurableStore.Opened {
+        try DurableStore.open(
+            directory: "\(stateDirectory)/consensus", node: node, cluster: cluster,
+            machine: MachineNumber.lasting(root), on: loop)
+    }
+
     /// The operator's deployment in its replicated form.
     public var deployment: Deployment {
-        // Older agents reject the date of the publication, and no launch depends on it.
-        var profile = profile
-        profile.published?.date = nil
-        return Deployment(
+        Deployment(
             profileName: profile.name, profileYAML: profile.yaml, modelPath: modelPath,
             engine: engine)
     }

@@ -1,22 +1,16 @@
 // The agent's log: one line per event on standard error, where the service manager stores it. Each line begins with the
 // time and the level, so that sort(1) can merge the logs of several nodes.
 
-public import EventLoop
+import EventLoop
 import Glibc
-public import Node
+import Node
 
 /// Writes log lines.
-public struct AgentLog {
-    private let loop: Loop
-
-    public init(_ loop: Loop) {
-        self.loop = loop
-    }
-
-    public func callAsFunction(_ level: LogLevel, _ text: String) {
+struct AgentLog {
+    func callAsFunction(_ level: LogLevel, _ text: String) {
         let padded = level.rawValue + String(repeating: " ", count: 7 - level.rawValue.count)
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
-        var line = Array("\(loop.wallTime) \(padded) \(lines.joined(separator: "\n    "))\n".utf8)
+        var line = Array("\(Loop.wallTime) \(padded) \(lines.joined(separator: "\n    "))\n".utf8)
         // A log that cannot be written must not end the agent.
         while !line.isEmpty {
             let count = write(STDERR_FILENO, line, line.count)

@@ -30,7 +30,6 @@ enum MachineNumber {
     }
 
     private static func text(_ path: String, _ root: HostRoot) -> String? {
-        guard let bytes = try? Files.read(root.path(path), limitBytes: 4096) else { return nil }
-        return String(decoding: bytes, as: UTF8.self)
+        try? Files.text(root.path(path), limitBytes: 4096)
     }
 }

@@ -1,7 +1,7 @@
 // Addresses and names in the operator's input.
 
 import Base
-import Glibc
+import EventLoop
 
 /// An IPv4 or IPv6 address in its canonical form, so that `::1` and `0:0::1` are equal.
 public struct NumericAddress: Hashable, Sendable {
@@ -9,13 +9,10 @@ public struct NumericAddress: Hashable, Sendable {
 
     /// nil if the text is not an IP address.
     public init?(_ text: String) {
-        let family = text.contains(":") ? AF_INET6 : AF_INET
-        var bytes = [UInt8](repeating: 0, count: 16)
-        var buffer = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
-        guard inet_pton(family, text, &bytes) == 1,
-            inet_ntop(family, bytes, &buffer, socklen_t(buffer.count)) != nil
+        // The canonical form would silently drop a zone such as `%eth0`.
+        guard !text.contains("%"), let endpoint = try? Endpoint(host: text, port: 0).canonical()
         else { return nil }
-        self.text = String(decoding: buffer.prefix { $0 != 0 }.map(UInt8.init), as: UTF8.self)
+        self.text = endpoint.host
     }
 }
 

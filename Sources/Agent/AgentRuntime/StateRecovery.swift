@@ -35,10 +35,7 @@ public final class StateRecovery {
         self.loop = loop
         do {
             own = try configuration.findOwnNode(on: host).node
-            let opened = try DurableStore.open(
-                directory: "\(configuration.stateDirectory)/consensus", node: own.node,
-                cluster: configuration.cluster,
-                machine: MachineNumber.lasting(HostRoot(configuration.hostRoot)), on: loop)
+            let opened = try configuration.openStore(of: own.node, on: loop)
             store = opened.store
             state = opened.state
             repairs = opened.repairs

@@ -3,7 +3,7 @@
 
 import Base
 import Diagnosis
-import Glibc
+import EventLoop
 
 /// Splits the log of one rank into lines and finds the time of each line.
 struct TimedLines {
@@ -19,20 +19,13 @@ struct TimedLines {
         partial = lines.popLast().map(String.init) ?? ""
         return lines.map { line in
             if let time = LogLine(Array(line.utf8)).prefix?.time {
-                last = time.microseconds - (time.isUTC ? 0 : Self.zone)
+                // All nodes are expected to have the same time zone.
+                last = time.microseconds - (time.isUTC ? 0 : Int64(Loop.zoneSeconds) * 1_000_000)
             }
             return (last, line)
         }
     }
 
-    /// How far local time is ahead of UTC, in microseconds. Engines use the time zone of their agent, and all nodes use
-    /// the same one.
-    private static var zone: Int64 {
-        var seconds = time(nil)
-        var local = tm()
-        localtime_r(&seconds, &local)
-        return Int64(local.tm_gmtoff) * 1_000_000
-    }
 }
 
 extension [FollowedRank] {

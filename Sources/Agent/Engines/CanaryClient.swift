@@ -12,29 +12,28 @@ public import Supervision
 /// Carries out the calls of the canary over HTTP.
 public final class CanaryClient {
     private let loop: Loop
-    private let client: HTTPClient
     private let endpoints: EndpointClient
 
     public init(_ loop: Loop, _ client: HTTPClient) {
         self.loop = loop
-        self.client = client
         endpoints = EndpointClient(client, timeLimit: .seconds(10))
     }
 
     /// Makes one call. The completion is called after this function has returned.
     public func send(_ call: CanaryCall, completion: @escaping (CanaryAnswer) -> Void) {
         var answer = CanaryAnswer(to: call)
-        var requests: [HTTPCall] = []
+        var cancellations: [() -> Void] = []
         let replies = Join()
         for route in call.routes {
             let body = TestRequest(bootstrap: route.prefill?.bootstrap).json
             for engine in route.engines {
-                let url = "http://\(engine.http)\(SGLang.Endpoint.generate.paths[0])"
-                let request = HTTPClientRequest.json(.post, url, body, timeout: nil)
                 let take: HTTPClient.Completion = replies.awaiting {
                     answer.replies[route, default: [:]][engine] = Self.reply($0)
                 }
-                requests.append(client.send(request, completion: take))
+                let cancel = endpoints.send(
+                    { .json(.post, $0, body, timeout: nil) }, to: SGLang.Endpoint.generate.paths,
+                    of: engine.http, completion: take)
+                cancellations.append(cancel)
             }
         }
         var limit: LoopTimer?
@@ -44,7 +43,7 @@ public final class CanaryClient {
             timer.cancel()
             call.engines.gather(readLoad) { loads in
                 for (engine, load) in zip(call.engines, loads) { answer.loads[engine] = load }
-                for request in requests { request.cancel() }
+                for cancel in cancellations { cancel() }
                 completion(answer)
             }
         }
@@ -66,7 +65,7 @@ public final class CanaryClient {
     /// The load is nil if the engine does not report it in a known form. The canary then restarts nothing, and says so.
     private func readLoad(_ engine: CanaryEngine, completion: @escaping (EngineLoad?) -> Void) {
         endpoints.get(SGLang.Endpoint.queues.paths, of: engine.http) {
-            completion(try? Loads(json: JSONValue(parsing: $0.get().body)).sum)
+            completion(try? LoadsAnswer(json: JSONValue(parsing: $0.get().body)).sum)
         }
     }
 }
@@ -93,7 +92,7 @@ private struct TestRequest: Encodable {
 }
 
 /// The answer to `GET /v1/loads`, with one entry for each data parallel rank.
-private struct Loads: Decodable {
+public struct LoadsAnswer: Decodable {
     struct Rank: Decodable {
         let numRunningReqs, numWaitingReqs, numUsedTokens: Int
         let queues: Queues
@@ -115,6 +114,11 @@ private struct Loads: Decodable {
     }
 
     let loads: [Rank]
+
+    /// The number of running and waiting requests. Nil if no rank has reported.
+    public var requestCount: Int? {
+        loads.isEmpty ? nil : loads.reduce(0) { $0 + $1.numRunningReqs + $1.numWaitingReqs }
+    }
 
     var sum: EngineLoad? {
         guard !loads.isEmpty else { return nil }

@@ -16,15 +16,26 @@ final class EndpointClient {
     }
 
     /// Tries the paths until one does not answer with 404.
-    func get(
-        _ paths: [String], of server: Endpoint,
-        completion: @escaping (Result<HTTPResponse, HTTPClientError>) -> Void
-    ) {
+    func get(_ paths: [String], of server: Endpoint, completion: @escaping HTTPClient.Completion) {
+        send(
+            { [timeLimit] in HTTPClientRequest(.get, $0, timeout: timeLimit) }, to: paths,
+            of: server,
+            completion: completion)
+    }
+
+    /// Tries the paths in the same way. `request` makes the request for a URL.
+    /// - Returns: a function that cancels the request.
+    @discardableResult
+    func send(
+        _ request: @escaping (String) -> HTTPClientRequest, to paths: [String], of server: Endpoint,
+        completion: @escaping HTTPClient.Completion
+    ) -> () -> Void {
         let all = paths.map { "http://\(server)\($0)" }
         let known = answered.removeValue(forKey: all)
         let urls = all.filter { $0 == known } + all.filter { $0 != known }
+        var call: HTTPCall?
         func ask(_ index: Int) {
-            client.send(HTTPClientRequest(.get, urls[index], timeout: timeLimit)) { result in
+            call = client.send(request(urls[index])) { result in
                 guard case .success(let response) = result else { return completion(result) }
                 if response.status == .notFound, index + 1 < urls.count { return ask(index + 1) }
                 self.answered[all] = urls[index]
@@ -32,5 +43,6 @@ final class EndpointClient {
             }
         }
         ask(0)
+        return { call?.cancel() }
     }
 }

@@ -82,12 +82,8 @@ public enum ExecStage {
     /// The exit codes of the sourced files are ignored, as in the published script. Descriptor 3 is closed for them, as
     /// a process that they start would keep it open.
     static func sourcingScript(_ files: [String], then command: [String]) -> String {
-        let sources = files.map { "source \(quoted($0)) 3>&-\n" }.joined()
-        return sources + "exec " + command.map(quoted).joined(separator: " ")
-    }
-
-    private static func quoted(_ word: String) -> String {
-        "'" + word.replacing("'", with: "'\\''") + "'"
+        let sources = files.map { "source \(shellQuoted($0)) 3>&-\n" }.joined()
+        return sources + "exec " + command.map(shellQuoted).joined(separator: " ")
     }
 
     private static func apply(_ launch: ShardLaunch) -> String {
@@ -97,7 +93,7 @@ public enum ExecStage {
         return become(launch.argv)
     }
 
-    private static func set(_ variables: [EnvironmentVariable]) {
+    private static func set(_ variables: [NamedValue]) {
         for variable in variables { setenv(variable.name, variable.value, 1) }
     }
 

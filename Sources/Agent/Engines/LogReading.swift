@@ -4,7 +4,6 @@
 import Base
 public import Diagnosis
 import EventLoop
-import Glibc
 import Host
 import Planning
 import Profiles
@@ -63,7 +62,7 @@ struct LogReading: Sendable {
     func continued() -> LogReading {
         var next = self
         next.lookedAt = Self.now
-        let zone = Self.zone
+        let zone = Loop.zoneSeconds
         do throws(UVError) {
             try next.cursor.readOn { bytes in
                 next.reader.read(
@@ -83,39 +82,21 @@ struct LogReading: Sendable {
     func withPlog(isRunning: Bool) -> LogReading {
         var next = self
         if isRunning { next.plog?.noteProcesses() } else { next.plog?.noteSchedulers() }
-        next.plogAccount = next.plog?.read(until: Self.now, zone: Self.zone) ?? plogAccount
+        next.plogAccount = next.plog?.read(until: Self.now, zone: Loop.zoneSeconds) ?? plogAccount
         return next
     }
 
     private static var now: Int64 { EndTime.now.microsecondsSinceEpoch }
 
-    /// The offset of local time from UTC in seconds. Engines use the agent's time zone.
-    private static var zone: Int {
-        var seconds = time(nil)
-        var local = tm()
-        localtime_r(&seconds, &local)
-        return local.tm_gmtoff
-    }
 }
 
 extension EngineShape {
     /// The parallel sizes in an SGLang command line; nil if it has none, as for a router.
     init?(argv: [String], dies: [Int] = []) {
-        func size(_ names: String...) -> Int? {
-            for (index, word) in argv.enumerated() {
-                for name in names {
-                    if word == name, argv.indices.contains(index + 1) {
-                        return Int(argv[index + 1])
-                    }
-                    if word.hasPrefix(name + "=") { return Int(word.dropFirst(name.count + 1)) }
-                }
-            }
-            return nil
-        }
-        guard let tensor = size("--tp-size", "--tp", "--tensor-parallel-size") else { return nil }
+        let arguments = Argument.list(argv)
+        guard let tensor = arguments.number(Flag.tensor) else { return nil }
         self.init(
-            tensorParallel: tensor,
-            pipelineParallel: size("--pp-size", "--pp", "--pipeline-parallel-size") ?? 1,
-            nodes: size("--nnodes") ?? 1, dies: dies)
+            tensorParallel: tensor, pipelineParallel: arguments.number(Flag.pipeline) ?? 1,
+            nodes: arguments.number(["--nnodes"]) ?? 1, dies: dies)
     }
 }

@@ -39,10 +39,9 @@ struct PlogDirectory: Hashable, Sendable {
     ///   - environment: the variables of the launch. They take precedence over those of this process.
     ///   - processID: the pid of the engine.
     ///   - world: gives the ranks in the lines their meaning.
-    init?(_ environment: [EnvironmentVariable], processID: Int32?, world: World = World()) {
+    init?(_ environment: [NamedValue], processID: Int32?, world: World = World()) {
         func value(_ name: String) -> String? {
-            if let set = environment.last(where: { $0.name == name }) { return set.value }
-            return getenv(name).map { String(cString: $0) }
+            environment[name] ?? getenv(name).map { String(cString: $0) }
         }
         if let set = value(Self.variable), !set.isEmpty {
             path = set

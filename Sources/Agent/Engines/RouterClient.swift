@@ -17,32 +17,27 @@ private struct NewWorker: Codable {
 
 /// Manages the workers of routers over HTTP.
 public final class RouterClient {
-    private let client: HTTPClient
-    private let lists: EndpointClient
+    private let endpoints: EndpointClient
     private static let timeLimit = Duration.seconds(5)
 
     public init(_ client: HTTPClient) {
-        self.client = client
-        lists = EndpointClient(client, timeLimit: Self.timeLimit)
+        endpoints = EndpointClient(client, timeLimit: Self.timeLimit)
     }
 
     /// Makes one call and reports its result.
     public func send(
         _ call: RouterCall, to router: Endpoint, completion: @escaping (RouterAnswer) -> Void
     ) {
-        if let request = Self.request(call, to: router) {
-            client.send(request) { completion(Self.answer($0, to: call)) }
-        } else {
-            let paths = SGLang.Endpoint.routerWorkers.paths + SGLang.Endpoint.metrics.paths
-            lists.get(paths, of: router) { completion(Self.answer($0, to: call)) }
-        }
+        var paths = SGLang.Endpoint.routerWorkers.paths
+        if call == .list { paths += SGLang.Endpoint.metrics.paths }
+        let request = { Self.request(call, to: $0) }
+        endpoints.send(request, to: paths, of: router) { completion(Self.answer($0, to: call)) }
     }
 
-    /// The request for a change of the list. Nil if the call changes nothing.
-    static func request(_ call: RouterCall, to router: Endpoint) -> HTTPClientRequest? {
-        let workers = "http://\(router)\(SGLang.Endpoint.routerWorkers.paths[0])"
+    /// `workers` is the URL of the list.
+    static func request(_ call: RouterCall, to workers: String) -> HTTPClientRequest {
         switch call {
-        case .list: return nil
+        case .list: return HTTPClientRequest(.get, workers, timeout: timeLimit)
         case .remove(let identity, _):
             return HTTPClientRequest(.delete, "\(workers)/\(identity)", timeout: timeLimit)
         case .add(let worker):

@@ -66,7 +66,7 @@ public final class ShardHost {
     public func launch(
         _ shard: ShardID, _ spec: LaunchSpec, _ engine: EngineKind,
         of cluster: ClusterNumber? = nil,
-        base: [EnvironmentVariable]? = nil, root: HostRoot = HostRoot()
+        base: [NamedValue]? = nil, root: HostRoot = HostRoot()
     ) {
         invariant(links[shard]?.hasEnded ?? true, "\(shard) is launched while it runs")
         var launch = ShardLaunch(

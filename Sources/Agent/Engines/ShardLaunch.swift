@@ -55,21 +55,21 @@ public struct ShardLaunch: JSONInlined, Hashable, Sendable {
     }
 
     /// The variables of the engine. In a container CANN logs into the shard's directory, where the agent can read.
-    var environment: [EnvironmentVariable] {
+    var environment: [NamedValue] {
         guard engine.image != nil else { return spec.environment }
-        return [EnvironmentVariable(PlogDirectory.variable, directory.path + "/ascend")]
+        return [NamedValue(PlogDirectory.variable, directory.path + "/ascend")]
             + spec.environment
     }
 
     var directory: ShardDirectory { ShardDirectory(state: stateDirectory, shard: shard) }
 
     /// The variables that identify every process of the shard.
-    var stamp: [EnvironmentVariable] {
+    var stamp: [NamedValue] {
         [
-            EnvironmentVariable(Stamp.shard, shard.description),
-            EnvironmentVariable(Stamp.group, shard.group.name),
-            EnvironmentVariable(Stamp.generation, shard.generation.description),
-            EnvironmentVariable(Stamp.state, stateDirectory),
+            NamedValue(Stamp.shard, shard.description),
+            NamedValue(Stamp.group, shard.group.name),
+            NamedValue(Stamp.generation, shard.generation.description),
+            NamedValue(Stamp.state, stateDirectory),
         ]
     }
 }

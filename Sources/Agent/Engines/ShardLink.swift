@@ -169,8 +169,7 @@ final class ShardLink {
                     // If the directory is gone, a late shim finds no launch record.
                     guard error.code == -ENOENT else { throw error }
                 }
-                let words = (try? Files.read(directory.shimLogFile, limitBytes: 1 << 16)) ?? []
-                return String(decoding: words, as: UTF8.self)
+                return (try? Files.text(directory.shimLogFile, limitBytes: 1 << 16)) ?? ""
             },
             completion: { [weak self] in
                 switch $0 {
@@ -226,7 +225,7 @@ final class ShardLink {
         case .closed:
             connection = nil
             tryAgain()
-        case .peerFinished, .drained: break
+        case .peerFinished: break
         }
     }
 

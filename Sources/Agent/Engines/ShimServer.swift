@@ -70,7 +70,7 @@ final class ShimServer {
             switch event {
             case .received(let bytes): received(bytes, from: client)
             case .closed: drop(client)
-            case .opened, .peerFinished, .drained: break
+            case .opened, .peerFinished: break
             }
         }
         if let lastLine { send(lastLine, to: client) }

@@ -32,7 +32,7 @@ struct ShimStatus: JSONInlined, Hashable, Sendable {
     /// When the phase began.
     var since: WallTime
 
-    /// nil when there is none, or one that cannot be read.
+    /// Nil if the file is missing or cannot be read.
     static func read(from directory: ShardDirectory) -> ShimStatus? {
         try? Record.read(directory.statusFile)
     }
@@ -53,13 +53,12 @@ struct ShimClaim: JSONInlined, Hashable, Sendable {
     }
 
     /// Claims the launch.
-    /// - Throws: EEXIST when somebody else has.
+    /// - Throws: EEXIST if the launch is claimed already.
     func make(in directory: ShardDirectory) throws(UVError) {
         let temporary = "\(directory.claimFile).\(getpid())"
         try Record(self).write(to: temporary)
         defer { unlink(temporary) }
-        // Unlike rename, link never replaces: the claim is there as a whole or not at all, and
-        // the second one fails.
+        // Unlike rename, link never replaces a file. So a second claim fails.
         try Files.link(temporary, to: directory.claimFile)
     }
 }

@@ -19,19 +19,22 @@ public final class FileQueue {
         self.loop = loop
     }
 
-    /// The number of unfinished jobs.
-    public var backlog: Int { waiting.count + (running == nil ? 0 : 1) }
-
     /// Runs the work on another thread after all earlier work, then the completion on the loop. The completion is
     /// dropped if the loop closes first.
+    public func compute<Value: Sendable>(
+        _ work: @escaping @Sendable () -> Value, then completion: @escaping (Value) -> Void
+    ) {
+        var value: Value?
+        waiting.append((work: { value = work() }, completion: { value.map(completion) }))
+        startNext()
+    }
+
+    /// Runs work that can fail, like ``compute(_:then:)``.
     public func run<Value: Sendable>(
         _ work: @escaping @Sendable () throws(UVError) -> Value,
         completion: @escaping (Result<Value, UVError>) -> Void
     ) {
-        var result: Result<Value, UVError>?
-        waiting.append(
-            (work: { result = Result(catching: work) }, completion: { result.map(completion) }))
-        startNext()
+        compute({ Result(catching: work) }, then: completion)
     }
 
     private func startNext() {

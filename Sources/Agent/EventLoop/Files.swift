@@ -31,6 +31,11 @@ public enum Files {
         }
     }
 
+    /// Reads a whole file as UTF-8. Invalid bytes become U+FFFD.
+    public static func text(_ path: String, limitBytes: Int = 256 << 20) throws(UVError) -> String {
+        String(decoding: try read(path, limitBytes: limitBytes), as: UTF8.self)
+    }
+
     /// Replaces the content of a file. After a crash at any moment the file has either the old or the new content. When
     /// this function returns, the new content is on disk.
     /// - Parameters:

@@ -84,6 +84,13 @@ public final class Loop {
             millisecondsSinceEpoch: time.tv_sec * 1000 + Int64(time.tv_usec) / 1000)
     }
 
+    /// How far local time is ahead of UTC. Engines write their logs in the time zone of their agent.
+    public static var zoneSeconds: Int {
+        var (seconds, local) = (time(nil), tm())
+        localtime_r(&seconds, &local)
+        return local.tm_gmtoff
+    }
+
     /// Runs the work after the current callback, in the order of the calls. Use this to report an immediate result
     /// without calling back into the caller.
     public func soon(_ work: @escaping () -> Void) {

@@ -8,6 +8,8 @@ import Glibc
 /// A socket address in the form that system calls take.
 package struct SocketAddress {
     private var storage = sockaddr_storage()
+    /// The size of the largest of the three families. Linux accepts it for all addresses except abstract ones.
+    private var length = socklen_t(MemoryLayout<sockaddr_un>.size)
 
     /// - Throws: EINVAL if the host is not an IPv4 or IPv6 address.
     package init(_ endpoint: Endpoint, operation: String) throws(UVError) {
@@ -18,32 +20,32 @@ package struct SocketAddress {
         try check(result, operation, endpoint.description)
     }
 
+    /// A path that begins with a zero byte names an abstract socket.
     /// - Throws: ENAMETOOLONG if the path of the Unix socket is longer than Linux allows.
     package init(path: String, operation: String) throws(UVError) {
         guard (1...107).contains(path.utf8.count) else {
             throw UVError(errno: ENAMETOOLONG, operation: operation, subject: path)
         }
         storage.ss_family = sa_family_t(AF_UNIX)
-        _ = fill { (address: UnsafeMutablePointer<sockaddr_un>) in
+        if path.utf8.first == 0 {
+            length = socklen_t(MemoryLayout<sa_family_t>.size + path.utf8.count)
+        }
+        fill { (address: UnsafeMutablePointer<sockaddr_un>) in
             withUnsafeMutableBytes(of: &address.pointee.sun_path) { $0.copyBytes(from: path.utf8) }
-            return 0
         }
     }
 
     package var family: Int32 { Int32(storage.ss_family) }
 
-    /// The size of the largest of the three families. Linux accepts it for all of them.
-    private static let length = socklen_t(MemoryLayout<sockaddr_un>.size)
-
     package func bind(_ socket: Int32) -> Int32 {
-        withPointer { Glibc.bind(socket, $0, Self.length) }
+        withPointer { Glibc.bind(socket, $0, length) }
     }
 
     package func connect(_ socket: Int32) -> Int32 {
-        withPointer { Glibc.connect(socket, $0, Self.length) }
+        withPointer { Glibc.connect(socket, $0, length) }
     }
 
-    func withPointer(_ body: (UnsafePointer<sockaddr>) -> Int32) -> Int32 {
+    func withPointer<Value>(_ body: (UnsafePointer<sockaddr>) -> Value) -> Value {
         var copy = self
         return copy.fill { (address: UnsafeMutablePointer<sockaddr>) in body(address) }
     }
@@ -61,18 +63,23 @@ package struct SocketAddress {
     /// The address as host and port; nil for families without them. An IPv4 address of an IPv6 socket is returned in
     /// its IPv4 form.
     var endpoint: Endpoint? {
-        var text = [UInt8](repeating: 0, count: 64)
-        guard withPointer({ uv_ip_name($0, &text, 64) }) == 0 else { return nil }
-        var host = String(decoding: text.prefix { $0 != 0 }, as: UTF8.self)
+        guard var host = withPointer({ Self.host(of: $0) }) else { return nil }
         if host.hasPrefix("::ffff:"), host.contains(".") { host.removeFirst("::ffff:".count) }
         // sockaddr_in6 has its port at the same offset.
         let port = withUnsafeBytes(of: storage) { $0.load(as: sockaddr_in.self).sin_port }
         return Endpoint(host: host, port: UInt16(bigEndian: port))
     }
 
+    /// The IP address in a `sockaddr`; nil for other families.
+    package static func host(of address: UnsafeRawPointer) -> String? {
+        var text = [UInt8](repeating: 0, count: 64)
+        let result = uv_ip_name(address.assumingMemoryBound(to: sockaddr.self), &text, 64)
+        return result == 0 ? String(decoding: text.prefix { $0 != 0 }, as: UTF8.self) : nil
+    }
+
     private init() {}
 
-    private mutating func fill<Raw>(_ body: (UnsafeMutablePointer<Raw>) -> Int32) -> Int32 {
+    private mutating func fill<Raw, Value>(_ body: (UnsafeMutablePointer<Raw>) -> Value) -> Value {
         withUnsafeMutablePointer(to: &storage) {
             body(UnsafeMutableRawPointer($0).assumingMemoryBound(to: Raw.self))
         }

@@ -27,7 +27,6 @@ public final class StreamConnection {
     private var allIsWritten = false
     private var peerIsFinished = false
     private var isLingering = false
-    private var writeWasRefused = false
     private var deadline: LoopTimer?
 
     /// Creates a stream that is not connected yet.
@@ -205,16 +204,12 @@ public final class StreamConnection {
     }
 
     /// Sends the bytes after all earlier ones.
-    /// - Returns: false if nothing was accepted. Either the stream is closed, or the queue is full. In the second case
-    ///   ``StreamEvent/drained`` reports when to try again.
+    /// - Returns: false if nothing was accepted. Either the stream is closed, or the queue is full.
     public func write(_ bytes: [UInt8]) -> Bool {
         guard !isFinished, let raw = handle.raw(as: uv_stream_t.self) else { return false }
         guard !bytes.isEmpty else { return true }
         let queued = queuedBytes
-        guard queued == 0 || queued + bytes.count <= writeLimitBytes else {
-            writeWasRefused = true
-            return false
-        }
+        guard queued == 0 || queued + bytes.count <= writeLimitBytes else { return false }
         let sent = queued == 0 ? max(0, tryWrite(raw, bytes)) : 0
         if sent < bytes.count { enqueue(raw, bytes[sent...]) }
         return true
@@ -246,19 +241,11 @@ public final class StreamConnection {
         let result = uv_write(request, raw, &buffer, 1) { request, status in
             let connection = Handle.owner(of: request?.pointee.handle, as: StreamConnection.self)
             UnsafeMutableRawPointer(request)?.deallocate()
-            connection?.wrote(status: status)
+            if status < 0 { connection?.fail(status, "write to") }
         }
         if result < 0 {
             memory.deallocate()
             loop?.soon { [weak self] in self?.fail(result, "write to") }
-        }
-    }
-
-    private func wrote(status: Int32) {
-        guard status >= 0 else { return fail(status, "write to") }
-        if writeWasRefused, queuedBytes <= writeLimitBytes / 2 {
-            writeWasRefused = false
-            onEvent?(.drained)
         }
     }
 

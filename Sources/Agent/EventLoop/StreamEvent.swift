@@ -26,8 +26,6 @@ public enum StreamEvent: Sendable {
     /// The peer will send no more but may still read. This event comes only if half-closing is allowed. Otherwise the
     /// stream closes.
     case peerFinished
-    /// The queue accepts writes again after one was refused.
-    case drained
     /// The connection is closed. This is the last event. It does not come if this side called `close()`.
     case closed(StreamCloseReason)
 }

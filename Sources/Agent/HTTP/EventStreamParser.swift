@@ -2,12 +2,7 @@
 // LF or both. The `data` fields up to an empty line form one event. Bytes arrive in arbitrary pieces, so incomplete
 // lines are kept. Names, ids and retry times of events are ignored.
 
-/// Why a stream cannot be parsed further.
-public struct EventStreamError: Error, Hashable, Sendable, CustomStringConvertible {
-    public let limitBytes: Int
-
-    public var description: String { "an event of more than \(limitBytes) bytes" }
-}
+public import Base
 
 /// Splits a stream into the data of its events.
 public struct EventStreamParser: Hashable, Sendable {
@@ -29,7 +24,7 @@ public struct EventStreamParser: Hashable, Sendable {
     /// - Returns: the data of each event that is now complete. Invalid UTF-8 is replaced. An event that is cut off by
     ///   the end of the stream is never returned.
     /// - Throws: an error if an event exceeds the limit. The stream cannot be used any more then.
-    public mutating func take(_ bytes: [UInt8]) throws(EventStreamError) -> [String] {
+    public mutating func take(_ bytes: [UInt8]) throws(PlainError) -> [String] {
         var events: [String] = []
         for byte in bytes {
             defer { skipsLineFeed = byte == Self.carriage }
@@ -37,7 +32,7 @@ public struct EventStreamParser: Hashable, Sendable {
             case Self.lineFeed where skipsLineFeed: continue
             case Self.lineFeed, Self.carriage: if let event = endLine() { events.append(event) }
             case _ where line.count + (data?.count ?? 0) < limitBytes: line.append(byte)
-            default: throw EventStreamError(limitBytes: limitBytes)
+            default: throw PlainError("an event of more than \(limitBytes) bytes")
             }
         }
         return events

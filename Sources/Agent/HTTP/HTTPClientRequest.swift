@@ -11,7 +11,6 @@ public struct HTTPClientRequest: Sendable {
     public var body: [UInt8]
     /// The timeout of the whole exchange; nil for none, as for long streams.
     public var timeout: Duration?
-    public var connectTimeout = Duration.seconds(5)
     /// The size limit of the response body in bytes. It does not apply to streamed responses.
     public var responseLimitBytes = 16 << 20
     /// The Unix socket to connect to. The host of the URL is then only sent as `Host`.

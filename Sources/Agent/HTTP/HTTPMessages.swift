@@ -50,17 +50,6 @@ public struct HTTPRequest: Sendable {
     public let headers: HTTPHeaders
     public let body: [UInt8]
 
-    public init(
-        method: HTTPMethod, path: String, query: [(name: String, value: String)] = [],
-        headers: HTTPHeaders = [:], body: [UInt8] = []
-    ) {
-        self.method = method
-        self.path = path
-        self.query = query
-        self.headers = headers
-        self.body = body
-    }
-
     /// The value of the first query parameter with that name.
     public func parameter(_ name: String) -> String? {
         query.first { $0.name == name }?.value

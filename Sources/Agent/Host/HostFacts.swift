@@ -3,6 +3,7 @@
 
 public import Ascend
 import Base
+import EventLoop
 import Glibc
 
 /// The current facts about the host.
@@ -31,32 +32,13 @@ public struct HostFacts: Hashable, Sendable {
         defer { freeifaddrs(list) }
         guard let list else { return [] }
         let entries = sequence(first: list) { $0.pointee.ifa_next }.map(\.pointee)
-        return entries.map { String(cString: $0.ifa_name) }.uniqued.map { name in
-            let own = entries.filter { String(cString: $0.ifa_name) == name }
+        return entries.grouped { String(cString: $0.ifa_name) }.map { name, own in
             let flags = Int(own.last?.ifa_flags ?? 0)
             return HostInterface(
-                name: name, addresses: own.compactMap { literal($0.ifa_addr) },
+                name: name,
+                addresses: own.compactMap(\.ifa_addr).compactMap { SocketAddress.host(of: $0) },
                 isUp: flags & Int(IFF_UP) != 0, isLoopback: flags & Int(IFF_LOOPBACK) != 0)
         }
     }
 
-    /// The address as text; nil if it is not an IP address.
-    private static func literal(_ address: UnsafeMutablePointer<sockaddr>?) -> String? {
-        guard let address else { return nil }
-        let family = Int32(address.pointee.sa_family)
-        let length: Int
-        switch family {
-        case AF_INET: length = MemoryLayout<sockaddr_in>.size
-        case AF_INET6: length = MemoryLayout<sockaddr_in6>.size
-        default: return nil
-        }
-        return withUnsafeTemporaryAllocation(of: CChar.self, capacity: Int(NI_MAXHOST)) { buffer in
-            guard let base = buffer.baseAddress,
-                getnameinfo(
-                    address, socklen_t(length), base, socklen_t(buffer.count), nil, 0,
-                    NI_NUMERICHOST) == 0
-            else { return nil }
-            return String(cString: base).split(separator: "%").first.map(String.init)
-        }
-    }
 }

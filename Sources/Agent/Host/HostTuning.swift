@@ -15,8 +15,8 @@ public struct HostTuning: Sendable {
     private let path: String
 
     /// The record is in the agent's state directory.
-    public init(_ tuner: SystemHostTuner, stateDirectory: String) {
-        self.tuner = tuner
+    public init(root: HostRoot, stateDirectory: String) {
+        tuner = SystemHostTuner(root: root)
         path = "\(stateDirectory)/host-tuning.json"
     }
 
@@ -49,7 +49,7 @@ public struct HostTuning: Sendable {
     /// the record. Failed ones stay in the record for another attempt.
     /// - Returns: the result for each change, the last change first.
     /// - Throws: an error if the record cannot be read or written.
-    public func putBack() throws(HostRecordError) -> [(change: HostChange, outcome: HostUndo)] {
+    public func putBack() throws(PlainError) -> [(change: HostChange, outcome: HostUndo)] {
         let record = try record()
         let outcomes = record.reversed().map { (change: $0, outcome: tuner.undo($0)) }
         let failed = outcomes.filter { outcome in
@@ -61,19 +61,19 @@ public struct HostTuning: Sendable {
 
     /// The recorded changes, in the order in which they were made.
     /// - Throws: an error if the record exists but cannot be read.
-    public func record() throws(HostRecordError) -> [HostChange] {
+    public func record() throws(PlainError) -> [HostChange] {
         guard Files.exists(path) else { return [] }
         do {
             return try Record<HostRecord>.read(path).changes
         } catch {
-            throw HostRecordError(
+            throw PlainError(
                 "\(path) contains the original values of the host settings, and cannot be read "
                     + "(\(error.reason)). Restore the values by hand or by a reboot, then remove the file"
             )
         }
     }
 
-    private func write(_ changes: [HostChange]) throws(HostRecordError) {
+    private func write(_ changes: [HostChange]) throws(PlainError) {
         do throws(UVError) {
             if changes.isEmpty {
                 try Files.remove(path)
@@ -81,7 +81,7 @@ public struct HostTuning: Sendable {
                 try Record(HostRecord(changes: changes)).write(to: path)
             }
         } catch {
-            throw HostRecordError("the original values cannot be saved: \(error)")
+            throw PlainError("the original values cannot be saved: \(error)")
         }
     }
 
@@ -104,15 +104,6 @@ public struct HostTuning: Sendable {
             }
         }
         return merged
-    }
-}
-
-/// Why the record cannot be used, and what to do.
-public struct HostRecordError: Error, Hashable, Sendable, CustomStringConvertible {
-    public let description: String
-
-    init(_ description: String) {
-        self.description = description
     }
 }
 

@@ -1,7 +1,5 @@
 // Helpers for work that ends later, with a callback on the loop.
 
-public import EventLoop
-
 /// Waits for several callbacks.
 public final class Join {
     private var count = 0
@@ -41,13 +39,13 @@ extension Collection {
         }
         join.then { completion(results.compactMap { $0 }) }
     }
-}
 
-extension FileQueue {
-    /// Runs blocking work that cannot fail.
-    public func compute<Value: Sendable>(
-        _ work: @escaping @Sendable () -> Value, then completion: @escaping (Value) -> Void
+    /// Starts the task for each element after the task for the previous element has ended.
+    public func gatherInTurn<Value>(
+        _ task: @escaping (Element, @escaping (Value) -> Void) -> Void,
+        then completion: @escaping ([Value]) -> Void
     ) {
-        run({ work() }, completion: { if case .success(let value) = $0 { completion(value) } })
+        guard let first else { return completion([]) }
+        task(first) { value in dropFirst().gatherInTurn(task) { completion([value] + $0) } }
     }
 }

@@ -10,7 +10,7 @@ enum ProcFile {
     }
 
     static func text(_ path: String) -> String? {
-        bytes(path).map { String(decoding: $0, as: UTF8.self) }
+        try? Files.text(path, limitBytes: 16 << 20)
     }
 
     /// The lines, split into words.

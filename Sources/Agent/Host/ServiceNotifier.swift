@@ -1,6 +1,7 @@
 // Notifications to systemd: one datagram per message to the socket in $NOTIFY_SOCKET. The manual of sd_notify(3)
 // documents this protocol and allows it without the library.
 
+import EventLoop
 import Glibc
 
 /// Reports readiness and watchdog signals to systemd. Does nothing if systemd did not ask for them.
@@ -40,20 +41,14 @@ public struct ServiceNotifier: Sendable {
     /// - Returns: whether the message was sent.
     @discardableResult
     public func send(_ message: Message) -> Bool {
-        guard let socketPath, var address = Self.address(socketPath) else { return false }
+        guard let socketPath, let address = Self.address(socketPath) else { return false }
         let descriptor = socket(
             AF_UNIX, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
         guard descriptor >= 0 else { return false }
         defer { close(descriptor) }
         let bytes = Array(message.rawValue.utf8)
-        let sent = withUnsafePointer(to: &address.storage) { pointer in
-            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                sendto(
-                    descriptor, bytes, bytes.count, Int32(MSG_DONTWAIT), $0,
-                    address.length)
-            }
-        }
-        return sent == bytes.count
+        return address.connect(descriptor) == 0
+            && Glibc.send(descriptor, bytes, bytes.count, Int32(MSG_DONTWAIT)) == bytes.count
     }
 
     private static func take(_ name: String) -> String? {
@@ -62,17 +57,8 @@ public struct ServiceNotifier: Sendable {
     }
 
     /// nil if the path is too long.
-    static func address(_ path: String) -> (storage: sockaddr_un, length: socklen_t)? {
-        var storage = sockaddr_un()
-        storage.sun_family = sa_family_t(AF_UNIX)
-        var name = Array(path.utf8)
-        let isAbstract = name.first == UInt8(ascii: "@")
-        if isAbstract { name[0] = 0 }
-        let capacity = MemoryLayout.size(ofValue: storage.sun_path)
-        guard !name.isEmpty, name.count < capacity else { return nil }
-        withUnsafeMutableBytes(of: &storage.sun_path) { $0.copyBytes(from: name) }
-        let header = MemoryLayout<sockaddr_un>.size - capacity
-        // An abstract name has no terminating zero.
-        return (storage, socklen_t(header + name.count + (isAbstract ? 0 : 1)))
+    static func address(_ path: String) -> SocketAddress? {
+        let name = path.hasPrefix("@") ? "\0" + path.dropFirst() : path
+        return try? SocketAddress(path: name, operation: "notify")
     }
 }

@@ -3,37 +3,26 @@
 
 public import Ascend
 import Base
-public import EventLoop
+import EventLoop
 import Glibc
 
 /// Measures the speed of this host. Run it only on request, as it slows down serving engines.
-public final class SpeedTest {
-    private let queue: FileQueue
+public enum SpeedTest {
 
     private static let rounds = 4
     private static let roundTime = Duration.milliseconds(100)
     private static let bufferBytes = 64 << 20
 
-    public init(_ loop: Loop) {
-        queue = FileQueue(loop)
-    }
-
-    /// Measures for about a second on another thread.
-    /// - Parameter completion: called once, after this call has returned.
-    public func run(completion: @escaping (Fact<SpeedMeasure>) -> Void) {
-        queue.run(
-            { () throws(UVError) in
+    /// Blocks the thread for about a second.
+    public static func measure() -> Fact<SpeedMeasure> {
+        do {
+            return .known(
                 SpeedMeasure(
-                    millionStepsPerSecond: Self.steps() / 1_000_000,
-                    memoryMegabytesPerSecond: try Self.copiedBytes() >> 20)
-            },
-            completion: { result in
-                switch result {
-                case .success(let measure): completion(.known(measure))
-                case .failure(let error):
-                    completion(.unknown(Gap(.refused, "speed", error.description)))
-                }
-            })
+                    millionStepsPerSecond: steps() / 1_000_000,
+                    memoryMegabytesPerSecond: try copiedBytes() >> 20))
+        } catch {
+            return .unknown(Gap(.refused, "speed", error.description))
+        }
     }
 
     /// The best result of all rounds, per second.

@@ -6,15 +6,10 @@ import EventLoop
 import Glibc
 
 /// Reads and writes the settings of this host.
-public struct SystemHostTuner: Sendable {
-    private let root: HostRoot
+struct SystemHostTuner: Sendable {
+    let root: HostRoot
 
     private static let reservedPortsFile = parameterPath("net.ipv4.ip_local_reserved_ports")
-
-    /// - Parameter root: the root directory with `/proc` and `/sys`.
-    public init(root: HostRoot = HostRoot()) {
-        self.root = root
-    }
 
     /// The settings that differ, in the given order.
     func differences(from wanted: [HostSetting]) -> [HostDifference] {

@@ -11,31 +11,21 @@ final class DirectoryLock: Sendable {
     /// Whether the lock file is still at its path, where other processes look for it.
     var isInPlace: Bool { file.isInPlace }
 
+    /// Makes the directory if it does not exist.
     /// - Throws: ``StorageError/inUse(directory:holder:)`` if another process has the lock.
-    init(directory: String) throws(StorageError) {
+    init(directory: String) throws {
+        try Files.makeDirectories(directory, permissions: 0o700)
         let path = "\(directory)/lock"
-        do {
-            file = try OpenFile(path, .append, permissions: 0o600)
-        } catch {
-            throw .failed(error)
-        }
+        file = try OpenFile(path, .append, permissions: 0o600)
         guard flock(file.descriptor, LOCK_EX | LOCK_NB) == 0 else {
             guard errno == EWOULDBLOCK else {
-                throw .failed(UVError(errno: errno, operation: "lock", subject: path))
+                throw UVError(errno: errno, operation: "lock", subject: path)
             }
-            throw .inUse(directory: directory, holder: Self.holder(in: path))
+            let holder = try? Files.text(path, limitBytes: 64).split(separator: "\n").first
+            throw StorageError.inUse(directory: directory, holder: holder.map(String.init))
         }
-        do {
-            try file.truncate(toBytes: 0)
-            try file.append(Array("\(getpid())\n".utf8))
-        } catch {
-            throw .failed(error)
-        }
+        try file.truncate(toBytes: 0)
+        try file.append(Array("\(getpid())\n".utf8))
     }
 
-    private static func holder(in path: String) -> String? {
-        guard let bytes = try? Files.read(path, limitBytes: 64) else { return nil }
-        let text = String(decoding: bytes, as: UTF8.self)
-        return text.split(whereSeparator: \.isNewline).first.map(String.init)
-    }
 }

@@ -12,26 +12,19 @@ extension DurableStore {
     /// does this when its memory belongs to a cluster that does not continue.
     public static func setAside(_ directory: String, at time: WallTime) throws(StorageError) {
         let kept = "\(directory)\(asideMark)\(time.millisecondsSinceEpoch / 1000)"
-        try io { () throws(UVError) in try Files.move(directory, to: kept) }
-    }
-
-    static func lockDirectory(_ directory: String) throws(StorageError) -> DirectoryLock {
-        try io { () throws(UVError) in
-            try Files.makeDirectories(directory, permissions: 0o700)
-        }
-        return try DirectoryLock(directory: directory)
+        try io { try Files.move(directory, to: kept) }
     }
 
     /// Checks whose directory it is. A new directory gets its log before its identity. So if there is an identity but
     /// no log, the log was lost.
     static func identify(
         _ directory: String, node: NodeID, cluster: String, machine: UInt64
-    ) throws(StorageError) -> StateIdentity {
+    ) throws -> StateIdentity {
         let (path, log) = ("\(directory)/identity", "\(directory)/log")
         let expected = StateIdentity.new(node: node, cluster: cluster, machine: machine)
         guard Files.exists(path) else {
             if Files.exists(log), try readLog(log).state != .empty {
-                throw .missing(path: path)
+                throw StorageError.missing(path: path)
             }
             _ = try writeLog(log, holding: .empty)
             try write(expected, to: directory)
@@ -39,44 +32,35 @@ extension DurableStore {
         }
         let found = try readIdentity(path)
         guard found.node == node, found.cluster == cluster else {
-            throw .foreign(directory: directory, found: found, expected: expected)
+            throw StorageError.foreign(directory: directory, found: found, expected: expected)
         }
-        guard Files.exists(log) else { throw .missing(path: log) }
+        guard Files.exists(log) else { throw StorageError.missing(path: log) }
         return found
     }
 
-    private static func readIdentity(_ path: String) throws(StorageError) -> StateIdentity {
-        let bytes = try io { () throws(UVError) in try Files.read(path, limitBytes: 64 * 1024) }
-        return try StateIdentity(file: bytes, path: path)
+    private static func readIdentity(_ path: String) throws -> StateIdentity {
+        try StateIdentity(file: Files.read(path, limitBytes: 64 * 1024), path: path)
     }
 
-    static func writeLog(
-        _ path: String, holding state: DurableState
-    ) throws(StorageError) -> OpenFile {
-        try io { () throws(UVError) in
-            try Files.replace(path, with: WriteAheadLog.file(holding: state), permissions: 0o600)
-            return try OpenFile(path, .append)
-        }
+    static func writeLog(_ path: String, holding state: DurableState) throws(UVError) -> OpenFile {
+        try Files.replace(path, with: WriteAheadLog.file(holding: state), permissions: 0o600)
+        return try OpenFile(path, .append)
     }
 
-    static func write(
-        _ identity: StateIdentity, to directory: String
-    ) throws(StorageError) {
-        try io { () throws(UVError) in
-            try Files.replace("\(directory)/identity", with: identity.file, permissions: 0o600)
-            try Files.syncDirectory(of: directory)
-        }
+    static func write(_ identity: StateIdentity, to directory: String) throws {
+        try Files.replace("\(directory)/identity", with: identity.file, permissions: 0o600)
+        try Files.syncDirectory(of: directory)
     }
 
     /// Writes the files of a used directory again, unless another directory has taken its place.
     static func restore(
         _ directory: String, _ identity: StateIdentity, _ held: DirectoryLock, _ state: DurableState
-    ) throws(StorageError) -> (log: OpenFile, lock: DirectoryLock) {
-        let lock = held.isInPlace ? held : try lockDirectory(directory)
+    ) throws -> (log: OpenFile, lock: DirectoryLock) {
+        let lock = held.isInPlace ? held : try DirectoryLock(directory: directory)
         let path = "\(directory)/identity"
         if Files.exists(path) {
             guard try readIdentity(path) == identity else {
-                throw .replaced(directory: directory)
+                throw StorageError.replaced(directory: directory)
             }
         }
         let log = try writeLog("\(directory)/log", holding: state)
@@ -99,8 +83,8 @@ extension DurableStore {
     /// Reads the log up to its end, or up to an incomplete last write.
     static func readLog(
         _ path: String
-    ) throws(StorageError) -> (state: DurableState, repairs: [String]) {
-        let bytes = try io { () throws(UVError) in try Files.read(path) }
+    ) throws -> (state: DurableState, repairs: [String]) {
+        let bytes = try Files.read(path)
         let recovery = try WriteAheadLog.recover(bytes, path: path)
         let torn = bytes.count - recovery.validByteCount
         guard torn > 0 else { return (recovery.state, []) }
@@ -110,13 +94,16 @@ extension DurableStore {
         return (recovery.state, [repair])
     }
 
-    static func io<Value>(
-        _ work: () throws(UVError) -> Value
-    ) throws(StorageError) -> Value {
+    /// Runs file operations. An error of the system becomes ``StorageError/failed(_:)``.
+    static func io<Value>(_ work: () throws -> Value) throws(StorageError) -> Value {
         do {
             return try work()
-        } catch {
+        } catch let error as UVError {
             throw .failed(error)
+        } catch let error as StorageError {
+            throw error
+        } catch {
+            fatalError("the store has an unknown kind of error: \(error)")
         }
     }
 }

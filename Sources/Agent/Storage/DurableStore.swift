@@ -62,19 +62,24 @@ public final class DurableStore {
     public static func open(
         directory: String, node: NodeID, cluster: String, machine: UInt64, on loop: Loop
     ) throws(StorageError) -> Opened {
-        let lock = try lockDirectory(directory)
-        let made = try identify(directory, node: node, cluster: cluster, machine: machine)
-        let path = "\(directory)/log"
-        var (state, repairs) = try readLog(path)
-        let identity = made.on(machine)
-        if identity != made {
-            try write(identity, to: directory)
-            if identity.id != made.id { repairs.append(copyWarning(of: directory, made, identity)) }
+        try io {
+            let lock = try DirectoryLock(directory: directory)
+            let made = try identify(directory, node: node, cluster: cluster, machine: machine)
+            let path = "\(directory)/log"
+            var (state, repairs) = try readLog(path)
+            let identity = made.on(machine)
+            if identity != made {
+                try write(identity, to: directory)
+                if identity.id != made.id {
+                    repairs.append(copyWarning(of: directory, made, identity))
+                }
+            }
+            let log = try writeLog(path, holding: state)
+            let store = DurableStore(
+                directory: directory, identity: identity, lock: lock, log: log, state: state,
+                on: loop)
+            return Opened(store: store, state: state, repairs: repairs)
         }
-        let log = try writeLog(path, holding: state)
-        let store = DurableStore(
-            directory: directory, identity: identity, lock: lock, log: log, state: state, on: loop)
-        return Opened(store: store, state: state, repairs: repairs)
     }
 
     private init(
@@ -199,11 +204,7 @@ public final class DurableStore {
         if requests.contains(where: { $0.snapshot != nil }) {
             recordCount = 1
             let (state, path) = (self.state, log.path)
-            return inPlace { () throws(UVError) in
-                try Files.replace(
-                    path, with: WriteAheadLog.file(holding: state), permissions: 0o600)
-                return try OpenFile(path, .append)
-            }
+            return inPlace { () throws(UVError) in try Self.writeLog(path, holding: state) }
         }
         let (log, first) = (self.log, recordCount)
         recordCount += UInt32(requests.count)
@@ -283,7 +284,7 @@ extension DurableStore {
         )
         run({
             do throws(StorageError) {
-                let files = try Self.restore(directory, identity, lock, state)
+                let files = try Self.io { try Self.restore(directory, identity, lock, state) }
                 return .done(log: files.log, lock: files.lock)
             } catch {
                 return .failed(error)

@@ -1,16 +1,11 @@
 // The secret key of a cluster. All its agents have the same key. An agent with another key cannot connect, and only
 // learns that the connection was closed.
 
+public import Base
 import CBOR
 import COpenSSL
 
-/// Why TLS could not start or continue.
-public struct TLSError: Error, Hashable, Sendable, CustomStringConvertible {
-    public let description: String
-
-    init(_ description: String) {
-        self.description = description
-    }
+extension PlainError {
 
     /// Uses the oldest error that OpenSSL has recorded in this thread.
     init(openSSL what: String) {
@@ -32,10 +27,10 @@ public struct ClusterKey: Hashable, Sendable, CustomStringConvertible {
     public let fingerprint: String
 
     /// - Parameter bytes: the secret. Use ``lengthBytes`` random bytes, not a phrase.
-    /// - Throws: ``TLSError`` if the length is wrong.
-    public init(_ bytes: [UInt8]) throws(TLSError) {
+    /// - Throws: an error if the length is wrong.
+    public init(_ bytes: [UInt8]) throws(PlainError) {
         guard Self.lengthBytes.contains(bytes.count) else {
-            throw TLSError(
+            throw PlainError(
                 "the cluster key has \(bytes.count) bytes, but needs \(Self.lengthBytes.lowerBound)"
                     + " to \(Self.lengthBytes.upperBound); make one with: openssl rand -hex 32")
         }

@@ -1,11 +1,7 @@
 // Frames: the length in four bytes, big-endian, then the payload. TLS has authenticated every byte. So a wrong length
 // comes from a bug or a newer protocol, but it still must not make this side allocate that much memory.
 
-/// A frame whose length is above the limit.
-struct OversizedFrame: Error, Hashable {
-    let claimedBytes: Int
-    let limitBytes: Int
-}
+import Base
 
 enum Frame {
     static let headerBytes = 4
@@ -35,13 +31,13 @@ struct FrameDecoder {
     }
 
     /// The payload of the next complete frame; nil if it is not complete yet.
-    /// - Throws: ``OversizedFrame`` as soon as the header has arrived.
-    mutating func next() throws(OversizedFrame) -> [UInt8]? {
+    /// - Throws: an error as soon as a header announces more bytes than the limit.
+    mutating func next() throws(PlainError) -> [UInt8]? {
         let rest = buffer[consumed...]
         guard rest.count >= Frame.headerBytes else { return nil }
         let length: Int = rest.prefix(Frame.headerBytes).reduce(0) { $0 << 8 | Int($1) }
         guard length <= limitBytes else {
-            throw OversizedFrame(claimedBytes: length, limitBytes: limitBytes)
+            throw PlainError("a frame of \(length) bytes, over \(limitBytes)")
         }
         let payload = rest.dropFirst(Frame.headerBytes).prefix(length)
         guard payload.count == length else { return nil }

@@ -1,7 +1,6 @@
 // The events and the configuration of the transport.
 
 public import Base
-public import EventLoop
 
 /// What the end of a stream, or a failed dial, says about the peer.
 public enum PeerCloseReason: Hashable, Sendable, CustomStringConvertible {
@@ -34,11 +33,6 @@ public enum PeerCloseReason: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// The severity of a log line.
-public enum LogLevel: String, Hashable, Sendable {
-    case info, warning
-}
-
 /// What the transport reports to its owner. For each peer, `opened` and `closed` alternate, and frames come only
 /// between them, in order and at most once. There is one exception: if two agents dial each other at the same time, the
 /// last frames of the dropped stream may arrive among the first frames of the other.
@@ -49,9 +43,10 @@ public enum PeerEvent: Sendable {
     /// A dial failed while there was no stream. The transport dials again by itself.
     case dialFailed(NodeID, PeerCloseReason)
     /// A second agent has connected with this peer's name. Send the peer something: if its machine was restarted, that
-    /// ends the old stream.
-    case contested(NodeID)
-    case log(LogLevel, String)
+    /// ends the old stream. The text says which of the two agents stays.
+    case contested(NodeID, String)
+    /// A line for the log.
+    case warning(String)
 }
 
 /// The settings of the connections to other agents.
@@ -69,8 +64,6 @@ public struct TransportConfiguration: Sendable {
     public var machine: UInt64 = 0
     /// When this agent was started. Of two agents with the same name, the earlier one stays.
     public var startedAt = WallTime(millisecondsSinceEpoch: 0)
-    /// Whether a peer must connect from the host that `peers` lists for it.
-    public var checksPeerHost = true
     public var frameLimitBytes = 4 << 20
     /// How many bytes may wait for one peer that does not read. Further frames are dropped.
     public var queueLimitBytes = 8 << 20
@@ -98,35 +91,4 @@ public struct TransportConfiguration: Sendable {
         self.listen = listen
         self.peers = peers
     }
-}
-
-/// Why a transport cannot start or cannot accept a change.
-public enum TransportError: Error, Hashable, Sendable, CustomStringConvertible {
-    case system(UVError)
-    case tls(TLSError)
-    case configuration(String)
-
-    public var description: String {
-        switch self {
-        case .system(let error): error.description
-        case .tls(let error): error.description
-        case .configuration(let text): text
-        }
-    }
-}
-
-/// Counters since the start.
-public struct TransportStatistics: Hashable, Sendable {
-    public var framesSent: UInt64 = 0
-    /// Payload bytes, without framing and encryption.
-    public var bytesSent: UInt64 = 0
-    public var bytesReceived: UInt64 = 0
-    /// Frames that were not sent: there was no stream, the queue was full, or the frame was too long.
-    public var framesDropped: UInt64 = 0
-    /// Streams that ended because the peer announced a frame that is too long.
-    public var oversizedFrames: UInt64 = 0
-    /// Incoming connections that were refused or failed before a hello was accepted.
-    public var handshakesRejected: UInt64 = 0
-    /// Streams that were replaced by another stream to the same peer, because both agents had dialled.
-    public var streamsSuperseded: UInt64 = 0
 }

@@ -11,16 +11,6 @@
 import Base
 import EventLoop
 
-/// What a link reports to the transport.
-enum LinkEvent {
-    case opened
-    case frame([UInt8])
-    case closed(PeerCloseReason)
-    case dialFailed(PeerCloseReason)
-    /// Two agents with the peer's name run. The text describes what this agent does about it.
-    case twin(String)
-}
-
 /// The connection to one configured peer.
 final class PeerLink {
     let node: NodeID
@@ -32,7 +22,7 @@ final class PeerLink {
 
     private let local: LocalEnd
     private var generator: SeededGenerator
-    private let onEvent: (LinkEvent) -> Void
+    private let onEvent: (PeerEvent) -> Void
     private var dial: PeerStream?
     private var dialBegan = Instant.zero
     private var retiring: [ObjectIdentifier: PeerStream] = [:]
@@ -50,7 +40,7 @@ final class PeerLink {
 
     init(
         _ node: NodeID, at endpoint: Endpoint, _ local: LocalEnd, seed: UInt64,
-        onEvent: @escaping (LinkEvent) -> Void
+        onEvent: @escaping (PeerEvent) -> Void
     ) {
         self.node = node
         self.endpoint = endpoint
@@ -66,11 +56,11 @@ final class PeerLink {
     func dialNow() {
         guard isDialled, current == nil, dial == nil else { return }
         dialBegan = local.loop.now
-        do throws(TransportError) {
+        do {
             dial = try PeerStream(local, dialling: endpoint, hello: hello(naming: generator.next()))
             dial?.onEvent = { [weak self] in self?.dialled($0) }
         } catch {
-            dialFailed(.lost(because: error.description))
+            dialFailed(.lost(because: "\(error)"))
         }
     }
 
@@ -125,6 +115,7 @@ final class PeerLink {
         let isProven = reason != .secretRefused || isSecretRefused
         onEvent(
             .dialFailed(
+                node,
                 isProven
                     ? reason
                     : .lost(because: "the peer closed the connection during the TLS handshake")
@@ -189,7 +180,8 @@ final class PeerLink {
         let advice = "probably a state directory or a configuration was copied. Stop one of the two"
         if hello.isEarlier(than: held) {
             onEvent(
-                .twin(
+                .contested(
+                    node,
                     "two agents run as \(node): the one that started later is disconnected; \(advice)"
                 ))
             replace(
@@ -199,7 +191,7 @@ final class PeerLink {
         }
         let text =
             "two agents run as \(node): the one that started later, at \(stream.address), is rejected"
-        onEvent(.twin("\(text); \(advice)"))
+        onEvent(.contested(node, "\(text); \(advice)"))
         let reason =
             "\(local.configuration.node) is connected to an agent of node \(node) at \(current.address) that was "
             + "started earlier"
@@ -215,7 +207,7 @@ final class PeerLink {
         retry?.cancel()
         listen(to: stream)
         stream.open(answering: answer)
-        if !isSilent { onEvent(.opened) }
+        if !isSilent { onEvent(.opened(node)) }
         stream.deliverFrames()
     }
 
@@ -227,11 +219,11 @@ final class PeerLink {
         endedStream = old.name
         current = nil
         old.close()
-        onEvent(.closed(reason))
+        onEvent(.closed(node, reason))
     }
 
     private func retire(_ stream: PeerStream) {
-        local.statistics.streamsSuperseded += 1
+        local.supersededStreams += 1
         stream.retire()
         if stream.state != .ended { retiring[ObjectIdentifier(stream)] = stream }
     }
@@ -240,7 +232,7 @@ final class PeerLink {
         stream.onEvent = { [weak self, weak stream] event in
             guard let self, let stream else { return }
             switch event {
-            case .frame(let payload): onEvent(.frame(payload))
+            case .frame(let payload): onEvent(.frame(payload, from: node))
             case .ended(let reason): ended(stream, reason)
             case .hello: fatalError("a second hello")
             }
@@ -267,7 +259,7 @@ final class PeerLink {
     private func report() {
         guard let news = unreported else { return }
         unreported = nil
-        onEvent(.closed(news.reason))
+        onEvent(.closed(node, news.reason))
     }
 
     /// Sends on the current stream. Returns false if there is none or its queue is full.

@@ -52,30 +52,26 @@ final class PeerStream {
 
     /// Dials, and sends the hello once TLS is established.
     /// - Throws: an error if the system or OpenSSL has no resources left.
-    init(_ local: LocalEnd, dialling endpoint: Endpoint, hello: Hello) throws(TransportError) {
+    init(_ local: LocalEnd, dialling endpoint: Endpoint, hello: Hello) throws {
         self.local = local
         state = .connecting
         address = endpoint
         name = hello.stream
         ownHello = hello
-        session = try local.session(.client)
-        do throws(UVError) {
-            connection = try StreamConnection.connect(
-                loop, to: .tcp(endpoint), from: configuration.sourceHost,
-                within: configuration.dialLimit
-            ) { [weak self] in self?.handle($0) }
-        } catch {
-            throw .system(error)
-        }
+        session = try TLSSession(local.tls, .client)
+        connection = try StreamConnection.connect(
+            loop, to: .tcp(endpoint), from: configuration.sourceHost,
+            within: configuration.dialLimit
+        ) { [weak self] in self?.handle($0) }
     }
 
     /// Takes over an accepted connection.
     /// - Throws: an error if OpenSSL has no resources left.
-    init(_ local: LocalEnd, accepted connection: StreamConnection) throws(TransportError) {
+    init(_ local: LocalEnd, accepted connection: StreamConnection) throws {
         self.local = local
         state = .securing
         address = connection.peerEndpoint ?? Endpoint(host: "?", port: 0)
-        session = try local.session(.server)
+        session = try TLSSession(local.tls, .server)
         self.connection = connection
         prepare()
         connection.start { [weak self] in self?.handle($0) }
@@ -149,9 +145,8 @@ final class PeerStream {
         case .opened:
             state = .securing
             prepare()
-            proceed { () throws(TLSError) in try session.handshake() }
+            proceed { () throws(PlainError) in try session.handshake() }
         case .received(let bytes): receive(bytes)
-        case .drained: break
         case .peerFinished: end(reason(of: .endOfStream))
         case .closed(let reason): end(self.reason(of: reason))
         }
@@ -170,7 +165,7 @@ final class PeerStream {
 
     private func receive(_ ciphertext: [UInt8]) {
         var plaintext: [UInt8] = []
-        let isSound = proceed { () throws(TLSError) in plaintext = try session.open(ciphertext) }
+        let isSound = proceed { () throws(PlainError) in plaintext = try session.open(ciphertext) }
         guard isSound, state != .ended else { return }
         lastHeard = loop.now
         decoder.append(plaintext)
@@ -184,8 +179,8 @@ final class PeerStream {
     /// Runs a step of TLS and sends its output. If the step fails, nothing is sent, so that an agent without the key
     /// learns nothing from a TLS alert.
     @discardableResult
-    private func proceed(_ step: () throws(TLSError) -> Void) -> Bool {
-        do throws(TLSError) {
+    private func proceed(_ step: () throws(PlainError) -> Void) -> Bool {
+        do throws(PlainError) {
             try step()
         } catch {
             end(.lost(because: error.description))
@@ -201,16 +196,14 @@ final class PeerStream {
 
     /// Delivers the complete frames that have arrived.
     func deliverFrames() {
-        do throws(OversizedFrame) {
+        do throws(PlainError) {
             while state == .awaitingHello || state == .open || state == .retiring,
                 let payload = try decoder.next()
             {
                 deliver(payload)
             }
         } catch {
-            local.statistics.oversizedFrames += 1
-            let what = "a frame of \(error.claimedBytes) bytes, over \(error.limitBytes)"
-            end(.lost(because: what), sayingGoodbye: true)
+            end(.lost(because: error.description), sayingGoodbye: true)
         }
     }
 
@@ -253,7 +246,7 @@ final class PeerStream {
     // MARK: - Bytes out and the end
 
     private func transmit(_ plaintext: [UInt8]) {
-        do throws(TLSError) {
+        do throws(PlainError) {
             try session.seal(plaintext)
         } catch {
             // The event must not come inside the owner's own call.
@@ -272,8 +265,7 @@ final class PeerStream {
         guard state != .ended else { return }
         state = .ended
         deadline = nil
-        let connection = connection
-        self.connection = nil
+        let connection = connection.take()
         if sayingGoodbye, session.isOpen {
             session.sayGoodbye()
             _ = connection?.write(session.takeOutput())
@@ -281,9 +273,7 @@ final class PeerStream {
         } else {
             connection?.close()
         }
-        let onEvent = onEvent
-        self.onEvent = nil
-        onEvent?(.ended(reason))
+        onEvent.take()?(.ended(reason))
     }
 }
 

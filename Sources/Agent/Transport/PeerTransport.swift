@@ -8,11 +8,9 @@ public import EventLoop
 ///
 /// The transport dials every peer as long as it is configured. Dropping the transport closes it.
 public final class PeerTransport {
-    /// The address that it listens on. If port 0 was requested, it has the port that the system chose.
-    public private(set) var listening: Endpoint
 
     private let onEvent: (PeerEvent) -> Void
-    private let local: LocalEnd
+    let local: LocalEnd
     private var listener: StreamListener?
     private var links: [NodeID: PeerLink] = [:]
     /// Incoming streams that have not sent a hello, the oldest first.
@@ -29,20 +27,16 @@ public final class PeerTransport {
     ///   - loop: the loop of the transport.
     ///   - configuration: the peers and the settings.
     ///   - onEvent: called with every event.
-    /// - Throws: ``TransportError`` if the configuration contradicts itself or the address cannot be used.
+    /// - Throws: an error if the configuration contradicts itself or the address cannot be used.
     public init(
         _ loop: Loop, _ configuration: TransportConfiguration,
         onEvent: @escaping (PeerEvent) -> Void
-    ) throws(TransportError) {
+    ) throws {
         local = try LocalEnd(loop, configuration)
         self.onEvent = onEvent
-        listening = configuration.listen
-        do throws(UVError) {
-            listener = try StreamListener(loop, on: listening) { [weak self] in self?.accept($0) }
-        } catch {
-            throw .system(error)
+        listener = try StreamListener(loop, on: configuration.listen) { [weak self] in
+            self?.accept($0)
         }
-        listening = listener?.endpoint ?? listening
         try setPeers(configuration.peers)
     }
 
@@ -57,15 +51,7 @@ public final class PeerTransport {
     ///   means that the frame was queued, not that it has arrived.
     @discardableResult
     public func send(_ payload: [UInt8], to node: NodeID) -> Bool {
-        guard payload.count <= configuration.frameLimitBytes,
-            links[node]?.send(payload) == true
-        else {
-            local.statistics.framesDropped += 1
-            return false
-        }
-        local.statistics.framesSent += 1
-        local.statistics.bytesSent += UInt64(payload.count)
-        return true
+        payload.count <= configuration.frameLimitBytes && links[node]?.send(payload) == true
     }
 
     /// The peers with an open stream, sorted by name.
@@ -83,15 +69,12 @@ public final class PeerTransport {
         twinsSeen.filter { loop.now - $0.value < .seconds(60) }.keys.sorted()
     }
 
-    /// Counters since the start.
-    public var statistics: TransportStatistics { local.statistics }
-
     /// Replaces the list of peers. Unchanged peers keep their streams. The stream of a removed peer is closed and
     /// reported. Peers that are only in `accepting` may connect but are not dialled.
-    /// - Throws: ``TransportError`` if an address is invalid. Nothing changes then.
+    /// - Throws: an error if an address is invalid. Nothing changes then.
     public func setPeers(
         _ peers: [NodeID: Endpoint], accepting: [NodeID: Endpoint] = [:]
-    ) throws(TransportError) {
+    ) throws {
         let wanted = try configuration.canonical(peers.merging(accepting) { peer, _ in peer })
         for (node, link) in links.sorted(by: { $0.key < $1.key })
         where wanted[node] != link.endpoint {
@@ -102,7 +85,7 @@ public final class PeerTransport {
         }
         for (node, endpoint) in wanted.sorted(by: { $0.key < $1.key }) where links[node] == nil {
             let link = PeerLink(node, at: endpoint, local, seed: .random(in: 0 ... .max)) {
-                [weak self] in self?.handle($0, of: node)
+                [weak self] in self?.report($0)
             }
             links[node] = link
         }
@@ -122,27 +105,21 @@ public final class PeerTransport {
         links = [:]
     }
 
-    private func handle(_ event: LinkEvent, of node: NodeID) {
+    /// Passes on the event of a link, and logs failures.
+    private func report(_ event: PeerEvent) {
         switch event {
-        case .opened:
-            onEvent(.opened(node))
-        case .frame(let payload):
-            local.statistics.bytesReceived += UInt64(payload.count)
-            onEvent(.frame(payload, from: node))
-        case .closed(let reason):
-            onEvent(.log(.warning, "stream to \(node) \(reason)"))
-            onEvent(.closed(node, reason))
-        case .dialFailed(let reason):
+        case .opened, .frame, .warning: break
+        case .closed(let node, let reason): onEvent(.warning("stream to \(node) \(reason)"))
+        case .dialFailed(let node, let reason):
             // Messages about a wrong secret have their own rate limit, so an earlier message about the node does not
             // delay them.
             let subject = reason == .secretRefused ? "secret of \(node)" : node.name
-            log(.warning, "dial of \(node) failed, \(reason)", about: subject)
-            onEvent(.dialFailed(node, reason))
-        case .twin(let text):
+            warn("dial of \(node) failed, \(reason)", about: subject)
+        case .contested(let node, let text):
             twinsSeen[node] = loop.now
-            log(.warning, text, about: "twin of \(node)")
-            onEvent(.contested(node))
+            warn(text, about: "twin of \(node)")
         }
+        onEvent(event)
     }
 
     // MARK: - Incoming connections
@@ -151,14 +128,14 @@ public final class PeerTransport {
         if halfOpen.count >= configuration.halfOpenLimit, let oldest = halfOpen.first {
             reject(oldest, "too many connections without a hello")
         }
-        do throws(TransportError) {
+        do {
             let stream = try PeerStream(local, accepted: connection)
             stream.onEvent = { [weak self, weak stream] event in
                 if let stream { self?.handle(event, ofArrival: stream) }
             }
             halfOpen.append(stream)
         } catch {
-            log(.warning, "cannot accept a connection: \(error)", about: "listener")
+            warn("cannot accept a connection: \(error)", about: "listener")
         }
     }
 
@@ -176,11 +153,8 @@ public final class PeerTransport {
     }
 
     private func reject(_ stream: PeerStream, _ why: String, answering hello: Hello? = nil) {
-        local.statistics.handshakesRejected += 1
         halfOpen.removeAll { $0 === stream }
-        log(
-            .warning, "rejected a connection from \(stream.address): \(why)",
-            about: stream.address.host)
+        warn("rejected a connection from \(stream.address): \(why)", about: stream.address.host)
         guard let hello else { return stream.close() }
         let refusal = Hello.Refusal(isTwin: false, reason: why)
         stream.refuse(
@@ -204,7 +178,7 @@ public final class PeerTransport {
         guard let link = links[hello.node] else {
             return "node \(hello.node) is not in the node list"
         }
-        guard !configuration.checksPeerHost || host == link.endpoint.host else {
+        guard host == link.endpoint.host else {
             return
                 "node \(hello.node) connects from \(host), but the node list has \(link.endpoint.host)"
         }
@@ -212,10 +186,8 @@ public final class PeerTransport {
     }
 
     /// Logs at most one line per subject in 30 seconds.
-    private func log(_ level: LogLevel, _ line: String, about subject: String) {
-        if let suffix = limiter.admit(subject, at: loop.now) {
-            onEvent(.log(level, line + suffix))
-        }
+    private func warn(_ line: String, about subject: String) {
+        if let suffix = limiter.admit(subject, at: loop.now) { onEvent(.warning(line + suffix)) }
     }
 }
 

@@ -14,10 +14,10 @@ final class TLSContext {
     fileprivate let identity: UnsafeMutableBufferPointer<UInt8>
     fileprivate let raw: OpaquePointer
 
-    /// - Throws: ``TLSError`` if OpenSSL does not support TLS 1.3 with this cipher.
-    init(cluster: String, key: ClusterKey) throws(TLSError) {
+    /// - Throws: an error if OpenSSL does not support TLS 1.3 with this cipher.
+    init(cluster: String, key: ClusterKey) throws(PlainError) {
         guard let raw = SSL_CTX_new(TLS_method()) else {
-            throw TLSError(openSSL: "create a TLS context")
+            throw PlainError(openSSL: "create a TLS context")
         }
         self.raw = raw
         self.key = key
@@ -27,7 +27,7 @@ final class TLSContext {
         guard copenssl_require_tls13(raw) == 1,
             SSL_CTX_set_ciphersuites(raw, "TLS_AES_256_GCM_SHA384") == 1,
             SSL_CTX_set_num_tickets(raw, 0) == 1
-        else { throw TLSError(openSSL: "configure TLS 1.3") }
+        else { throw PlainError(openSSL: "configure TLS 1.3") }
         copenssl_disable_session_cache(raw)
         copenssl_release_idle_buffers(raw)
         SSL_CTX_set_psk_use_session_callback(raw) { ssl, _, identity, length, session in
@@ -90,11 +90,11 @@ final class TLSSession {
     private let incoming: OpaquePointer
     private let outgoing: OpaquePointer
 
-    /// - Throws: ``TLSError`` if OpenSSL has no memory.
-    init(_ context: TLSContext, _ side: Side) throws(TLSError) {
+    /// - Throws: an error if OpenSSL has no memory.
+    init(_ context: TLSContext, _ side: Side) throws(PlainError) {
         guard let ssl = SSL_new(context.raw), let incoming = BIO_new(BIO_s_mem()),
             let outgoing = BIO_new(BIO_s_mem())
-        else { throw TLSError(openSSL: "create a TLS session") }
+        else { throw PlainError(openSSL: "create a TLS session") }
         self.context = context
         self.ssl = ssl
         self.incoming = incoming
@@ -117,8 +117,8 @@ final class TLSSession {
     }
 
     /// Continues the handshake. On the client, the first call produces the first message.
-    /// - Throws: ``TLSError`` if the peer does not know the key or does not support TLS 1.3.
-    func handshake() throws(TLSError) {
+    /// - Throws: an error if the peer does not know the key or does not support TLS 1.3.
+    func handshake() throws(PlainError) {
         guard !isOpen else { return }
         ERR_clear_error()
         let result = SSL_do_handshake(ssl)
@@ -127,25 +127,25 @@ final class TLSSession {
                 guard !wasOfferedUnknownKey else {
                     // OpenSSL's message describes the later failure without a key, not its cause.
                     ERR_clear_error()
-                    throw TLSError(
+                    throw PlainError(
                         "the other agent has another secret, or belongs to another cluster")
                 }
-                throw TLSError(openSSL: "TLS handshake")
+                throw PlainError(openSSL: "TLS handshake")
             }
             return
         }
         guard SSL_session_reused(ssl) == 1, usesKey else {
-            throw TLSError("TLS handshake: the peer has not proved that it knows the cluster key")
+            throw PlainError("TLS handshake: the peer has not proved that it knows the cluster key")
         }
         isOpen = true
     }
 
     /// Decrypts bytes from the peer.
     /// - Returns: the plaintext that is complete; may be empty.
-    /// - Throws: ``TLSError`` if the peer does not know the key or the bytes were changed.
-    func open(_ ciphertext: [UInt8]) throws(TLSError) -> [UInt8] {
+    /// - Throws: an error if the peer does not know the key or the bytes were changed.
+    func open(_ ciphertext: [UInt8]) throws(PlainError) -> [UInt8] {
         guard BIO_write(incoming, ciphertext, Int32(ciphertext.count)) == ciphertext.count else {
-            throw TLSError(openSSL: "buffer ciphertext")
+            throw PlainError(openSSL: "buffer ciphertext")
         }
         try handshake()
         guard isOpen else { return [] }
@@ -164,18 +164,18 @@ final class TLSSession {
             case SSL_ERROR_ZERO_RETURN:
                 peerSaidGoodbye = true
                 return plaintext
-            default: throw TLSError(openSSL: "TLS record")
+            default: throw PlainError(openSSL: "TLS record")
             }
         }
     }
 
     /// Encrypts the plaintext. The result is available in ``takeOutput()``.
-    /// - Throws: ``TLSError`` if the session has ended.
-    func seal(_ plaintext: [UInt8]) throws(TLSError) {
+    /// - Throws: an error if the session has ended.
+    func seal(_ plaintext: [UInt8]) throws(PlainError) {
         invariant(isOpen, "plaintext before the handshake was done")
         ERR_clear_error()
         guard SSL_write(ssl, plaintext, Int32(plaintext.count)) == plaintext.count else {
-            throw TLSError(openSSL: "TLS write")
+            throw PlainError(openSSL: "TLS write")
         }
     }
 

@@ -4,27 +4,27 @@ import Base
 import EventLoop
 
 extension TransportConfiguration {
-    /// - Throws: ``TransportError/configuration(_:)`` with the first error.
-    func validate() throws(TransportError) {
+    /// - Throws: an error if a name does not fit into a hello.
+    func validate() throws {
         for (what, name) in [("node", node.name), ("cluster", cluster)] {
             guard !name.isEmpty, name.utf8.count <= 255 else {
-                throw .configuration("a \(what) name has 1 to 255 bytes, not \(name.utf8.count)")
+                throw PlainError("a \(what) name has 1 to 255 bytes, not \(name.utf8.count)")
             }
         }
     }
 
     /// The peers with their addresses in the system's standard form.
-    /// - Throws: ``TransportError`` if an address is invalid or the node is its own peer.
-    func canonical(_ peers: [NodeID: Endpoint]) throws(TransportError) -> [NodeID: Endpoint] {
+    /// - Throws: an error if an address is invalid or the node is its own peer.
+    func canonical(_ peers: [NodeID: Endpoint]) throws -> [NodeID: Endpoint] {
         guard peers[node] == nil else {
-            throw .configuration("node \(node) is listed among its own peers")
+            throw PlainError("node \(node) is listed among its own peers")
         }
         var result: [NodeID: Endpoint] = [:]
         for (node, endpoint) in peers.sorted(by: { $0.key < $1.key }) {
             do throws(UVError) {
                 result[node] = try endpoint.canonical()
             } catch {
-                throw .configuration("node \(node): \(endpoint.host) is no IPv4 or IPv6 address")
+                throw PlainError("node \(node): \(endpoint.host) is no IPv4 or IPv6 address")
             }
         }
         return result
@@ -42,26 +42,15 @@ final class LocalEnd {
     let loop: Loop
     let configuration: TransportConfiguration
     let tls: TLSContext
-    var statistics = TransportStatistics()
+    /// The number of streams that were dropped because both agents had dialled.
+    var supersededStreams = 0
     private let instance = UInt64.random(in: 1 ... .max)
 
-    init(_ loop: Loop, _ configuration: TransportConfiguration) throws(TransportError) {
+    init(_ loop: Loop, _ configuration: TransportConfiguration) throws {
         try configuration.validate()
         self.loop = loop
         self.configuration = configuration
-        do throws(TLSError) {
-            tls = try TLSContext(cluster: configuration.cluster, key: configuration.key)
-        } catch {
-            throw .tls(error)
-        }
-    }
-
-    func session(_ side: TLSSession.Side) throws(TransportError) -> TLSSession {
-        do throws(TLSError) {
-            return try TLSSession(tls, side)
-        } catch {
-            throw .tls(error)
-        }
+        tls = try TLSContext(cluster: configuration.cluster, key: configuration.key)
     }
 
     func hello(to node: NodeID, stream: UInt64, ended: UInt64, refusal: Hello.Refusal?) -> Hello {

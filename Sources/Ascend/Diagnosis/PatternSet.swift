@@ -31,10 +31,6 @@ struct PatternSet<Value: Sendable>: Sendable {
     /// The patterns, grouped by their first byte.
     private let byFirst: [[Pattern]]
 
-    init(_ patterns: KeyValuePairs<String, Value>) {
-        self.init(patterns.map { ($0.key, $0.value) })
-    }
-
     init(_ patterns: [(String, Value)]) {
         var byFirst = [[Pattern]](repeating: [], count: 256)
         for (index, (text, value)) in patterns.enumerated() {

@@ -74,9 +74,9 @@ public struct Recogniser: Hashable, Sendable {
     }
 
     private static let marks = PatternSet<Mark>([
-        "Traceback (most recent call last):": .traceback,
-        LogNumber.fractionName: .number(.memoryFraction, name: LogNumber.fractionName),
-        LogNumber.freeName: .number(.freeAtStart, name: LogNumber.freeName),
+        ("Traceback (most recent call last):", .traceback),
+        (LogNumber.fractionName, .number(.memoryFraction, name: LogNumber.fractionName)),
+        (LogNumber.freeName, .number(.freeAtStart, name: LogNumber.freeName)),
     ])
 
     // MARK: - The process that wrote a line

@@ -63,18 +63,15 @@ extension Loop {
     }
 }
 
-/// The version of SGLang that the Python of the engines has on this host. Nil if the search does not end.
+/// The version of SGLang that the Python of the engines has on this host.
 func findSGLang(for profile: Profile, in container: Container?, environment: [String: String])
-    throws -> Result<
-        String, SGLangFinder.Failure
-    >?
+    throws -> Result<String, PlainError>
 {
     let loop = try Loop()
     defer { loop.close() }
-    var answer: Result<String, SGLangFinder.Failure>?
-    SGLangFinder(loop, environment: environment, in: container).find(
-        python: profile.command.first ?? "python3", source: profile.source, within: .seconds(30)
-    ) { answer = $0 }
-    _ = loop.run(within: .seconds(40)) { answer != nil }
-    return answer
+    return try loop.result {
+        SGLangFinder(loop, environment: environment, in: container).find(
+            python: profile.command.first ?? "python3", source: profile.source,
+            within: .seconds(30), completion: $0)
+    }
 }

@@ -108,15 +108,9 @@ struct Checker {
 extension [DieID] {
     /// `die 5`, `dies 0-3, 7`.
     public var shown: String {
-        var ranges: [(first: Int, last: Int)] = []
-        for die in map(\.value).sorted() {
-            if let last = ranges.last, last.last + 1 == die {
-                ranges[ranges.count - 1].last = die
-            } else {
-                ranges.append((die, die))
-            }
+        let texts = RangeSet(map { $0.value..<$0.value + 1 }).ranges.map {
+            $0.count == 1 ? "\($0.lowerBound)" : "\($0.lowerBound)-\($0.upperBound - 1)"
         }
-        let texts = ranges.map { $0.first == $0.last ? "\($0.first)" : "\($0.first)-\($0.last)" }
         return (count == 1 ? "die " : "dies ") + texts.joined(separator: ", ")
     }
 }

@@ -10,13 +10,13 @@ public struct PlannedShard: Codable, Hashable, Sendable {
     public let name: String
     public let role: Role
     /// The variables that its launch sets.
-    public let environment: [Variable]
+    public let environment: [NamedValue]
     public let unset: [String]
     /// The ports on which it may listen in any generation, including the ranges in which HCCL searches.
     public let reservedPorts: [PortRange]
 
     public init(
-        name: String, role: Role, environment: [Variable], unset: [String],
+        name: String, role: Role, environment: [NamedValue], unset: [String],
         reservedPorts: [PortRange]
     ) {
         self.name = name
@@ -26,7 +26,6 @@ public struct PlannedShard: Codable, Hashable, Sendable {
         self.reservedPorts = reservedPorts
     }
 
-    func value(of name: String) -> String? { environment.last { $0.name == name }?.value }
 }
 
 /// A range of ports from which a program takes a free one when it starts.
@@ -115,7 +114,7 @@ public struct NodeExamination: Codable, Hashable, Sendable {
     /// The network interface that the engines must use.
     public var interface: String?
     /// The environment of the agent, which the engines inherit.
-    public let environment: [Variable]
+    public let environment: [NamedValue]
     public var shards: [PlannedShard] = []
     public var ports: [PlannedPort] = []
     /// The processes of this agent's running shards. They may use the dies.
@@ -130,7 +129,7 @@ public struct NodeExamination: Codable, Hashable, Sendable {
     /// Nil without an agent.
     public var engine: ExaminedEngine?
 
-    public init(inventory: NodeInventory, environment: [Variable]) {
+    public init(inventory: NodeInventory, environment: [NamedValue]) {
         self.inventory = inventory
         self.environment = environment
     }
@@ -153,14 +152,14 @@ public struct UntunedSetting: Codable, Hashable, Sendable {
 
 }
 
-/// The measured speed of a node.
-public struct NodeSpeed: Hashable, Sendable {
+/// The answer of a node to an optional question.
+public struct NodeFact<Value: Hashable & Sendable>: Hashable, Sendable {
     public let node: NodeID
-    public let measure: Fact<SpeedMeasure>
+    public let fact: Fact<Value>
 
-    public init(_ node: NodeID, _ measure: Fact<SpeedMeasure>) {
+    public init(_ node: NodeID, _ fact: Fact<Value>) {
         self.node = node
-        self.measure = measure
+        self.fact = fact
     }
 }
 
@@ -231,15 +230,16 @@ public struct ClusterExamination: Hashable, Sendable {
     public var dials: [Dial]
     public var pings: [FabricProbe]
     /// Empty if the speed test was not requested.
-    public var speeds: [NodeSpeed]
+    public var speeds: [NodeFact<SpeedMeasure>]
     /// Empty if the preflight was not requested.
-    public var preflights: [NodePreflight]
+    public var preflights: [NodeFact<[ReadCommand]>]
     /// Whether only the nodes of one group were examined, although the plan has more nodes.
     public let isOneGroup: Bool
 
     public init(
         nodes: [ExaminedNode], dials: [Dial] = [], pings: [FabricProbe] = [],
-        speeds: [NodeSpeed] = [], preflights: [NodePreflight] = [], isOneGroup: Bool = false
+        speeds: [NodeFact<SpeedMeasure>] = [], preflights: [NodeFact<[ReadCommand]>] = [],
+        isOneGroup: Bool = false
     ) {
         self.nodes = nodes
         self.dials = dials

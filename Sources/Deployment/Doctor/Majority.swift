@@ -6,18 +6,12 @@ import Base
 /// The values of a setting that should be the same on all nodes.
 struct Common<Value: Hashable> {
     /// The nodes grouped by value, the largest group first. Groups of equal size are in the order of their first node.
-    private(set) var parties: [(value: Value, nodes: [NodeID])] = []
+    let parties: [(value: Value, nodes: [NodeID])]
 
     init(_ values: [(node: NodeID, value: Value)]) {
-        for (node, value) in values {
-            if let known = parties.firstIndex(where: { $0.value == value }) {
-                parties[known].nodes.append(node)
-            } else {
-                parties.append((value, [node]))
-            }
-        }
         // The sort of the standard library is stable.
-        parties.sort { $0.nodes.count > $1.nodes.count }
+        parties = values.grouped(by: \.value).sorted { $0.members.count > $1.members.count }
+            .map { ($0.key, $0.members.map(\.node)) }
     }
 
     var isEqual: Bool { parties.count < 2 }

@@ -1,7 +1,7 @@
 // Asks the SGLang that is installed on a node whether it accepts the commands that the plan has for this node.
 
 public import Ascend
-public import Base
+import Base
 
 /// The result for one command, from the node's own Python.
 public struct ReadCommand: Codable, Hashable, Sendable {
@@ -16,22 +16,11 @@ public struct ReadCommand: Codable, Hashable, Sendable {
     }
 }
 
-/// The result of the preflight on one node.
-public struct NodePreflight: Hashable, Sendable {
-    public let node: NodeID
-    public let commands: Fact<[ReadCommand]>
-
-    public init(_ node: NodeID, _ commands: Fact<[ReadCommand]>) {
-        self.node = node
-        self.commands = commands
-    }
-}
-
 extension Checker {
     /// Part of check 7. An engine ends at once if it does not understand an argument.
     mutating func checkCommands() {
         for preflight in cluster.preflights {
-            guard let commands = known(preflight.commands, on: preflight.node) else { continue }
+            guard let commands = known(preflight.fact, on: preflight.node) else { continue }
             for command in commands {
                 guard let text = known(command.refusal, on: preflight.node) ?? nil else { continue }
                 report(

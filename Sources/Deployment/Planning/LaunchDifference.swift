@@ -1,6 +1,8 @@
 // The differences between two launches of a rank: exact changes in the environment lines and in the command's
 // arguments, in their original order.
 
+import Base
+
 /// Words that replace other words.
 public struct WordChange: Codable, Hashable, Sendable {
     /// The last equal word before the change. Nil if the change is at the beginning.

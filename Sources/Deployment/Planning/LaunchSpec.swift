@@ -4,23 +4,12 @@
 public import Base
 public import Profiles
 
-/// One environment variable. Variables keep the order of the publication.
-public struct EnvironmentVariable: Hashable, Sendable {
-    public let name: String
-    public let value: String
-
-    public init(_ name: String, _ value: String) {
-        self.name = name
-        self.value = value
-    }
-}
-
 /// Variables, which are members of an object in JSON. A name may occur twice.
 @propertyWrapper
 public struct VariableMembers: Codable, Hashable, Sendable {
-    public var wrappedValue: [EnvironmentVariable]
+    public var wrappedValue: [NamedValue]
 
-    public init(wrappedValue: [EnvironmentVariable]) {
+    public init(wrappedValue: [NamedValue]) {
         self.wrappedValue = wrappedValue
     }
 
@@ -30,7 +19,7 @@ public struct VariableMembers: Codable, Hashable, Sendable {
 
     public init(from decoder: any Decoder) throws {
         wrappedValue = try NamedValues(from: decoder).elements.map {
-            EnvironmentVariable($0.name, $0.value)
+            NamedValue($0.name, $0.value)
         }
     }
 }
@@ -38,11 +27,11 @@ public struct VariableMembers: Codable, Hashable, Sendable {
 /// The host settings that must be applied before an engine starts.
 public struct HostTuning: Codable, Hashable, Sendable {
     /// Kernel parameters by their dotted names.
-    @VariableMembers public private(set) var sysctl: [EnvironmentVariable]
+    @VariableMembers public private(set) var sysctl: [NamedValue]
     /// The CPU frequency governor. Nil means no change.
     public let governor: String?
 
-    public init(sysctl: [EnvironmentVariable], governor: String?) {
+    public init(sysctl: [NamedValue], governor: String?) {
         self.sysctl = sysctl
         self.governor = governor
     }
@@ -57,7 +46,7 @@ public struct LaunchSpec: Codable, Hashable, Sendable {
     public let role: Role
     public let rank: NodeRank
     /// Variables that are set after the files in `source`, as in the publication.
-    @VariableMembers public internal(set) var environment: [EnvironmentVariable]
+    @VariableMembers public internal(set) var environment: [NamedValue]
     /// Variables that are removed from the environment first.
     public internal(set) var unset: [String]
     /// Shell files sourced before the environment is set.
@@ -74,7 +63,7 @@ public struct LaunchSpec: Codable, Hashable, Sendable {
 
     public init(
         node: NodeID, group: GroupName, role: Role, rank: NodeRank,
-        environment: [EnvironmentVariable], unset: [String], source: [String], argv: [String],
+        environment: [NamedValue], unset: [String], source: [String], argv: [String],
         host: HostTuning, translations: [Translation] = [], schedulers: SchedulerLayout? = nil
     ) {
         self.node = node
@@ -109,7 +98,7 @@ public struct LaunchSpec: Codable, Hashable, Sendable {
         let known = CommandGrammar.engines.filter { profile.sglang?.contains($0.version) ?? false }
         guard role.isEngine, known.count == 1, !environment.contains(where: { $0.name == name })
         else { return }
-        environment.append(EnvironmentVariable(name, known[0].version.description))
+        environment.append(NamedValue(name, known[0].version.description))
     }
 
     /// The Python interpreter to ask which router is installed. Nil if the command starts no known router.

@@ -57,7 +57,7 @@ extension LaunchSpec {
             argv = router.command + router.words(values, group.workers)
             translations = router.translations
         } else if role == .store, let store = profile.store {
-            environment = [EnvironmentVariable("ASCEND_MF_STORE_URL", "tcp://\(group.http)")]
+            environment = [NamedValue("ASCEND_MF_STORE_URL", "tcp://\(group.http)")]
             argv = store.command
         } else if let words, let role = profile.role(role) {
             schedulers = profile.schedulers(of: role, group: group.index)
@@ -72,11 +72,10 @@ extension LaunchSpec {
             values["bootstrap_port"] = group.bootstrap?.port.description
             values["store"] = group.store?.description
             environment = words.environment.map {
-                EnvironmentVariable($0.name, Template($0.value).expanded(values))
+                NamedValue($0.name, Template($0.value).expanded(values))
             }
             argv = profile.command + words.arguments.flatMap { $0.words(values) }
-            let sysctl = profile.sysctl.map { EnvironmentVariable($0.name, $0.value) }
-            host = HostTuning(sysctl: sysctl, governor: profile.governor)
+            host = HostTuning(sysctl: profile.sysctl, governor: profile.governor)
             translations = words.translations
         } else {
             fatalError("\(profile.name) has no role for \(group.name)")

@@ -35,7 +35,7 @@ struct RenderedDeviation {
         }
         return specs.filter { $0.role.rawValue == part }.map { spec in
             if kind == "environment" {
-                return spec.environment.last { $0.name == name }?.value ?? "absent"
+                return spec.environment[name] ?? "absent"
             }
             return value(of: argument(name, of: spec.role), in: spec.argv)
         }

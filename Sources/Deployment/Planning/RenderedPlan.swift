@@ -3,10 +3,12 @@
 public import Base
 public import Profiles
 
-/// A plan with its launch specs.
-public struct RenderedPlan: Hashable, Sendable {
-    /// Protocols/planning.md specifies the format, under "Rendered plan".
-    public let json: JSONValue
+/// A plan with its launch specs. Protocols/planning.md specifies the JSON form, under "Rendered plan".
+public struct RenderedPlan: Encodable, Sendable {
+    private let profile, topology: String
+    private let shards: [Shard]
+    private let router, benchmark: Command?
+    private let translations: [RoleTranslation]
     /// One complete bash script for every node with a shard, in the order of the ranks.
     public let scripts: [NodeScript]
     /// The script for the router alone. Nil if there is no router.
@@ -21,6 +23,10 @@ public struct RenderedPlan: Hashable, Sendable {
 
     /// Warnings for the operator, one sentence each.
     public let warnings: [String]
+
+    enum CodingKeys: CodingKey {
+        case profile, topology, shards, router, benchmark, deviations, translations, warnings
+    }
 
     /// Renders a plan.
     ///
@@ -48,28 +54,24 @@ public struct RenderedPlan: Hashable, Sendable {
         warnings =
             [sglang.flatMap(profile.dialectWarning)].compactMap { $0 } + profile.portWarnings
             + profile.routerWarnings
-        let translations = specs.flatMap { spec in
-            spec.translations.map { RoleTranslation(role: spec.role, translation: $0) }
-        }
+        translations =
+            specs.flatMap { spec in
+                spec.translations.map { RoleTranslation(role: spec.role, translation: $0) }
+            }.uniqued
         let router = specs.first { $0.role == .router }
         let benchmark = plan.benchmarkArguments(profile: profile, modelPath: modelPath)
         let rendering = RenderedDeviation(profile: profile, specs: specs, benchmark: benchmark)
         deviations = profile.deviations.map(rendering.shown)
-        json = [
-            "profile": profile.name.json, "topology": profile.topology.json,
-            "shards": .array(specs.filter { $0.role != .router }.map(\.rendered)),
-            "router": router.map { ["argv": $0.argv.json] } ?? .null,
-            "benchmark": benchmark.map { ["argv": $0.json] } ?? .null,
-            "deviations": deviations.json, "translations": translations.uniqued.json,
-            "warnings": warnings.json,
-        ]
+        self.profile = profile.name
+        topology = profile.topology
+        shards = specs.filter { $0.role != .router }.map(Shard.init)
+        self.router = router.map { Command(argv: $0.argv) }
+        self.benchmark = benchmark.map(Command.init)
         func script(_ node: NodeID, _ specs: [LaunchSpec]) -> NodeScript {
             let script = ShellScript(profile: profile.name, node: node, specs: specs)
             return NodeScript(node: node, text: script.text)
         }
-        scripts = specs.map(\.node).uniqued.map { node in
-            script(node, specs.filter { $0.node == node })
-        }
+        scripts = specs.grouped(by: \.node).map(script)
         routerScript = router.map { script($0.node, [$0]) }
     }
 }
@@ -80,13 +82,23 @@ private struct RoleTranslation: Encodable, Hashable {
     let translation: Translation
 }
 
-extension LaunchSpec {
-    /// One element of `shards`.
-    fileprivate var rendered: JSONValue {
-        [
-            "node": node.json, "group": group.json, "role": role.json, "node_rank": rank.json,
-            "environment": VariableMembers(wrappedValue: environment).json, "unset": unset.json,
-            "source": source.json, "argv": argv.json, "host": host.json,
-        ]
+private struct Command: Encodable {
+    let argv: [String]
+}
+
+/// The published part of a launch spec.
+private struct Shard: Encodable {
+    let node: NodeID
+    let group: GroupName
+    let role: Role
+    let nodeRank: NodeRank
+    let environment: VariableMembers
+    let unset, source, argv: [String]
+    let host: HostTuning
+
+    init(_ spec: LaunchSpec) {
+        (node, group, role, nodeRank) = (spec.node, spec.group, spec.role, spec.rank)
+        environment = VariableMembers(wrappedValue: spec.environment)
+        (unset, source, argv, host) = (spec.unset, spec.source, spec.argv, spec.host)
     }
 }

@@ -31,11 +31,11 @@ public struct Argument: Hashable, Sendable {
 }
 
 /// All names of a flag.
-enum Flag {
+public enum Flag {
     static let model = ["--model-path", "--model"]
     static let distInit = ["--dist-init-addr", "--nccl-init-addr"]
-    static let tensor = ["--tp-size", "--tp", "--tensor-parallel-size"]
-    static let pipeline = ["--pp-size", "--pp", "--pipeline-parallel-size"]
+    public static let tensor = ["--tp-size", "--tp", "--tensor-parallel-size"]
+    public static let pipeline = ["--pp-size", "--pp", "--pipeline-parallel-size"]
     static let data = ["--attn-dp-size", "--dp-size", "--dp", "--data-parallel-size"]
     static let context = ["--attn-cp-size", "--attention-context-parallel-size"]
     static let moeDense = ["--moe-dense-tp-size", "--moe-dense-tp"]
@@ -47,7 +47,7 @@ extension [Argument] {
     func value(_ names: [String]) -> String? { named(names)?.values.first }
 
     /// Nil if the flag is missing or its value is a placeholder.
-    func number(_ names: [String]) -> Int? { value(names).flatMap { Int($0) } }
+    public func number(_ names: [String]) -> Int? { value(names).flatMap { Int($0) } }
 
     /// The second flag is from SGLang 0.5.22.
     var usesDPAttention: Bool { named(["--enable-dp-attention", "--attn-dp-size"]) != nil }

@@ -46,17 +46,6 @@ public struct Profile: Hashable, Sendable {
     public var notes: [NamedValue] = []
 }
 
-/// A name and its value. Lists keep the order of the text.
-public struct NamedValue: Hashable, Sendable {
-    public let name: String
-    public let value: String
-
-    public init(_ name: String, _ value: String) {
-        self.name = name
-        self.value = value
-    }
-}
-
 /// An entry of the published table.
 public struct Publication: Hashable, Sendable {
     /// The heading of the entry. The name of the profile is derived from it.
@@ -207,11 +196,6 @@ extension Profile {
         guard let prefill = role(.prefill), let decode = role(.decode) else { return "mixed" }
         return "\(prefill.groups)P\(decode.groups)D"
     }
-}
-
-extension [NamedValue] {
-    /// The last value with that name.
-    subscript(name: String) -> String? { last { $0.name == name }?.value }
 }
 
 extension Array {

@@ -119,6 +119,9 @@ public struct VersionRange: Hashable, Sendable, CustomStringConvertible {
         conditions.allSatisfy { $0.allows(version) }
     }
 
+    /// Whether the range has a newest version.
+    var hasEnd: Bool { conditions.contains { ![.atLeast, .above].contains($0.comparison) } }
+
     /// Whether the version is older than all versions in the range.
     public func isAbove(_ version: Version) -> Bool {
         conditions.contains {

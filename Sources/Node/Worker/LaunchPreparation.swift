@@ -140,8 +140,7 @@ extension Worker {
         launchQuestions[shard] = nil
         let engine = state.deployment?.engine ?? .sglang
         switch finding {
-        case .installed: actions.append(.launch(shard, spec, engine))
-        case .other(let command): launchRouter(shard, command, isBuiltIn: false)
+        case .installed(let command): launchRouter(shard, command, isBuiltIn: false)
         case .missing:
             runsBuiltIn(shard)
             launchRouter(shard, Self.builtInRouterCommand, isBuiltIn: true)

@@ -86,7 +86,7 @@ final class DoctorRound {
         survey.put(answering, for: Fact<[ReadCommand]>.self) { _ in
             .preflight(launchOf: scope.group)
         } then: { [self] answers in
-            cluster.preflights = answers.map { NodePreflight($0, fact($1, "preflight")) }
+            cluster.preflights = answers.map { NodeFact($0, fact($1, "preflight")) }
             measure()
         }
     }
@@ -100,12 +100,12 @@ final class DoctorRound {
         survey.put(nodes, for: Fact<SpeedMeasure>.self) { _ in
             .speed
         } then: { [self] answers in
-            cluster.speeds = answers.map { NodeSpeed($0, fact($1, "speed")) }
+            cluster.speeds = answers.map { NodeFact($0, fact($1, "speed")) }
             completion(Diagnosis(of: cluster), accepted)
         }
     }
 
-    private func fact<Value>(_ answer: Result<Fact<Value>, NoDocument>, _ subject: String) -> Fact<
+    private func fact<Value>(_ answer: Result<Fact<Value>, PlainError>, _ subject: String) -> Fact<
         Value
     > {
         do { return try answer.get() } catch {

@@ -19,7 +19,6 @@ public final class NodeExaminer {
     private let environment: [String: String]
     private let ports: PortCheck
     private let queue: FileQueue
-    private let speed: SpeedTest
     private let sources: [String]
     private let python: String
     /// The latest published summary of this node.
@@ -36,7 +35,7 @@ public final class NodeExaminer {
     /// How long the node listens. The others connect only after the slowest node has reported its facts.
     static let listenLimit = NodeConfiguration.standardExaminationTimeout + .seconds(30)
     private static let dialLimit = Duration.seconds(3)
-    /// No ping starts after this time.
+    /// No ping starts after this time, because a late answer would be useless.
     private static let pingLimit = Duration.seconds(25)
 
     /// `sources` are the scripts that set the engines' environment. Without them, engines inherit `environment`.
@@ -51,7 +50,6 @@ public final class NodeExaminer {
         collector = InventoryCollector(loop, root: root, environment: environment)
         ports = PortCheck(loop)
         queue = FileQueue(loop)
-        speed = SpeedTest(loop)
         listeners = PlannedListeners(loop, limit: Self.listenLimit)
     }
 
@@ -89,7 +87,7 @@ public final class NodeExaminer {
 
     /// Measures the speed, which keeps one processor busy for about a second.
     public func measureSpeed(completion: @escaping (Fact<SpeedMeasure>) -> Void) {
-        speed.run(completion: completion)
+        queue.compute(SpeedTest.measure, then: completion)
     }
 
     private func takeFreshInventory(
@@ -132,11 +130,11 @@ public final class NodeExaminer {
     }
 
     /// The initial environment of engines, limited to the variables that the doctor checks.
-    private var inherited: [Variable] {
+    private var inherited: [NamedValue] {
         let families = ["HCCL_", "ASCEND_", "GLOO_", "TP_", "SGLANG_", "PYTORCH_", "PYTHORCH_"]
         // A container inherits nothing from the agent.
         guard image() == nil else { return [] }
-        let agents = [Variable](byName: environment)
+        let agents = [NamedValue](byName: environment)
         return (engines.current?.value?.variables ?? agents).filter { variable in
             families.contains { variable.name.hasPrefix($0) }
                 || variable.name.lowercased().hasSuffix("_proxy")
@@ -216,31 +214,21 @@ public final class NodeExaminer {
     ) {
         var answer = ReachAnswer()
         let join = Join()
-        ping(
-            pings[...], from: own, until: loop.now + Self.pingLimit,
-            completion: join.awaiting { answer.pings = $0 })
+        let deadline = loop.now + Self.pingLimit
+        pings.gatherInTurn(
+            { [self] (target, done: @escaping (FabricProbe?) -> Void) in
+                guard loop.now < deadline else { return done(nil) }
+                collector.ping(from: DieID(target.die), to: target.address) {
+                    done(FabricProbe(from: own.node, target, $0))
+                }
+            }, then: join.awaiting { answer.pings = $0.compactMap { $0 } })
         let dialled = join.awaiting { (failures: [String?]) in
             answer.dials = zip(targets, failures).map {
                 Dial(from: own.node, to: $0.node, endpoint: $0.endpoint, failure: $1)
             }
         }
         dialAll(targets.map(\.endpoint), from: own.address, completion: dialled)
-        join.then { completion(answer) }
-    }
-
-    /// Pings one target after the other. When the time is over, the rest is skipped, as a late answer would be useless.
-    private func ping(
-        _ targets: ArraySlice<PingTarget>, from own: ConfiguredNode, until deadline: Instant,
-        completion: @escaping ([FabricProbe]) -> Void
-    ) {
-        guard let target = targets.first, loop.now < deadline else {
-            return loop.soon { completion([]) }
-        }
-        collector.fabric.ping(from: DieID(target.die), to: target.address) { [self] fact in
-            ping(targets.dropFirst(), from: own, until: deadline) {
-                completion([FabricProbe(from: own.node, target, fact)] + $0)
-            }
-        }
+        join.then { [loop] in loop.soon { completion(answer) } }
     }
 
     /// Connects to each endpoint. The result has the reason of each failure, and nil for each success.
@@ -260,7 +248,7 @@ extension PlannedShard {
     fileprivate init(_ shard: ShardOfPlan) {
         self.init(
             name: shard.name, role: shard.spec.role,
-            environment: shard.spec.environment.map { Variable($0.name, $0.value) },
+            environment: shard.spec.environment,
             unset: shard.spec.removed, reservedPorts: shard.reservedPorts)
     }
 }

@@ -49,7 +49,7 @@ final class NodeSurvey {
     /// Asks each of the nodes its question. The answers have the order of the nodes.
     func put<Answer: Decodable>(
         _ asked: [NodeID], for type: Answer.Type, _ question: (NodeID) -> NodeQuestion,
-        then next: @escaping ([(node: NodeID, answer: Result<Answer, NoDocument>)]) -> Void
+        then next: @escaping ([(node: NodeID, answer: Result<Answer, PlainError>)]) -> Void
     ) {
         waitsFor = Set(asked)
         asked.gather(
@@ -72,11 +72,6 @@ final class NodeSurvey {
 
 @available(*, unavailable) extension NodeSurvey: Sendable {}
 
-/// Why an answer has no document.
-struct NoDocument: Error, CustomStringConvertible {
-    let description: String
-}
-
 extension PeerAnswer {
     /// The size limit in bytes. An answer must fit into a frame.
     private static let documentLimitBytes = 3 << 20
@@ -88,15 +83,13 @@ extension PeerAnswer {
             .unavailable, "the result is too long to be sent (\(text.utf8.count) bytes)")
     }
 
-    func decoded<Value: Decodable>(as type: Value.Type) -> Result<Value, NoDocument> {
+    func decoded<Value: Decodable>(as type: Value.Type) -> Result<Value, PlainError> {
         switch self {
         case .document(let text):
-            Result { try Value(json: JSONValue(parsing: text)) }.mapError {
-                NoDocument(description: "\($0)")
-            }
+            Result { try Value(json: JSONValue(parsing: text)) }.mapError { PlainError("\($0)") }
         case .refused(_, let text, _), .accepted(let text), .log(let text, _):
-            .failure(NoDocument(description: text))
-        case .confirmed: .failure(NoDocument(description: "another question was answered"))
+            .failure(PlainError(text))
+        case .confirmed: .failure(PlainError("another question was answered"))
         }
     }
 }

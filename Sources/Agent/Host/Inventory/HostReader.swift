@@ -124,17 +124,7 @@ struct HostReader: Sendable {
         }
         kernel.transparentHugePages = files.read(
             "/sys/kernel/mm/transparent_hugepage/enabled", HostFiles.chosen)
-        kernel.virtualization = hypervisor()
-    }
-
-    private func hypervisor() -> Fact<String> {
-        let names = ["sys_vendor", "product_name", "board_vendor", "bios_vendor"]
-        return HypervisorSigns(
-            firmware: names.compactMap { files.word("/sys/class/dmi/id/\($0)").value },
-            processors: files.text("/proc/cpuinfo").value,
-            kind: files.word("/sys/hypervisor/type").value,
-            deviceTree: files.word("/proc/device-tree/hypervisor/compatible").value
-        ).hypervisor
+        kernel.virtualization = HostFiles.hypervisor { files.word($0).value }
     }
 
     private func parameter(_ name: String) -> String? {

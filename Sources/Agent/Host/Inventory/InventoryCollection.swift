@@ -9,7 +9,7 @@ import EventLoop
 /// The answers that the tools have given so far.
 final class InventoryCollection {
     private let npu: VendorTool
-    private let fabric: FabricTool
+    private let fabric: VendorTool
     private let request: InventoryRequest
     private let join: Join
     private var table: Fact<NPUTable> = .notAsked("npu-smi info")
@@ -22,9 +22,11 @@ final class InventoryCollection {
     private static let adviceMaxAge = Duration.seconds(300)
     /// How long optional questions may wait. If npu-smi needs a second per call, the required questions come first.
     private static let advicePatience = Duration.seconds(15)
+    /// How long hccn_tool's questions may wait. A slow tool must not delay an examination until the node counts as silent.
+    private static let fabricPatience = Duration.seconds(35)
 
     /// Starts all calls. `join` ends with the last answer.
-    init(npu: VendorTool, fabric: FabricTool, _ request: InventoryRequest, _ join: Join) {
+    init(npu: VendorTool, fabric: VendorTool, _ request: InventoryRequest, _ join: Join) {
         self.npu = npu
         self.fabric = fabric
         self.request = request
@@ -49,8 +51,7 @@ final class InventoryCollection {
         if table.hasPhysicalIDs { return dies.indices.forEach(askDie) }
         ask(["-m"], maxAge: Self.placeMaxAge, NPUOutput.chips) { [self] chips in
             for (index, die) in dies.enumerated() {
-                let mapping = chips.value?.first { $0.address == die.address }
-                dies[index].id = mapping?.physicalID ?? DieID(mapping?.logicID ?? die.address.card)
+                dies[index].id = chips.value?[die.address] ?? die.id
                 askDie(index)
             }
         }
@@ -68,9 +69,9 @@ final class InventoryCollection {
         }
         if die.health != .ok || request.scope == .whole {
             let maxAge = die.health == .ok ? nil : request.maxAge
-            ask(["-t", "health"] + chip, maxAge: maxAge, NPUOutput.health) { reports in
-                self.dies[index].errorCodes = reports.map { $0.first?.errorCodes ?? [] }
-                self.dies[index].errorInformation = reports.value?.first?.information ?? []
+            ask(["-t", "health"] + chip, maxAge: maxAge, NPUOutput.health) { report in
+                self.dies[index].errorCodes = report.map(\.errorCodes)
+                self.dies[index].errorInformation = report.value?.information ?? []
             }
         }
         guard request.scope == .whole else { return }
@@ -85,19 +86,19 @@ final class InventoryCollection {
         _ options: [String], maxAge: Duration?, _ parse: @escaping Parser<Value>,
         then store: @escaping (Fact<Value>) -> Void
     ) {
-        let line = npu.line(["info"] + options)
         npu.ask(
             ["info"] + options, maxAge: maxAge ?? Self.adviceMaxAge,
             patience: maxAge == nil ? Self.advicePatience : nil,
-            completion: join.awaiting { store($0.parsed(line, parse)) })
+            parse: parse, completion: join.awaiting(store))
     }
 
     private func askFabric<Value>(
         _ index: Int, _ subject: String, _ parse: @escaping Parser<Value>,
-        _ field: WritableKeyPath<DieFabric, Fact<Value>>, patience: Duration = FabricTool.patience
+        _ field: WritableKeyPath<DieFabric, Fact<Value>>,
+        patience: Duration = InventoryCollection.fabricPatience
     ) {
         fabric.ask(
-            dies[index].id, [subject, "-g"], patience: patience, parse: parse,
+            ["-i", "\(dies[index].id)", subject, "-g"], patience: patience, parse: parse,
             completion: join.awaiting { self.dies[index].fabric[keyPath: field] = $0 })
     }
 }

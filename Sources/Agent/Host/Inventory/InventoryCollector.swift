@@ -47,8 +47,7 @@ public struct InventoryRequest: Hashable, Sendable {
 /// Collects inventories of one node. An agent has only one collector, as npu-smi allows only one caller.
 public final class InventoryCollector {
     private let npu: VendorTool
-    /// For pings over the HCCS fabric.
-    public let fabric: FabricTool
+    private let fabric: VendorTool
     /// The environment from which engines start.
     public let engines: AscendEnvironment
 
@@ -64,7 +63,7 @@ public final class InventoryCollector {
     ) {
         runner = CommandRunner(loop, root: root, environment: environment)
         npu = VendorTool(.npuSMI, runner, limit: toolLimit)
-        fabric = FabricTool(runner)
+        fabric = VendorTool(.hccnTool, runner, limit: .seconds(10))
         engines = AscendEnvironment(runner)
         queue = FileQueue(loop)
     }
@@ -114,6 +113,14 @@ public final class InventoryCollector {
             if let inside { found.merge(inside) }
             completion(found)
         }
+    }
+
+    /// Pings an address on the HCCS fabric from a die. Success proves that the two dies can communicate.
+    public func ping(
+        from die: DieID, to vnicAddress: String, completion: @escaping (Fact<FabricPing>) -> Void
+    ) {
+        let arguments = ["-i", "\(die)", "-hccs_ping", "-g", "address", vnicAddress]
+        fabric.ask(arguments, parse: HCCNOutput.ping, completion: completion)
     }
 
     /// Asks Python for package versions. It runs in the engines' environment, which determines where Python looks.

@@ -12,8 +12,7 @@ struct NodeFiles: Sendable {
     /// The content of a file.
     func text(_ path: String) -> Fact<String> {
         do throws(UVError) {
-            let bytes = try Files.read(root.path(path), limitBytes: 16 << 20)
-            return .known(String(decoding: bytes, as: UTF8.self))
+            return .known(try Files.text(root.path(path), limitBytes: 16 << 20))
         } catch {
             return .unknown(gap(path, error))
         }

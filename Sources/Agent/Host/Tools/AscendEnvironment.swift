@@ -4,7 +4,7 @@
 // path of the other layout is used.
 
 public import Ascend
-import Base
+public import Base
 import EventLoop
 import Glibc
 
@@ -15,7 +15,7 @@ public struct EngineEnvironment: Hashable, Sendable {
     /// Vendor scripts that are missing in both layouts.
     public let missing: [String]
     /// The whole environment, sorted by name.
-    public let variables: [Variable]
+    public let variables: [NamedValue]
     public let snapshot: EnvironmentSnapshot
 
     /// The environment as a dictionary, for starting programs.
@@ -109,7 +109,7 @@ public final class AscendEnvironment {
                 return .unknown(Gap(.refused, subject, "the shell \(result.exit)"))
             }
             let after = EnvironmentSnapshot.variables(result.text)
-            let before = [Variable](byName: clean)
+            let before = [NamedValue](byName: clean)
             return .known(
                 EngineEnvironment(
                     sources: sources, missing: missing,

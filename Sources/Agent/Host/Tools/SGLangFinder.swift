@@ -2,6 +2,7 @@
 // engines, with the environment from the vendor's scripts, as both decide where Python looks for packages.
 
 import Ascend
+public import Base
 public import EventLoop
 
 /// Asks Python which parts of SGLang are installed.
@@ -16,11 +17,6 @@ public final class SGLangFinder {
         runner = CommandRunner(loop, root: HostRoot(), environment: environment)
     }
 
-    /// Why the question could not be answered.
-    public struct Failure: Error, Hashable, Sendable, CustomStringConvertible {
-        public let description: String
-    }
-
     /// Finds the version of SGLang.
     /// - Parameters:
     ///   - python: the interpreter: a path, or a name on the `PATH` of the sourced environment.
@@ -29,7 +25,7 @@ public final class SGLangFinder {
     ///   - completion: called once with the version, after this call has returned.
     public func find(
         python: String, source: [String], within limit: Duration,
-        completion: @escaping (Result<String, Failure>) -> Void
+        completion: @escaping (Result<String, PlainError>) -> Void
     ) {
         ask(python, Self.question, source, limit, completion) { result in
             guard result.exit == .exited(code: 0) else { return nil }
@@ -42,7 +38,7 @@ public final class SGLangFinder {
     /// counts as installed, as its own error message explains best what is wrong.
     public func findRouter(
         among routers: [(name: String, isModule: Bool)], python: String, source: [String],
-        within limit: Duration, completion: @escaping (Result<String?, Failure>) -> Void
+        within limit: Duration, completion: @escaping (Result<String?, PlainError>) -> Void
     ) {
         let searches = routers.map {
             ($0.isModule ? "module" : "program") + "(\($0.name.debugDescription))"
@@ -60,14 +56,14 @@ public final class SGLangFinder {
 
     private func ask<Value>(
         _ python: String, _ question: String, _ source: [String], _ limit: Duration,
-        _ completion: @escaping (Result<Value, Failure>) -> Void,
+        _ completion: @escaping (Result<Value, PlainError>) -> Void,
         read: @escaping (CommandResult) -> Value?
     ) {
         run([python, "-c", question], source, limit) { result in
             switch result {
-            case .failure(let gap): completion(.failure(Failure(description: "\(gap)")))
+            case .failure(let gap): completion(.failure(PlainError("\(gap)")))
             case .success(let result):
-                let failure = Failure(description: "python \(result.ending)")
+                let failure = PlainError("python \(result.ending)")
                 completion(read(result).map { .success($0) } ?? .failure(failure))
             }
         }

@@ -92,8 +92,17 @@ public final class VendorTool {
         }
     }
 
+    /// Runs the tool in the same way, and parses its output.
+    func ask<Value>(
+        _ arguments: [String], maxAge: Duration = .zero, patience: Duration? = nil,
+        parse: @escaping Parser<Value>, completion: @escaping (Fact<Value>) -> Void
+    ) {
+        let line = line(arguments)
+        ask(arguments, maxAge: maxAge, patience: patience) { completion($0.parsed(line, parse)) }
+    }
+
     /// The command line of a call, for messages.
-    func line(_ arguments: [String]) -> String {
+    private func line(_ arguments: [String]) -> String {
         ([program.rawValue] + arguments).joined(separator: " ")
     }
 

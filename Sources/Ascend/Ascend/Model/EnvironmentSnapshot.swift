@@ -3,15 +3,7 @@
 // sources them once, in a clean shell, and stores the result as a value. It starts engines with this value and compares
 // nodes by it.
 
-public struct Variable: Codable, Hashable, Sendable {
-    public let name: String
-    public let value: String
-
-    public init(_ name: String, _ value: String) {
-        self.name = name
-        self.value = value
-    }
-}
+public import Base
 
 /// The variables that the scripts added or changed.
 public struct EnvironmentSnapshot: Codable, Hashable, Sendable {
@@ -21,9 +13,9 @@ public struct EnvironmentSnapshot: Codable, Hashable, Sendable {
     public let hash: String
     /// The added or changed variables, sorted by name. If a new value contains the old value from the clean shell,
     /// `$NAME` replaces that part: `/usr/local/Ascend/cann/bin:$PATH`.
-    public let variables: [Variable]
+    public let variables: [NamedValue]
 
-    public init(scripts: [String], variables: [Variable]) {
+    public init(scripts: [String], variables: [NamedValue]) {
         self.scripts = scripts
         self.variables = variables
         hash = sha256(variables.map { "\($0.name)=\($0.value)\0" }.joined())
@@ -40,11 +32,11 @@ public struct EnvironmentSnapshot: Codable, Hashable, Sendable {
         let members = try decoder.container(keyedBy: CodingKeys.self)
         self.init(
             scripts: try members.decode([String].self, forKey: .scripts),
-            variables: try members.decode([Variable].self, forKey: .variables))
+            variables: try members.decode([NamedValue].self, forKey: .variables))
     }
 
     /// Finds the differences between the environment of the clean shell and the environment after the scripts.
-    public init(scripts: [String], from before: [Variable], to after: [Variable]) {
+    public init(scripts: [String], from before: [NamedValue], to after: [NamedValue]) {
         let known = before.byName
         let changed = after.filter { variable in
             !Self.ofEveryShell.contains(variable.name) && known[variable.name] != variable.value
@@ -57,7 +49,7 @@ public struct EnvironmentSnapshot: Codable, Hashable, Sendable {
                 else { return variable }
                 var value = variable.value
                 value.replaceSubrange(range, with: "$\(variable.name)")
-                return Variable(variable.name, value)
+                return NamedValue(variable.name, value)
             }
             .sorted { $0.name < $1.name })
     }
@@ -66,25 +58,11 @@ public struct EnvironmentSnapshot: Codable, Hashable, Sendable {
     public static let ofEveryShell: Set<String> = ["_", "OLDPWD", "PWD", "SHLVL"]
 
     /// Parses the output of `env -0`.
-    public static func variables(_ text: String) -> [Variable] {
+    public static func variables(_ text: String) -> [NamedValue] {
         text.split(separator: "\0").compactMap { entry in
             guard let sign = entry.firstIndex(of: "="), sign != entry.startIndex else { return nil }
-            return Variable(String(entry[..<sign]), String(entry[entry.index(after: sign)...]))
+            return NamedValue(String(entry[..<sign]), String(entry[entry.index(after: sign)...]))
         }
     }
 
-    public func value(of name: String) -> String? {
-        variables.first { $0.name == name }?.value
-    }
-}
-
-extension [Variable] {
-    /// The variables of an environment, sorted by name.
-    public init(byName environment: [String: String]) {
-        self = environment.sorted { $0.key < $1.key }.map { Variable($0.key, $0.value) }
-    }
-
-    public var byName: [String: String] {
-        Dictionary(map { ($0.name, $0.value) }, uniquingKeysWith: { $1 })
-    }
 }

@@ -107,7 +107,7 @@ public struct WeightsDigest: Codable, Hashable, Sendable {
     public struct File: Codable, Hashable, Sendable {
         public let name: String
         public let bytes: Int
-        /// A hash of the beginning, the middle and the end. Nil if the file cannot be read, or the agent is older.
+        /// A hash of the beginning, the middle and the end. Nil if the file cannot be read.
         public let fingerprint: String?
 
         public init(name: String, bytes: Int, fingerprint: String?) {

@@ -110,11 +110,6 @@ public struct PortRange: Codable, Hashable, Sendable, CustomStringConvertible {
         self = range
     }
 
-    /// Whether this range contains all ports of the other range.
-    public func contains(_ other: PortRange) -> Bool { first <= other.first && other.last <= last }
-
-    public func overlaps(_ other: PortRange) -> Bool { first <= other.last && other.first <= last }
-
     public var description: String { first == last ? "\(first)" : "\(first)-\(last)" }
 }
 

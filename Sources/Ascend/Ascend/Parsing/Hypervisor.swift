@@ -2,23 +2,7 @@
 // (DMI), the files of Xen and of the device tree, and the CPU flag `hypervisor`. An Arm CPU does not have this flag, so
 // there the firmware's names matter most.
 
-/// The contents of the files that can reveal a hypervisor.
-public struct HypervisorSigns: Hashable, Sendable {
-    /// `sys_vendor`, `product_name`, `board_vendor` and `bios_vendor` of the firmware, if readable.
-    public let firmware: [String]
-    /// `/proc/cpuinfo`. Nil if it is not readable.
-    public let processors: String?
-    /// `/sys/hypervisor/type`. Nil if it does not exist.
-    public let kind: String?
-    /// `hypervisor/compatible` of the device tree. Nil if it does not exist.
-    public let deviceTree: String?
-
-    public init(firmware: [String], processors: String?, kind: String?, deviceTree: String?) {
-        self.firmware = firmware
-        self.processors = processors
-        self.kind = kind
-        self.deviceTree = deviceTree
-    }
+extension HostFiles {
 
     /// Firmware names that identify a hypervisor.
     private static let makers = [
@@ -30,15 +14,18 @@ public struct HypervisorSigns: Hashable, Sendable {
     ]
 
     /// The name of the hypervisor, or `none`, or the reason why it is unknown.
-    public var hypervisor: Fact<String> {
+    /// `read` returns the trimmed content of a file, or nil if the file cannot be read.
+    public static func hypervisor(reading read: (String) -> String?) -> Fact<String> {
+        let firmware = ["sys_vendor", "product_name", "board_vendor", "bios_vendor"]
+            .compactMap { read("/sys/class/dmi/id/\($0)") }
         for (sign, name) in Self.makers where firmware.contains(where: { $0.contains(sign) }) {
             return .known(name)
         }
-        if let kind, !kind.isEmpty { return .known(kind) }
-        if let deviceTree, !deviceTree.isEmpty {
+        if let kind = read("/sys/hypervisor/type"), !kind.isEmpty { return .known(kind) }
+        if let deviceTree = read("/proc/device-tree/hypervisor/compatible"), !deviceTree.isEmpty {
             return .known(deviceTree.contains("kvm") ? "kvm" : deviceTree)
         }
-        let flags = (processors ?? "").split(separator: "\n").first { $0.hasPrefix("flags") }
+        let flags = lines(of: read("/proc/cpuinfo") ?? "").first { $0.hasPrefix("flags") }
         if let flags {
             return .known(flags.split(separator: " ").contains("hypervisor") ? "unnamed" : "none")
         }

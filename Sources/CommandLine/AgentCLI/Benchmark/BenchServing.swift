@@ -20,7 +20,7 @@ struct BenchServing {
     static func installedVersion(for profile: Profile, in container: Container?) throws -> String? {
         let found = try findSGLang(
             for: profile, in: container, environment: environment(for: profile))
-        return try? found?.get()
+        return try? found.get()
     }
 
     /// Runs the benchmark to its end.
@@ -39,8 +39,7 @@ struct BenchServing {
             throw CommandFailure(
                 "sglang.bench_serving \(exit)", whatToDo: "Its output above says why.")
         }
-        let bytes = (try? Files.read(resultFile, limitBytes: 256 << 20)) ?? []
-        return try BenchmarkMetrics(resultFile: String(decoding: bytes, as: UTF8.self))
+        return try BenchmarkMetrics(resultFile: (try? Files.text(resultFile)) ?? "")
     }
 
     private func wait(keepsOutput: Bool) throws(UVError) -> ChildExit {

@@ -71,7 +71,7 @@ extension Invocation {
 func missingSGLang(_ configuration: AgentConfiguration) throws -> [Diagnostic] {
     let profile = configuration.profile
     let container = configuration.engine.image.map {
-        Container($0, root: HostRoot(configuration.hostRoot))
+        Container($0, root: configuration.root)
     }
     guard configuration.engine.isSGLang, let python = profile.command.first,
         case .failure(let failure) = try findSGLang(

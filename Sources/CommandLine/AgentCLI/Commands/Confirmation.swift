@@ -3,6 +3,7 @@
 import Base
 import ClusterState
 import ControlAPI
+import Engines
 import Glibc
 import HTTP
 import Node
@@ -80,20 +81,14 @@ extension Stakes {
         load = Self.lastLoad(try invocation.control.events())
     }
 
-    /// The number of requests, including waiting ones. SGLang reports it per data-parallel rank.
+    /// The number of requests, including waiting ones. Nil if the engine does not report it.
     private static func requests(at url: String) -> Int64? {
-        for path in SGLang.Endpoint.load.paths {
+        for path in SGLang.Endpoint.queues.paths {
             let request = HTTPClientRequest(.get, url + path, timeout: .seconds(2))
             guard let response = try? HTTPClient.sendAndWait(request) else { return nil }
             if response.status == .notFound { continue }
-            let document = try? JSONValue(parsing: response.body)
-            let counts = ((document?["loads"] ?? document)?.arrayValue ?? []).flatMap { rank in
-                let names =
-                    rank["num_reqs"] == nil
-                    ? ["num_running_reqs", "num_waiting_reqs"] : ["num_reqs"]
-                return names.compactMap { rank[$0]?.integerValue }
-            }
-            return counts.isEmpty ? nil : counts.reduce(0, +)
+            let answer = try? LoadsAnswer(json: JSONValue(parsing: response.body))
+            return answer?.requestCount.map(Int64.init)
         }
         return nil
     }

@@ -45,7 +45,7 @@ private func examineHost(_ invocation: Invocation, _ loop: Loop) throws -> Diagn
             let node = ExaminedNode(NodeID(found.inventory.hostName.or("this host")), .told(found))
             let end = { finish(ClusterExamination(nodes: [node], speeds: $0)) }
             guard invocation.arguments.has(.stress) else { return end([]) }
-            examiner.measureSpeed { end([NodeSpeed(node.node, $0)]) }
+            examiner.measureSpeed { end([NodeFact(node.node, $0)]) }
         }
     }
     return Diagnosis(of: examined)

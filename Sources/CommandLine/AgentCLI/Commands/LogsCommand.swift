@@ -1,6 +1,7 @@
 // `glm-agent logs`: shows and follows the log of a shard, or the merged logs of a group.
 
 import Base
+import Engines
 import Glibc
 import HTTP
 import YAML
@@ -44,12 +45,17 @@ func showLogs(_ invocation: Invocation) throws -> ExitCode {
     let console = invocation.console
     var isEmpty = lines != "0"
     var isOfGroup = false
-    let cutter = LineCutter { line in
+    var buffer = LineBuffer()
+    func show(_ line: String) {
         console.outRaw(fact(line, of: shard, isOfGroup: isOfGroup).json.compact + "\n")
     }
     let take = { (text: String) in
         isEmpty = isEmpty && text.isEmpty
-        if invocation.isJSON { cutter.take(text) } else { console.outRaw(text) }
+        if invocation.isJSON {
+            buffer.append(text.utf8).forEach(show)
+        } else {
+            console.outRaw(text)
+        }
     }
     func path(_ lines: String) -> String {
         let follow = isFollowed ? "1" : "0"
@@ -71,7 +77,7 @@ func showLogs(_ invocation: Invocation) throws -> ExitCode {
     } else {
         try invocation.control.stream(path(lines), onBegin: begin, onText: take)
     }
-    cutter.finish()
+    if let rest = buffer.rest { show(rest) }
     guard isEmpty else { return .success }
     throw CommandFailure(
         "\(shard) has written nothing\(since == nil ? "" : " since then"), or its log was removed\n  `glm-agent status` shows "

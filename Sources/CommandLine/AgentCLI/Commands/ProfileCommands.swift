@@ -173,7 +173,7 @@ private func profileText(_ path: String) throws -> String {
 /// The text of a file of at most 1 MiB. The error has the advice if there is no such file.
 private func fileText(_ path: String, advice: String) throws -> String {
     do throws(UVError) {
-        return String(decoding: try Files.read(path, limitBytes: 1 << 20), as: UTF8.self)
+        return try Files.text(path, limitBytes: 1 << 20)
     } catch {
         if error.code == -ENOENT {
             throw CommandFailure("there is no file \(path)", whatToDo: advice, exitCode: .usage)

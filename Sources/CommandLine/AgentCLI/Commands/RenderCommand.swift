@@ -102,7 +102,7 @@ private func show(
     if let directory = arguments[.output] {
         return try writeScripts(rendered, into: directory, invocation)
     }
-    return invocation.show(rendered.json) { _ in
+    return invocation.show(rendered) { _ in
         rendered.scripts.map { script in
             "# ========== \(script.node): what follows is for this node alone ==========\n"
                 + script.text + "\n"

@@ -45,11 +45,9 @@ private func run(
 ) throws -> AgentError? {
     let loop = try Loop()
     defer { loop.close() }
-    let log = AgentLog(loop)
     let agent = try Agent(
         loop, configuration, version: programVersion, host: .current(),
-        tuner: SystemHostTuner(root: HostRoot(configuration.hostRoot)),
-        environment: currentEnvironment(), log: log)
+        environment: currentEnvironment())
     var failure: AgentError?
     agent.onFailure = { error in
         failure = error
@@ -67,9 +65,7 @@ private func run(
         endsWithInput
         ? try DescriptorReader(loop, descriptor: dup(STDIN_FILENO), onEnd: stop) : nil
     defer { withExtendedLifetime(input) {} }
-    try agent.start(
-        launcher: [ownExecutable()], environment: currentEnvironment(),
-        endsWithInput: endsWithInput)
+    try agent.start(launcher: [ownExecutable()], endsWithInput: endsWithInput)
     notifier.send(.ready)
     let watchdog = notifier.watchdogInterval.map { interval in
         loop.every(interval / 2) { notifier.send(.watchdog) }

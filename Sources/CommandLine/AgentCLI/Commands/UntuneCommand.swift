@@ -23,8 +23,7 @@ extension CommandSpec {
 
 func restoreHost(_ invocation: Invocation) throws -> ExitCode {
     let configuration = try AgentConfiguration.load(invocation.configurationPath)
-    let tuner = SystemHostTuner(root: HostRoot(configuration.hostRoot))
-    let tuning = HostTuning(tuner, stateDirectory: configuration.stateDirectory)
+    let tuning = HostTuning(root: configuration.root, stateDirectory: configuration.stateDirectory)
     let settings = try tuning.putBack().map { RestoredSetting($0.change, $0.outcome) }
     struct Report: Encodable { let settings: [RestoredSetting] }
     invocation.show(Report(settings: settings)) { _ in

@@ -2,6 +2,7 @@
 // arrives, so only commands use it, never agents.
 
 import ClusterState
+import Engines
 import Profiles
 import Planning
 import Node
@@ -58,9 +59,9 @@ struct ControlClient {
 
     /// Passes on each line of a stream.
     func lines(_ path: String, onLine: @escaping (String) -> Void) throws {
-        let cutter = LineCutter(onLine: onLine)
-        try stream(path, onText: cutter.take)
-        cutter.finish()
+        var buffer = LineBuffer()
+        try stream(path) { buffer.append($0.utf8).forEach(onLine) }
+        if let rest = buffer.rest { onLine(rest) }
     }
 
     /// The answer that follows lines of progress.

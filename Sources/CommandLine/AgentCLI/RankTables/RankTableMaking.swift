@@ -27,9 +27,8 @@ extension RankTable {
                 gaps.append("\(error)")
             }
         }
-        // If there are no servers, report only the missing nodes.
-        let failures = Self.failures(version: version, servers: servers)
-        gaps += failures.filter { $0 != .noServers || gaps.isEmpty }.map(\.description)
+        self.init(version: version, servers: servers)
+        gaps += self.gaps
         // The first few gaps are enough, as all devices of a node usually lack the same.
         if gaps.count > 8 {
             gaps = Array(gaps.prefix(8)) + ["and \(counted(gaps.count - 8, "more gap"))"]
@@ -37,7 +36,6 @@ extension RankTable {
         guard gaps.isEmpty else {
             throw CommandFailure("no rank table can be made:\n  " + gaps.joined(separator: "\n  "))
         }
-        try self.init(version: version, servers: servers)
     }
 
     private static func server(

@@ -214,9 +214,7 @@ final class RehearsalCluster {
 
     /// The last lines of an agent's log.
     func logTail(of node: RehearsalSite.Node, lines: Int = 15) -> [String] {
-        let bytes = (try? Files.read(node.log)) ?? []
-        return String(decoding: bytes, as: UTF8.self).split(separator: "\n").suffix(lines)
-            .map(String.init)
+        ((try? Files.text(node.log)) ?? "").split(separator: "\n").suffix(lines).map(String.init)
     }
 }
 

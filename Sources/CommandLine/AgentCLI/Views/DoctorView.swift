@@ -12,7 +12,11 @@ struct DoctorView {
     var screen = Screen()
 
     var text: String {
-        let findings = Found.merged(diagnosis.findings.map(Found.init))
+        let findings = diagnosis.findings.grouped(by: Found.init).map { found, alike in
+            var found = found
+            found.nodes = alike.compactMap(\.node?.name)
+            return found
+        }
         let bad = findings.filter { $0.severity > .ok }
         return paragraphs(details(bad), failedGroups, [summary(findings)], checks(findings))
     }
@@ -49,15 +53,12 @@ struct DoctorView {
 
     /// If several checks have the same finding, such as a missing tool, it is shown once.
     private func details(_ findings: [Found]) -> [String] {
-        Severity.allCases.reversed().flatMap { severity -> [String] in
-            let ofSeverity = findings.filter { $0.severity == severity }
-            return ofSeverity.indices.flatMap { index -> [String] in
-                let found = ofSeverity[index]
-                let alike = ofSeverity.indices.filter { found.isToldLike(ofSeverity[$0]) }
-                guard alike.first == index else { return [] }
-                return lines(found, alike.map { ofSeverity[$0].check }.uniqued)
-            }
+        let groups = findings.sorted { $0.severity > $1.severity }.grouped { found in
+            var common = found
+            common.check = nil
+            return common
         }
+        return groups.flatMap { lines($0.key, $0.members.compactMap(\.check).uniqued) }
     }
 
     private func lines(_ found: Found, _ checks: [Check]) -> [String] {
@@ -71,48 +72,25 @@ struct DoctorView {
     }
 
     /// A finding on one or more nodes.
-    private struct Found {
-        let check: Check
+    private struct Found: Hashable {
+        var check: Check?
         let severity: Severity
-        /// Empty if the finding concerns the whole cluster.
-        var nodes: [String]
+        let isOfCluster: Bool
+        var nodes: [String] = []
         let dies: [DieID]
         let evidence: String
         let remedy: String
 
+        /// Leaves out the node, so that the same finding on several nodes gives equal values.
         init(_ finding: Finding) {
             check = finding.check
             severity = finding.severity
-            nodes = finding.node.map { [$0.name] } ?? []
+            isOfCluster = finding.node == nil
             dies = finding.dies
             evidence = finding.evidence.printable
             remedy = finding.remedy.printable
         }
 
-        /// Merges equal findings of several nodes at the position of the first one.
-        static func merged(_ findings: [Found]) -> [Found] {
-            var merged: [Found] = []
-            for found in findings {
-                if let known = merged.firstIndex(where: { $0.isSame(as: found) }) {
-                    merged[known].nodes += found.nodes
-                } else {
-                    merged.append(found)
-                }
-            }
-            return merged
-        }
-
-        private func isSame(as other: Found) -> Bool {
-            check == other.check && severity == other.severity && dies == other.dies
-                && evidence == other.evidence && remedy == other.remedy
-                && nodes.isEmpty == other.nodes.isEmpty
-        }
-
-        /// Whether another check has the same finding on the same nodes.
-        func isToldLike(_ other: Found) -> Bool {
-            severity == other.severity && nodes == other.nodes && dies == other.dies
-                && evidence == other.evidence && remedy == other.remedy
-        }
     }
 }
 

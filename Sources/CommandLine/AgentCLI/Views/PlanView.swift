@@ -58,9 +58,9 @@ struct MembersView {
             )
         }
         // Nodes with the same differences share one line.
-        let differences = answer.members.compactMap(\.fileDifferences).uniqued.map { text in
-            let nodes = answer.members.filter { $0.fileDifferences == text }.map(\.node)
-            return "\(nodes.joined(separator: ", ")): \(text.printable)"
+        let differences = answer.members.grouped(by: \.fileDifferences).compactMap {
+            text, members in
+            text.map { "\(members.map(\.node).joined(separator: ", ")): \($0.printable)" }
         }
         return (screen.lines(table) + differences).text
     }

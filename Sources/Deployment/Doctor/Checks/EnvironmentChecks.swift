@@ -87,7 +87,7 @@ extension Checker {
         for name in own.sorted() {
             compare(
                 .warning, "\(name) of the agent",
-                values { $0.inherited.byName[name] ?? "not set" },
+                values { $0.inherited[name] ?? "not set" },
                 remedy: "use the same environment for the agent on every node")
         }
     }
@@ -114,18 +114,18 @@ extension Checker {
         guard Set(snapshots.map(\.value.hash)).count > 1 else { return }
         let all = Set(snapshots.flatMap { $0.value.variables.map(\.name) }).sorted()
         let commons = all.map { name in
-            (name, Common(snapshots.map { ($0.node, $0.value.value(of: name)) }))
+            (name, Common(snapshots.map { ($0.node, $0.value.variables[name]) }))
         }
         let remedy = "install the same versions of CANN and NNAL, with the same set_env.sh"
         for (node, snapshot) in snapshots {
             // One difference between nodes often changes a dozen variables. Show the value of the first one and only
             // the names of the others.
             let odd = commons.filter { name, common in
-                !common.isEqual && (common.usual.map { $0 != snapshot.value(of: name) } ?? true)
+                !common.isEqual && (common.usual.map { $0 != snapshot.variables[name] } ?? true)
             }
             guard let (name, common) = odd.first else { continue }
             let detail =
-                common.usual.map { Self.difference(of: snapshot.value(of: name), from: $0) }
+                common.usual.map { Self.difference(of: snapshot.variables[name], from: $0) }
                 ?? common.parties.map { "\($0.value ?? "not set") on \(names($0.nodes))" }
                 .joined(separator: "; ")
             let others = odd.dropFirst().map(\.0).joined(separator: ", ")
@@ -216,7 +216,7 @@ extension Checker {
 
 extension NodeExamination {
     /// The agent's environment without the variables that every launch removes.
-    fileprivate var inherited: [Variable] {
+    fileprivate var inherited: [NamedValue] {
         let unset = shards.map { Set($0.unset) }
         return environment.filter { variable in
             unset.isEmpty || !unset.allSatisfy { $0.contains(variable.name) }
@@ -225,7 +225,6 @@ extension NodeExamination {
 
     /// The value that the variable will have in the shard.
     fileprivate func value(of name: String, in shard: PlannedShard) -> String? {
-        shard.value(of: name)
-            ?? (shard.unset.contains(name) ? nil : environment.last { $0.name == name }?.value)
+        shard.environment[name] ?? (shard.unset.contains(name) ? nil : environment[name])
     }
 }

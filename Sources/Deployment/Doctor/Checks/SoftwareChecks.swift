@@ -70,7 +70,7 @@ extension Checker {
                 .info, node,
                 "driver \(text): it is unknown whether this version is new enough")
         }
-        let hasStore = found.shards.contains { $0.value(of: "ASCEND_MF_STORE_URL") != nil }
+        let hasStore = found.shards.contains { $0.environment["ASCEND_MF_STORE_URL"] != nil }
         if let oldest = Self.oldestForTransfer, version < oldest {
             report(
                 hasStore ? .error : .warning, node,
@@ -141,7 +141,7 @@ extension Checker {
             guard let file = digest.files.first(where: { $0.fingerprint == nil }) else { continue }
             report(
                 .unknown, node, "the content of \(file.name) was not compared",
-                remedy: "make the file readable, or upgrade the agent of this node")
+                remedy: "make the file readable")
         }
         let lists = digests.map {
             (node: $0.node, files: Dictionary(grouping: $0.value.files, by: \.name))
@@ -157,9 +157,7 @@ extension Checker {
             }
         }
         let files = Set(lists.flatMap(\.files.keys)).subtracting(["config.json"]).sorted()
-            .map { (name: $0, parties: Common(values($0)).parties.map(\.nodes)) }
-        for parties in files.map(\.parties).uniqued {
-            let names = files.filter { $0.parties == parties }.map(\.name)
+        for (_, names) in files.grouped(by: { Common(values($0)).parties.map(\.nodes) }) {
             let others =
                 names.dropFirst().prefix(3).joined(separator: ", ")
                 + (names.count > 4 ? " and \(names.count - 4) more" : "")

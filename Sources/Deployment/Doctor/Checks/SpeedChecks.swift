@@ -11,7 +11,7 @@ extension Checker {
             return ""
         }
         let measures = cluster.speeds.compactMap { speed in
-            known(speed.measure, on: speed.node).map { (node: speed.node, measure: $0) }
+            known(speed.fact, on: speed.node).map { (node: speed.node, measure: $0) }
         }
         compareSpeeds(
             "one thread", "million steps/s",

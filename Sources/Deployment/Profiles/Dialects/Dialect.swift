@@ -1,6 +1,6 @@
 // Translates a profile for another version of SGLang:
 //  - A version older than the profile's `sglang` range is refused, because there are no translations to older versions.
-//  - A version within that range gets the profile as it is written.
+//  - A version within that range gets the profile as it is written, if the range has an end.
 //  - For all other versions, the rules of sglang.yaml up to that version apply.
 //  - A version that is newer than all known parsers also causes a warning. This is more useful than refusing every new
 //    release.
@@ -138,13 +138,12 @@ extension Profile {
     /// A range without an end says nothing about the versions that came after the profile.
     private func isWritten(for version: Version) -> Bool {
         guard let sglang else { return false }
-        return sglang.contains(version) && !sglang.contains(Version(known: "9999"))
+        return sglang.contains(version) && sglang.hasEnd
     }
 
     /// A warning if the translation for that version may be incomplete. Nil if it is reliable.
     public func dialectWarning(for version: Version) -> String? {
-        if let range = sglang, range.contains(version) { return nil }
-        guard version > .newestDialect else { return nil }
+        guard version > .newestDialect, !isWritten(for: version) else { return nil }
         return "SGLang \(version) is newer than \(Version.newestDialect), the newest version whose "
             + "parser glm-agent knows: the translation may be incomplete"
     }

@@ -1,6 +1,7 @@
 // SGLang has had several router programs. A profile is written for one of them. If a node has only another one, the
 // arguments are translated with the rules in sglang.yaml.
 
+import Base
 import YAML
 
 /// One router program.

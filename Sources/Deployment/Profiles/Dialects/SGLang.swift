@@ -63,7 +63,7 @@ public struct SGLang: Sendable {
 extension SGLang {
     /// An HTTP endpoint of an engine or a router.
     public enum Endpoint: String, CaseIterable, Sendable {
-        case readiness, liveness, bootstrap, load, queues, generate, metrics
+        case readiness, liveness, bootstrap, queues, generate, metrics
         case routerReadiness = "router_readiness"
         case routerLiveness = "router_liveness"
         case routerWorkers = "router_workers"

@@ -5,7 +5,6 @@ endpoints:
   readiness: /health
   liveness: /health_generate
   bootstrap: /route?prefill_dp_rank=-1&prefill_cp_rank=-1&target_tp_rank=-1&target_pp_rank=-1
-  load: /get_load /v1/loads
   queues: /v1/loads
   generate: /generate
   metrics: /metrics

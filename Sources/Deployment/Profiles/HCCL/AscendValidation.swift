@@ -1,6 +1,7 @@
 // Checks the environment of a role against the variables of HCCL and CANN: the format of their values, and combinations
 // that look correct but are not. All findings are warnings, because published recipes work with such values.
 
+import Base
 import YAML
 
 extension RoleValidation {

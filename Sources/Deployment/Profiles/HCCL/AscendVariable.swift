@@ -3,6 +3,8 @@
 // with file and line. The formats follow the HCCL user guide (hccl_env, for Atlas A3) and CANN's reference of
 // environment variables.
 
+import Base
+
 /// The format of a variable's value.
 enum AscendVariable {
     case integer(ClosedRange<Int>, multipleOf: Int = 1)

@@ -13,7 +13,7 @@ extension Profile {
     ///   - name: the name of the new profile.
     ///   - remarks: receives the lines that were not understood, and what a person must complete.
     /// - Returns: the profile. Its deviations are the differences from the recipe.
-    /// - Throws: an error if the recipe starts no engine.
+    /// - Throws: an error if the recipe starts no engine, or if the page has several deployments.
     public static func importing(
         _ recipe: String, file: String, name: String, remarks: DiagnosticLog
     ) throws(ConfigurationError) -> Profile {
@@ -30,6 +30,15 @@ extension Profile {
             remarks.report(
                 "there is no command that starts SGLang, such as python3 -m sglang.launch_server",
                 at: SourceLocation(file: file, line: 1, column: 1))
+            return try remarks.result(nil)
+        }
+        let starts = page.deploymentLines(findings)
+        guard starts.count == 1 else {
+            let lines = starts.map(String.init).joined(separator: ", ")
+            remarks.report(
+                "this page has \(starts.count) deployments, at the lines \(lines). A profile describes one "
+                    + "deployment: copy its section into a file, and import that file",
+                at: SourceLocation(file: file, line: starts[1], column: 1))
             return try remarks.result(nil)
         }
         let hardware = page.facts["Hardware"] ?? "Atlas 800I A3"
@@ -112,5 +121,15 @@ extension Profile {
             let isFree = !taken.contains(where: needed.contains)
             roles[index].ports.turns = isFree ? turns : 1
         }
+    }
+}
+
+extension RecipePage {
+    /// One line of each deployment on the page. Mixed engines are never in one deployment with prefill or decode.
+    fileprivate func deploymentLines(_ findings: ScriptFindings) -> [Int] {
+        let engines = findings.commands.filter { $0.program == .engine }
+        let sections = engines.map { engine in modelLines.last { $0 < engine.line } ?? 1 }.uniqued
+        if sections.count > 1 { return sections.sorted() }
+        return engines.grouped { $0.role == .mixed }.map { $0.members[0].line }.sorted()
     }
 }

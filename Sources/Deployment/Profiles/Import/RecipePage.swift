@@ -12,6 +12,8 @@ struct RecipePage {
     private(set) var listings: [Listing] = []
     /// The facts by their names.
     private(set) var facts: [String: String] = [:]
+    /// The lines that name a model. The section of each deployment has one.
+    private(set) var modelLines: [Int] = []
     /// All lines, for messages.
     let lines: [Substring]
 
@@ -33,6 +35,7 @@ struct RecipePage {
                 listings.append(Listing(line: index + 2))
             } else {
                 let isFact = takeFacts(line.replacing("*", with: ""))
+                if isFact, line.contains(/Model\**:/) { modelLines.append(index + 1) }
                 let isCommand = isListing && !isFact
                 listings[listings.count - 1].text += (isCommand ? line : "") + "\n"
             }

@@ -66,7 +66,7 @@ final class RankLink {
         case .opened: onOpened.take()?()
         case .received(let bytes): receive(bytes)
         case .closed(let reason): fail(reason.description)
-        case .peerFinished, .drained: break
+        case .peerFinished: break
         }
     }
 
