@@ -23,7 +23,7 @@ import Testing
         ],
         defaultCommand: "run")
 
-    private func parse(_ line: String) throws(UsageError) -> ParsedArguments {
+    private func parse(_ line: String) throws -> ParsedArguments {
         try Self.parser.parse(line.split(separator: " ").map(String.init))
     }
 
@@ -89,12 +89,12 @@ import Testing
         ("logs --sock /a x", "there is no option --sock; did you mean \"--socket\"?"),
     ])
     func `the message for a mistake says what to type instead`(line: String, message: String) {
-        let error = #expect(throws: UsageError.self) { try parse(line) }
-        #expect(error?.message == message)
+        let error = #expect(throws: CommandFailure.self) { try parse(line) }
+        #expect(error?.reason == message)
     }
 
     @Test func `hidden commands are not suggested`() {
-        let error = #expect(throws: UsageError.self) { try parse("shin") }
-        #expect(error?.message.contains("shim") == false)
+        let error = #expect(throws: CommandFailure.self) { try parse("shin") }
+        #expect(error?.reason.contains("shim") == false)
     }
 }

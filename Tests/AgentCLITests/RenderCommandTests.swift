@@ -24,8 +24,8 @@ import Testing
         ("node-1,node-2", "\"node-1\" is none: write 10.0.0.1, or with a name node-1=10.0.0.1"),
         ("a=b", "\"b\" is none: write 10.0.0.1, or with a name node-1=10.0.0.1"),
         ("10.0.0.1,,10.0.0.2", "\"\" is none"),
-        ("a/b=10.0.0.1", "\"a/b\" is no valid name"),
-        ("=10.0.0.1", "\"\" is no valid name"),
+        ("a/b=10.0.0.1", "\"a/b\" is not a valid name"),
+        ("=10.0.0.1", "\"\" is not a valid name"),
         ("10.0.0.1", "cannot be placed: needs 4 nodes"),
         ("10.0.0.300", "\"10.0.0.300\" is none: write 10.0.0.1, or with a name node-1=10.0.0.1"),
         (
@@ -60,7 +60,7 @@ import Testing
                 "/w",
             ], on: console)
         #expect(code == .usage)
-        #expect(printed.complaints.contains("\"\(name)\" is no valid interface name"))
+        #expect(printed.complaints.contains("\"\(name)\" is not a valid interface name"))
     }
 
     @Test func `the output names nodes without a rank`() {

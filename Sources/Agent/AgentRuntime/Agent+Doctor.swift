@@ -87,8 +87,7 @@ extension Agent {
         _ visit: DoctorVisit, onProgress: @escaping (String) -> Void,
         completion: @escaping (JSONValue) -> Void
     ) {
-        let visitor = DoctorVisitor(onProgress: onProgress, completion: completion)
-        visitors[visit, default: []].append(visitor)
+        visitors[visit, default: []].append((onProgress, completion))
         // Only one examination of each kind runs at a time. Further callers get its result too.
         guard visitors[visit]?.count == 1 else { return }
         let survey = survey(of: members) { [weak self] text in
@@ -145,7 +144,4 @@ extension Agent {
 }
 
 /// A caller that waits for a diagnosis.
-struct DoctorVisitor {
-    let onProgress: (String) -> Void
-    let completion: (JSONValue) -> Void
-}
+typealias DoctorVisitor = (onProgress: (String) -> Void, completion: (JSONValue) -> Void)

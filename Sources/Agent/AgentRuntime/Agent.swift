@@ -453,5 +453,3 @@ public final class Agent: ControlSource {
         give(.operate(RequestID(lastRequest), request))
     }
 }
-
-@available(*, unavailable) extension Agent: Sendable {}

@@ -28,7 +28,7 @@ extension AgentConfiguration {
                 description: """
                     no interface of this host has \(own.address), the address of \(own.node)
                       Correct `nodes` or `node`, or give the host that address; set `interface` only \
-                    where the address is on none by intent.
+                    if the address is intentionally on no interface.
                     """)
         }
         return (own, carrier.name)

@@ -84,5 +84,3 @@ public final class StateRecovery {
         if case .failure(let error) = outcome { throw AgentError(error) }
     }
 }
-
-@available(*, unavailable) extension StateRecovery: Sendable {}

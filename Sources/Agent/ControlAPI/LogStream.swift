@@ -100,5 +100,3 @@ final class LogStream {
         stream.finish()
     }
 }
-
-@available(*, unavailable) extension LogStream: Sendable {}

@@ -70,8 +70,6 @@ public final class CanaryClient {
     }
 }
 
-@available(*, unavailable) extension CanaryClient: Sendable {}
-
 /// The body of `POST /generate`. It has tokens instead of a text, so that it needs no tokenizer.
 private struct TestRequest: Encodable {
     let inputIds = [10, 11, 12, 13]

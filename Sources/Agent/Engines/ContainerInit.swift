@@ -84,5 +84,3 @@ public final class ContainerInit {
         if isStopping, agent == nil, shims.isEmpty { loop.stop() }
     }
 }
-
-@available(*, unavailable) extension ContainerInit: Sendable {}

@@ -66,5 +66,3 @@ public final class DescriptorReader {
         return false
     }
 }
-
-@available(*, unavailable) extension DescriptorReader: Sendable {}

@@ -81,5 +81,3 @@ public final class EngineProbe {
         return (["HTTP \(response.status)"] + words.map(String.init)).joined(separator: " ")
     }
 }
-
-@available(*, unavailable) extension EngineProbe: Sendable {}

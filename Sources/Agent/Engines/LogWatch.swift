@@ -111,8 +111,6 @@ public final class LogWatch {
     }
 }
 
-@available(*, unavailable) extension LogWatch: Sendable {}
-
 /// One log that is being followed.
 private final class FollowedLog {
     let directory: ShardDirectory

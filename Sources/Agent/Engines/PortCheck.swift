@@ -81,5 +81,3 @@ public final class PortCheck {
             ?? "was in use a moment ago"
     }
 }
-
-@available(*, unavailable) extension PortCheck: Sendable {}

@@ -96,8 +96,6 @@ final class RotatingLog {
     }
 }
 
-@available(*, unavailable) extension RotatingLog: Sendable {}
-
 /// The names of the log files.
 enum EngineLog {
     static func current(in directory: String) -> String { file(0, in: directory) }

@@ -78,5 +78,3 @@ public final class RouterClient {
             })
     }
 }
-
-@available(*, unavailable) extension RouterClient: Sendable {}

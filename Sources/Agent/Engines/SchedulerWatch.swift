@@ -145,8 +145,6 @@ final class SchedulerWatch {
     }
 }
 
-@available(*, unavailable) extension SchedulerWatch: Sendable {}
-
 /// Reports when a process ends that is not a child of this one.
 private final class ProcessEnd {
     private var descriptor: Int32
@@ -175,5 +173,3 @@ private final class ProcessEnd {
         descriptor = -1
     }
 }
-
-@available(*, unavailable) extension ProcessEnd: Sendable {}

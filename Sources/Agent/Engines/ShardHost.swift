@@ -205,5 +205,3 @@ public final class ShardHost {
         }
     }
 }
-
-@available(*, unavailable) extension ShardHost: Sendable {}

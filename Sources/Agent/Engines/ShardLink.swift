@@ -336,5 +336,3 @@ final class ShardLink {
         stopWatching()
     }
 }
-
-@available(*, unavailable) extension ShardLink: Sendable {}

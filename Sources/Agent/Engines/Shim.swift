@@ -281,8 +281,6 @@ final class Shim {
     }
 }
 
-@available(*, unavailable) extension Shim: Sendable {}
-
 extension EndTime {
     static var now: EndTime {
         var time = timespec()

@@ -96,5 +96,3 @@ final class ShimServer {
         clients.removeAll { $0 === client }
     }
 }
-
-@available(*, unavailable) extension ShimServer: Sendable {}

@@ -128,8 +128,6 @@ public final class ChildProcess {
     }
 }
 
-@available(*, unavailable) extension ChildProcess: Sendable {}
-
 /// Calls `uv_spawn` with the specification in C form.
 private func spawn(
     _ loop: UnsafeMutablePointer<uv_loop_t>, _ process: UnsafeMutablePointer<uv_process_t>,

@@ -62,5 +62,3 @@ public final class FileQueue {
         request?.pointee.data.map { Unmanaged.fromOpaque($0) }
     }
 }
-
-@available(*, unavailable) extension FileQueue: Sendable {}

@@ -164,5 +164,3 @@ public final class Loop {
         for work in queue where raw != nil { work() }
     }
 }
-
-@available(*, unavailable) extension Loop: Sendable {}

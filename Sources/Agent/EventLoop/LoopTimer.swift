@@ -69,8 +69,6 @@ public final class LoopTimer {
     }
 }
 
-@available(*, unavailable) extension LoopTimer: Sendable {}
-
 extension Loop {
     /// Calls back once after that time, unless the timer is cancelled or dropped first.
     public func after(_ delay: Duration, _ onFire: @escaping () -> Void) -> LoopTimer {

@@ -309,5 +309,3 @@ public final class StreamConnection {
         end(StreamCloseReason(UVError(code: code, operation: operation, subject: peerName)))
     }
 }
-
-@available(*, unavailable) extension StreamConnection: Sendable {}

@@ -93,5 +93,3 @@ public final class StreamListener {
         onConnection(connection)
     }
 }
-
-@available(*, unavailable) extension StreamListener: Sendable {}

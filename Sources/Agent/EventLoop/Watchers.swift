@@ -56,8 +56,6 @@ public final class PollWatcher {
     }
 }
 
-@available(*, unavailable) extension PollWatcher: Sendable {}
-
 /// Calls back on the loop whenever a signal arrives. Dropping it restores the signal's default effect.
 public final class SignalWatcher {
     private let handle: Handle
@@ -78,5 +76,3 @@ public final class SignalWatcher {
         try check(result, "watch signal", "\(signal)")
     }
 }
-
-@available(*, unavailable) extension SignalWatcher: Sendable {}

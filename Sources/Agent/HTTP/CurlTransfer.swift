@@ -1,7 +1,7 @@
 // One HTTP request as an "easy handle" of curl, with its response. A client on the loop runs it, or curl alone for the
 // command line.
 //
-// `configure` sets the policy: no proxy, even if the environment names one; no redirects; no signals; only HTTP/1.1.
+// `configure` sets the policy: no proxy and no TLS within the cluster; no redirects; no signals; only HTTP/1.1.
 // Every request uses a new connection. A probe must not use a connection that the server has closed, and a retry must
 // not send a POST twice.
 
@@ -34,6 +34,10 @@ final class CurlTransfer {
     private var isTooLarge = false
 
     private static let headerLimitBytes = 64 << 10
+    /// The trusted certificates of Debian and Ubuntu, and of openEuler. The same program file runs on all of them.
+    private static let certificateBundles = [
+        "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
+    ]
     private static let isCurlReady = curl_global_init(Int(CURL_GLOBAL_DEFAULT)) == CURLE_OK
 
     /// - Parameters:
@@ -41,7 +45,7 @@ final class CurlTransfer {
     ///   - isStreamed: whether the body is delivered in pieces.
     init(_ request: HTTPClientRequest, isStreamed: Bool) {
         guard Self.isCurlReady, let easy = curl_easy_init() else {
-            fatalError("no memory for a curl handle for \(request.url)")
+            fatalError("no memory for a curl handle")
         }
         self.easy = easy
         self.request = request
@@ -76,9 +80,13 @@ final class CurlTransfer {
 
     private func configure() {
         let context = Unmanaged.passUnretained(self).toOpaque()
-        ccurl_set_string(easy, CURLOPT_PROXY, "")
-        ccurl_set_string(easy, CURLOPT_NOPROXY, "*")
-        ccurl_set_string(easy, CURLOPT_PROTOCOLS_STR, "http")
+        if request.isExternal {
+            configureExternal()
+        } else {
+            ccurl_set_string(easy, CURLOPT_PROXY, "")
+            ccurl_set_string(easy, CURLOPT_NOPROXY, "*")
+            ccurl_set_string(easy, CURLOPT_PROTOCOLS_STR, "http")
+        }
         ccurl_set_long(easy, CURLOPT_HTTP_VERSION, Int(CURL_HTTP_VERSION_1_1))
         ccurl_set_long(easy, CURLOPT_FOLLOWLOCATION, 0)
         ccurl_set_long(easy, CURLOPT_NOSIGNAL, 1)
@@ -96,11 +104,27 @@ final class CurlTransfer {
         }
     }
 
+    /// curl itself reads the proxy variables, and verifies the certificate and the name of the server.
+    private func configureExternal() {
+        ccurl_set_string(easy, CURLOPT_PROTOCOLS_STR, "http,https")
+        ccurl_set_long(easy, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1)
+        // Without this option, a timeout or a cancellation blocks the thread until the name lookup has ended.
+        ccurl_set_long(easy, CURLOPT_QUICK_EXIT, 1)
+        let named = getenv("SSL_CERT_FILE").map { String(cString: $0) } ?? ""
+        let bundle = named.isEmpty ? Self.certificateBundles.first { access($0, R_OK) == 0 } : named
+        guard let bundle else { return }
+        ccurl_set_string(easy, CURLOPT_CAINFO, bundle)
+        ccurl_set_string(easy, CURLOPT_PROXY_CAINFO, bundle)
+        // curl keeps the parsed bundle between requests only if it has no directory of certificates.
+        ccurl_set_string(easy, CURLOPT_CAPATH, nil)
+    }
+
     private func configureRequest() {
         ccurl_set_string(easy, CURLOPT_URL, request.url)
         ccurl_set_long(
             easy, CURLOPT_TIMEOUT_MS, request.timeout.map(Self.milliseconds) ?? 0)
-        ccurl_set_long(easy, CURLOPT_CONNECTTIMEOUT_MS, 5000)
+        ccurl_set_long(
+            easy, CURLOPT_CONNECTTIMEOUT_MS, Self.milliseconds(request.connectTimeout))
         if let path = request.unixSocketPath {
             ccurl_set_string(easy, CURLOPT_UNIX_SOCKET_PATH, path)
         }
@@ -183,12 +207,14 @@ final class CurlTransfer {
     // MARK: - Errors
 
     private func error(_ code: CURLcode) -> HTTPClientError {
-        let text = String(cString: errorText)
+        // The long message may quote a secret host name, or the password of a proxy.
+        let text = request.isExternal ? "" : String(cString: errorText)
         var detail = text.isEmpty ? String(cString: curl_easy_strerror(code)) : text
         if isTooLarge { detail = "over \(bodyLimit) bytes of body, or too many headers" }
         if let path = request.unixSocketPath { detail += ", Unix socket \(path)" }
         return HTTPClientError(
-            cause: cause(code), method: request.method, url: request.url, detail: detail)
+            cause: cause(code), method: request.method, url: request.url, detail: detail,
+            hasSentBody: ccurl_has_sent_body(easy) != 0)
     }
 
     private func cause(_ code: CURLcode) -> HTTPClientError.Cause {

@@ -57,8 +57,6 @@ public final class HTTPClient {
     }
 }
 
-@available(*, unavailable) extension HTTPClient: Sendable {}
-
 /// A request in progress.
 public final class HTTPCall {
     let transfer: CurlTransfer
@@ -104,8 +102,6 @@ public final class HTTPCall {
         completion = nil
     }
 }
-
-@available(*, unavailable) extension HTTPCall: Sendable {}
 
 /// curl's multi handle on the loop.
 final class CurlMulti {

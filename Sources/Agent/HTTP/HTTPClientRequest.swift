@@ -11,10 +11,13 @@ public struct HTTPClientRequest: Sendable {
     public var body: [UInt8]
     /// The timeout of the whole exchange; nil for none, as for long streams.
     public var timeout: Duration?
+    public var connectTimeout = Duration.seconds(5)
     /// The size limit of the response body in bytes. It does not apply to streamed responses.
     public var responseLimitBytes = 16 << 20
     /// The Unix socket to connect to. The host of the URL is then only sent as `Host`.
     public var unixSocketPath: String?
+    /// Whether the server is outside of the cluster. Only such a request may use `https` and the proxy variables.
+    public var isExternal = false
 
     public init(
         _ method: HTTPMethod = .get, _ url: String, headers: HTTPHeaders = [:],
@@ -64,8 +67,13 @@ public struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertibl
     public let url: String
     /// curl's error message.
     public let detail: String
+    /// False if the server has certainly received no part of the request's body.
+    public internal(set) var hasSentBody = false
 
-    public var description: String {
+    public var description: String { "\(method.rawValue) \(url): \(reason)" }
+
+    /// The description without the URL.
+    public var reason: String {
         let what =
             switch cause {
             case .refused: "connection refused"
@@ -76,6 +84,6 @@ public struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertibl
             case .tooLarge: "the response is too large"
             case .other: "failed"
             }
-        return "\(method.rawValue) \(url): \(what) (\(detail))"
+        return "\(what) (\(detail))"
     }
 }

@@ -32,8 +32,6 @@ public final class HTTPResponder {
     }
 }
 
-@available(*, unavailable) extension HTTPResponder: Sendable {}
-
 /// A streamed response body, for server-sent events and followed logs. If it is dropped before `finish()`, the
 /// connection is closed abruptly, so the client notices that the body is incomplete.
 public final class HTTPStream {
@@ -75,5 +73,3 @@ public final class HTTPStream {
         exchange.onClosed = action
     }
 }
-
-@available(*, unavailable) extension HTTPStream: Sendable {}

@@ -59,8 +59,6 @@ public final class HTTPServer {
     }
 }
 
-@available(*, unavailable) extension HTTPServer: Sendable {}
-
 /// The running server. It keeps itself alive until closed, as the library has a pointer to it.
 final class HTTPDaemon {
     let limits: HTTPServerLimits

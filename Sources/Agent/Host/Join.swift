@@ -24,8 +24,6 @@ public final class Join {
     }
 }
 
-@available(*, unavailable) extension Join: Sendable {}
-
 extension Collection {
     /// Starts a task for all elements at once. The results have the order of the elements.
     public func gather<Value>(

@@ -66,5 +66,3 @@ public enum SpeedTest {
     }
 
 }
-
-@available(*, unavailable) extension SpeedTest: Sendable {}

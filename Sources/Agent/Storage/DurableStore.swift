@@ -227,8 +227,6 @@ public final class DurableStore {
     }
 }
 
-@available(*, unavailable) extension DurableStore: Sendable {}
-
 // MARK: - A directory that is removed
 
 extension DurableStore {

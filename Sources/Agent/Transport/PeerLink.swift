@@ -278,5 +278,3 @@ final class PeerLink {
         retiring = [:]
     }
 }
-
-@available(*, unavailable) extension PeerLink: Sendable {}

@@ -276,5 +276,3 @@ final class PeerStream {
         onEvent.take()?(.ended(reason))
     }
 }
-
-@available(*, unavailable) extension PeerStream: Sendable {}

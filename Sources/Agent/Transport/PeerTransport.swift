@@ -190,5 +190,3 @@ public final class PeerTransport {
         if let suffix = limiter.admit(subject, at: loop.now) { onEvent(.warning(line + suffix)) }
     }
 }
-
-@available(*, unavailable) extension PeerTransport: Sendable {}

@@ -52,8 +52,6 @@ final class TLSContext {
     }
 }
 
-@available(*, unavailable) extension TLSContext: Sendable {}
-
 /// The session object through which OpenSSL receives a pre-shared key. The caller owns it.
 private func pskSession(_ ssl: OpaquePointer?, key: ClusterKey) -> OpaquePointer? {
     let suite: [UInt8] = [0x13, 0x02]  // TLS_AES_256_GCM_SHA384
@@ -205,5 +203,3 @@ final class TLSSession {
         }
     }
 }
-
-@available(*, unavailable) extension TLSSession: Sendable {}

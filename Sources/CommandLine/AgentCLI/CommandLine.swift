@@ -20,10 +20,6 @@ func runCommandLine(_ arguments: [String], on console: Console) -> ExitCode {
         }
         isJSON = parsed.has(.json)
         return try parsed.command.run(Invocation(arguments: parsed, console: console))
-    } catch let error as UsageError {
-        let help = error.command.map { "glm-agent \($0) --help" } ?? "glm-agent help"
-        console.complain("\(error.message)\n  See `\(help)`.")
-        return .usage
     } catch {
         let failure = CommandFailure(wrapping: error)
         console.complain(failure.description)

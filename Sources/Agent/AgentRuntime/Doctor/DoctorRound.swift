@@ -138,5 +138,3 @@ final class DoctorRound {
         return Dictionary(dies, uniquingKeysWith: { first, _ in first })
     }
 }
-
-@available(*, unavailable) extension DoctorRound: Sendable {}

@@ -242,8 +242,6 @@ public final class NodeExaminer {
 
 }
 
-@available(*, unavailable) extension NodeExaminer: Sendable {}
-
 extension PlannedShard {
     fileprivate init(_ shard: ShardOfPlan) {
         self.init(

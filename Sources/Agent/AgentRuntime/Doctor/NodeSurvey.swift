@@ -70,8 +70,6 @@ final class NodeSurvey {
     }
 }
 
-@available(*, unavailable) extension NodeSurvey: Sendable {}
-
 extension PeerAnswer {
     /// The size limit in bytes. An answer must fit into a frame.
     private static let documentLimitBytes = 3 << 20

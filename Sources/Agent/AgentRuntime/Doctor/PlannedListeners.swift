@@ -87,5 +87,3 @@ final class PlannedListeners {
         timer = nil
     }
 }
-
-@available(*, unavailable) extension PlannedListeners: Sendable {}

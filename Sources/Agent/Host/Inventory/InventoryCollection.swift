@@ -102,5 +102,3 @@ final class InventoryCollection {
             completion: join.awaiting { self.dies[index].fabric[keyPath: field] = $0 })
     }
 }
-
-@available(*, unavailable) extension InventoryCollection: Sendable {}

@@ -138,5 +138,3 @@ public final class InventoryCollector {
         }
     }
 }
-
-@available(*, unavailable) extension InventoryCollector: Sendable {}

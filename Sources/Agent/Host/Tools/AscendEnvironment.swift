@@ -140,5 +140,3 @@ public final class AscendEnvironment {
             + "\(time.tv_sec).\(time.tv_nsec)"
     }
 }
-
-@available(*, unavailable) extension AscendEnvironment: Sendable {}

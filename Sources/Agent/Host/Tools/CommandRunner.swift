@@ -92,8 +92,6 @@ final class CommandRunner {
     }
 }
 
-@available(*, unavailable) extension CommandRunner: Sendable {}
-
 /// One running tool. It is finished when its result was reported and its process is reaped.
 private final class RunningCommand {
     let line: String

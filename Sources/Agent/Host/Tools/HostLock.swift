@@ -37,5 +37,3 @@ final class HostLock {
         return .taken(lock)
     }
 }
-
-@available(*, unavailable) extension HostLock: Sendable {}

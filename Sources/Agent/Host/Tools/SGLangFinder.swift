@@ -106,5 +106,3 @@ extension CommandResult {
     /// The exit status and the last line, in which Python names its error.
     var ending: String { "\(exit)" + (text.split(separator: "\n").last.map { ": \($0)" } ?? "") }
 }
-
-@available(*, unavailable) extension SGLangFinder: Sendable {}

@@ -213,5 +213,3 @@ public final class VendorTool {
         for question in takeAll() { question.answer(.failure(Gap(kind, program.rawValue, detail))) }
     }
 }
-
-@available(*, unavailable) extension VendorTool: Sendable {}

@@ -4,12 +4,12 @@
 
 import YAML
 
-/// An error in the command line.
-struct UsageError: Error, Hashable, Sendable {
-    /// What is wrong, and what to type instead.
-    let message: String
-    /// The command whose help explains more; nil if no command was recognised.
-    let command: String?
+extension CommandFailure {
+    /// An error in the command line. It refers to the help of the command, if the command is known.
+    fileprivate init(mistake: String, in command: String? = nil) {
+        let help = command.map { "glm-agent \($0) --help" } ?? "glm-agent help"
+        self.init(mistake, whatToDo: "See `\(help)`.", exitCode: .usage)
+    }
 }
 
 /// The valid arguments of a command.
@@ -26,8 +26,8 @@ struct ParsedArguments: Sendable {
     /// Whether the option was given.
     func has(_ flag: OptionSpec) -> Bool { self[flag] != nil }
 
-    fileprivate func mistake(_ message: String) -> UsageError {
-        UsageError(message: message, command: command.name)
+    fileprivate func mistake(_ message: String) -> CommandFailure {
+        CommandFailure(mistake: message, in: command.name)
     }
 
     /// The positional argument with that index, if given.
@@ -43,8 +43,8 @@ struct ArgumentParser: Sendable {
     let defaultCommand: String
 
     /// Parses the arguments after the program's name.
-    /// - Throws: ``UsageError``. For an unknown name it suggests the most similar known one.
-    func parse(_ arguments: [String]) throws(UsageError) -> ParsedArguments {
+    /// - Throws: ``CommandFailure``. For an unknown name it suggests the most similar known one.
+    func parse(_ arguments: [String]) throws -> ParsedArguments {
         let (command, rest) = try self.command(of: arguments)
         var parsed = ParsedArguments(command: command)
         if command.takesAnything {
@@ -63,15 +63,14 @@ struct ArgumentParser: Sendable {
 
     private func command(
         of arguments: [String]
-    ) throws(UsageError) -> (CommandSpec, ArraySlice<String>) {
+    ) throws -> (CommandSpec, ArraySlice<String>) {
         let words = arguments.prefix { !$0.hasPrefix("-") }
         if words.count >= 2, let found = command(named: words[0] + " " + words[1]) {
             return (found, arguments.dropFirst(2))
         }
         if words.isEmpty, let option = arguments.first {
-            throw UsageError(
-                message: "\(option) stands before the command: glm-agent COMMAND [OPTION…]",
-                command: nil)
+            throw CommandFailure(
+                mistake: "\(option) stands before the command: glm-agent COMMAND [OPTION…]")
         }
         let name = words.first ?? defaultCommand
         guard let found = command(named: name) else {
@@ -86,16 +85,15 @@ struct ArgumentParser: Sendable {
 
     var visible: [CommandSpec] { commands.filter { !$0.isHidden } }
 
-    func unknownCommand(_ name: String) -> UsageError {
+    func unknownCommand(_ name: String) -> CommandFailure {
         let known = visible.map(\.name)
-        return UsageError(
-            message: "there is no command \"\(name)\"" + suggestion(for: name, in: known),
-            command: nil)
+        return CommandFailure(
+            mistake: "there is no command \"\(name)\"" + suggestion(for: name, in: known))
     }
 
     private func read(
         _ arguments: ArraySlice<String>, into parsed: inout ParsedArguments
-    ) throws(UsageError) {
+    ) throws {
         var rest = arguments
         while let word = rest.popFirst() {
             if word == "--" {
@@ -112,7 +110,7 @@ struct ArgumentParser: Sendable {
 
     private func readOption(
         _ word: String, rest: inout ArraySlice<String>, into parsed: inout ParsedArguments
-    ) throws(UsageError) {
+    ) throws {
         if word == "--help" || word == "-h" {
             parsed.asksForHelp = true
             return
@@ -137,7 +135,7 @@ struct ArgumentParser: Sendable {
         parsed.values[option.name] = value
     }
 
-    private func checkPositionals(of parsed: ParsedArguments) throws(UsageError) {
+    private func checkPositionals(of parsed: ParsedArguments) throws {
         let command = parsed.command
         let required = command.positionals.filter { !$0.isOptional }.count
         if parsed.positionals.count < required {

@@ -1,4 +1,4 @@
-// The help texts, for a terminal with 80 columns.
+// The help texts for a terminal with 80 columns.
 
 extension ArgumentParser {
     /// The output of `glm-agent help`.

@@ -107,8 +107,6 @@ final class BenchmarkClient {
     }
 }
 
-@available(*, unavailable) extension BenchmarkClient: Sendable {}
-
 extension BenchmarkRequest {
     /// The request body of bench_serving, but with token ids and not a text.
     fileprivate var body: JSONValue {
@@ -155,5 +153,3 @@ private final class StreamedRequest {
         throw CommandFailure("answered \(response.status): \(text.prefix(300))")
     }
 }
-
-@available(*, unavailable) extension StreamedRequest: Sendable {}

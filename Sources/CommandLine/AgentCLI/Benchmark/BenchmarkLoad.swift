@@ -166,7 +166,8 @@ extension BenchmarkProfile {
     fileprivate func number(_ flag: String) throws -> Double? {
         guard let text = text(flag) else { return nil }
         guard let number = Double(text), !number.isNaN else {
-            throw CommandFailure("\(flag) of the profile's benchmark is \"\(text)\", no number")
+            throw CommandFailure(
+                "\(flag) of the profile's benchmark is \"\(text)\", but must be a number")
         }
         return number
     }
@@ -176,7 +177,8 @@ extension BenchmarkProfile {
         guard let text = text(flag) else { return nil }
         guard let number = Int(text), (1...1_000_000_000).contains(number) else {
             throw CommandFailure(
-                "\(flag) of the profile's benchmark is \"\(text)\", no number from 1 up")
+                "\(flag) of the profile's benchmark is \"\(text)\", but must be a positive whole number"
+            )
         }
         return number
     }

@@ -48,8 +48,8 @@ struct BenchmarkRun {
         }
         console.complain(
             "sglang is not installed for \(target.deployed.command.first ?? "python3") on this "
-                + "node, so the built-in client measures. It sends random tokens, of which "
-                + "speculative decoding guesses fewer than of text.")
+                + "node, so the built-in client measures. It sends random tokens. For these, "
+                + "speculative decoding works less well than for text.")
         return .builtIn(isRehearsal: false)
     }
 
@@ -173,9 +173,7 @@ struct BenchmarkRun {
 
     /// For example `answered 503: … (3 requests)`, most frequent first.
     private func grouped(_ reasons: [String]) -> [String] {
-        var counts: [String: Int] = [:]
-        for reason in reasons { counts[reason, default: 0] += 1 }
-        return counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }
-            .map { "\($0.key) (\(counted($0.value, "request")))" }
+        reasons.sorted().grouped { $0 }.sorted { $0.members.count > $1.members.count }
+            .map { "\($0.key) (\(counted($0.members.count, "request")))" }
     }
 }

@@ -57,7 +57,7 @@ struct BenchmarkTarget {
         let status = try control.status()
         guard status.ready else {
             throw CommandFailure(
-                "the deployment is not ready, so its figures would not be its own: "
+                "the deployment is not ready, so the results would be misleading: "
                     + (status.reasons.first ?? "`glm-agent status` shows why"),
                 whatToDo: "Wait until `glm-agent status` ends with 0.", exitCode: .notReady)
         }
@@ -75,7 +75,7 @@ struct BenchmarkTarget {
         guard let benchmark = profile.benchmark else {
             throw CommandFailure(
                 "\(profile.name) has no benchmark",
-                whatToDo: "Name a published profile with the load to be put on it: "
+                whatToDo: "Name a published profile whose load you want to run: "
                     + "`glm-agent profiles` lists them.", exitCode: .usage)
         }
         return benchmark

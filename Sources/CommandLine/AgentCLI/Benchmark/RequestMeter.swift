@@ -49,7 +49,7 @@ struct RequestMeter: Sendable {
             return
         }
         guard let document = try? JSONValue(parsing: data) else {
-            throw CommandFailure("an event that is no JSON: \(data.prefix(200))")
+            throw CommandFailure("an event is not JSON: \(data.prefix(200))")
         }
         if let error = document["error"], error != .null {
             throw CommandFailure(
@@ -58,7 +58,7 @@ struct RequestMeter: Sendable {
         guard let text = document["text"]?.stringValue, !text.isEmpty else { return }
         guard let count = document["meta_info"]?["completion_tokens"]?.integerValue,
             (Int64(tokens)...1_000_000_000).contains(count)
-        else { throw CommandFailure("an event without a number of tokens that makes sense") }
+        else { throw CommandFailure("an event has no valid number of tokens") }
         self.text = text
         let new = Int(count) - tokens
         if firstTokenAt == nil {

@@ -23,7 +23,7 @@ func renderProfile(_ invocation: Invocation) throws -> ExitCode {
     let profile = try named.get()
     guard interface.isInterfaceName else {
         throw invocation.misuse(
-            "--interface: \"\(interface)\" is no valid interface name: it has at most 15 "
+            "--interface: \"\(interface)\" is not a valid interface name: it has at most 15 "
                 + "letters, digits, dots, hyphens, underscores and colons")
     }
     let sglang = try invocation.value(.sglang, "a version such as 0.5.12") { Version($0) }
@@ -69,7 +69,7 @@ private func nodeList(_ text: String) throws -> [Candidate] {
         let name = parts.count == 2 ? String(parts[0]) : address
         guard name.isSafeName else {
             throw CommandFailure(
-                "--nodes: \"\(name)\" is no valid name: it has at most 63 letters, digits, "
+                "--nodes: \"\(name)\" is not a valid name: it has at most 63 letters, digits, "
                     + "dots, hyphens and underscores")
         }
         guard name == address || !name.looksLikeAddress else {

@@ -44,5 +44,3 @@ private func showRestarts(_ invocation: Invocation) throws -> ExitCode {
         RestartsView(answer: answer, screen: $0).text
     }
 }
-
-@available(*, unavailable) extension LineCutter: Sendable {}

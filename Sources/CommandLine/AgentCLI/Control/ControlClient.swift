@@ -108,7 +108,8 @@ struct ControlClient {
         } catch {
             throw CommandFailure(
                 "the agent's answer cannot be read: \(error)",
-                whatToDo: "Is it of another version? Compare `glm-agent version` on both.",
+                whatToDo:
+                    "The agent may have another version than this command: compare their `glm-agent version`.",
                 request: .unusable)
         }
     }

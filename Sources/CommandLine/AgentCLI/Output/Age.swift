@@ -15,12 +15,12 @@ func shortDuration(_ duration: Duration) -> String {
 }
 
 extension Optional where Wrapped: CustomStringConvertible {
-    /// The text of the value; empty where there is none.
+    /// The text of the value; empty if there is none.
     var shown: String { map(\.description) ?? "" }
 }
 
 extension String {
-    /// The text, or the other one where it is empty.
+    /// The text, or the other text if this one is empty.
     func or(_ other: String) -> String { isEmpty ? other : self }
 }
 

@@ -91,5 +91,3 @@ final class LiveView {
         return lines.last == "" ? lines.dropLast() : lines
     }
 }
-
-@available(*, unavailable) extension LiveView: Sendable {}

@@ -57,8 +57,8 @@ final class Rehearsal {
             if elapsed > limit {
                 throw CommandFailure(
                     "not within \(counted(limit.components.seconds, "second")): \(missing)",
-                    whatToDo: "Read the logs above; --timeout DURATION gives it longer, and "
-                        + "another --dir begins anew.")
+                    whatToDo: "Read the logs above; --timeout DURATION allows more time, and "
+                        + "another --dir starts a new cluster.")
             }
             let seconds = decimal(elapsed.inSeconds, digits: 1)
             console?.redraw("  \(phase.rawValue) … \(missing) (\(seconds) s)")
@@ -127,5 +127,3 @@ final class Rehearsal {
         return lines.isEmpty ? nil : ("log of \(shard)", lines)
     }
 }
-
-@available(*, unavailable) extension Rehearsal: Sendable {}

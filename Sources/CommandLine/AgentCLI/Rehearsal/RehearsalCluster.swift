@@ -148,7 +148,7 @@ final class RehearsalCluster {
             return ["found \(found) by an earlier run in \(site.directory); started it again"]
         }
         throw CommandFailure(
-            "found \(found) by an earlier run in \(site.directory), and no node takes the order to "
+            "found \(found) by an earlier run in \(site.directory), and no node accepts the order to "
                 + "start it; name another --dir, or remove that one")
     }
 
@@ -217,8 +217,6 @@ final class RehearsalCluster {
         ((try? Files.text(node.log)) ?? "").split(separator: "\n").suffix(lines).map(String.init)
     }
 }
-
-@available(*, unavailable) extension RehearsalCluster: Sendable {}
 
 /// Records when agents were killed. An agent that is killed repeatedly is not part of a drill.
 struct AgentKills {

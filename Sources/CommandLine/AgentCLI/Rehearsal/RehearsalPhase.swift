@@ -58,9 +58,6 @@ enum RehearsalPhase: String, CaseIterable, Sendable {
             return first.allGroups.map { "\($0.name) \($0.state)" }.joined(separator: ", ")
         }
     }
-}
-
-extension RehearsalPhase {
     /// The group that was given up, and why; nil if there is none. Only an operator could continue.
     static func whatIsGivenUp(_ statuses: [ClusterStatus?]) -> String? {
         statuses.compactMap { $0 }.flatMap(\.allGroups).first { $0.state == "failed" }

@@ -23,5 +23,3 @@ final class EventView {
         return ([columns.joined(separator: "  ")] + lines).joined(separator: "\n")
     }
 }
-
-@available(*, unavailable) extension EventView: Sendable {}
