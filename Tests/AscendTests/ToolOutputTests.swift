@@ -177,7 +177,7 @@ import Testing
             #expect(throws: ParseError.self) { try PortRange.list(text) }
         }
         let pair = try PortRange.pair("32768\t60999\n")
-        #expect(pair.contains(try #require(PortRange(first: 60000, last: 60031))))
+        #expect(pair == PortRange(first: 32768, last: 60999))
         #expect(throws: ParseError.self) { try PortRange.pair("32768") }
     }
 
