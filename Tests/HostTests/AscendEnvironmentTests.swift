@@ -93,9 +93,9 @@ struct AscendEnvironmentTests {
         let other = try make(environment(node, agent: ["PATH": "/opt/bin:/usr/bin", "HOME": "/x"]))
         #expect(one.value?.snapshot.hash == other.value?.snapshot.hash)
         #expect(one.value?.snapshot == other.value?.snapshot)
-        let path = one.value?.snapshot.value(of: "PATH")
+        let path = one.value?.snapshot.variables["PATH"]
         #expect(path?.hasPrefix("/usr/local/Ascend/") == true && path?.hasSuffix(":$PATH") == true)
-        #expect(one.value?.snapshot.value(of: "HOME") == nil)
+        #expect(one.value?.snapshot.variables["HOME"] == nil)
         let third = try make(environment(PretendNode(["set_env_more": "export HCCL_MORE=1"])))
         #expect(one.value?.snapshot.hash != third.value?.snapshot.hash)
     }
