@@ -82,7 +82,8 @@ import Testing
             let translated = try RenderedPlan(
                 profile: profile, modelPath: "/weights", plan: try plan(profile, nodes(count + 1)),
                 sglang: version, interface: { "eth-\($0)" })
-            #expect(translated == (try rendered(name)))
+            let plain = try rendered(name)
+            #expect(translated.json == plain.json && translated.scripts == plain.scripts)
         }
     }
 
