@@ -200,7 +200,7 @@ public struct NodeMachine: Sendable {
         case .operate(let id, let request): perform(requests.operate(id, request, seeing: view))
         case .found(let recipient, let answer): actions.append(recipient.receive(answer))
         case .shard, .logFound, .sglangFound, .routerFound, .routerAnswered, .inherited, .noted,
-            .masterProbed, .groupExamined, .canaryAnswered:
+            .measured, .masterProbed, .groupExamined, .canaryAnswered:
             break
         }
         return .other(forDirectory: nil)

@@ -27,6 +27,8 @@ struct StatusReport: NodePart {
     /// The memories of the other nodes, and the nodes that have not sent theirs.
     var memories = MemorySurvey()
     var unasked: [NodeID] = []
+    /// The profiles that this node has parsed already.
+    var profiles = ParsedProfiles()
 
     /// The newest known report of a node.
     func report(of node: NodeID) -> NodeReport? { node == local ? ownReport : view.reports[node] }
@@ -49,7 +51,7 @@ struct StatusReport: NodePart {
             ready: reasons.isEmpty, serving: serving(engines, router), reasons: reasons,
             notes: [unagreedFile, pendingDeployment, rolloutNote].compactMap { $0 }
                 + unaskedNotes + probationNotes + nodeNotes + gateNotes + clockNotes,
-            rollout: rolloutStatus)
+            rollout: rolloutStatus, traffic: traffic)
     }
 
     /// Before a deployment is agreed, only the file of this node is known.
