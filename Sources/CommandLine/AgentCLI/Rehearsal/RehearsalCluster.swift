@@ -148,7 +148,7 @@ final class RehearsalCluster {
             return ["found \(found) by an earlier run in \(site.directory); started it again"]
         }
         throw CommandFailure(
-            "found \(found) by an earlier run in \(site.directory), and no node takes the order to "
+            "found \(found) by an earlier run in \(site.directory), and no node accepts the order to "
                 + "start it; name another --dir, or remove that one")
     }
 
@@ -214,13 +214,9 @@ final class RehearsalCluster {
 
     /// The last lines of an agent's log.
     func logTail(of node: RehearsalSite.Node, lines: Int = 15) -> [String] {
-        let bytes = (try? Files.read(node.log)) ?? []
-        return String(decoding: bytes, as: UTF8.self).split(separator: "\n").suffix(lines)
-            .map(String.init)
+        ((try? Files.text(node.log)) ?? "").split(separator: "\n").suffix(lines).map(String.init)
     }
 }
-
-@available(*, unavailable) extension RehearsalCluster: Sendable {}
 
 /// Records when agents were killed. An agent that is killed repeatedly is not part of a drill.
 struct AgentKills {
