@@ -3,7 +3,6 @@
 public import Base
 public import ClusterState
 public import Consensus
-public import Membership
 public import Planning
 public import Supervision
 public import WireProtocol
@@ -25,7 +24,6 @@ public struct NodeConfiguration: Sendable {
     /// Identifies this deployment.
     let deploymentDigest: UInt64
     public var supervision = SupervisionPolicy()
-    public var membership = SwimConfiguration.standard
     /// Heartbeats are most of the work of an idle agent. Four of them fit into the shortest election timeout.
     public var consensus = RaftConfiguration(heartbeatInterval: .milliseconds(250))
     /// How long a new leader waits for absent nodes that the plan needs. After this time it plans without them.

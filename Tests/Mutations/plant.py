@@ -125,7 +125,7 @@ def manifest(bugs):
     text = (ROOT / "Package.swift").read_text()
     text = re.sub(r"    products: \[.*\n", "", text)
     text, count = re.subn(
-        r"targets: cLibraries \+ cores \+ agent \+ rehearsalEngine \+ commandLine \+ tests",
+        r"targets: join\(cLibraries, cores, .*\)",
         "targets: cLibraries + cores.filter {\n"
         f"        $0.type != .test || ({json.dumps(test_targets(bugs))} as [String]).contains($0.name)\n"
         "    } + [\n"

@@ -38,7 +38,7 @@ struct AgreedLog {
             cluster: "test", version: "0", local: nodes[0].node, interface: "eth0", nodes: nodes,
             deployment: deployment)
         consensus = Raft(
-            configuration: RaftConfiguration(), local: nodes[0].node,
+            configuration: .standard, local: nodes[0].node,
             bootstrap: Participants(voters: [nodes[0].node]), restored: .empty,
             disk: DiskID(1), seed: 1, at: .zero)
         consensus.memoryRank = .longest
@@ -68,7 +68,7 @@ struct AgreedLog {
     /// The input of a part on a node that has applied the same log and does not lead.
     var viewOfFollower: NodeView {
         let follower = Raft(
-            configuration: RaftConfiguration(), local: configuration.local, bootstrap: nil,
+            configuration: .standard, local: configuration.local, bootstrap: nil,
             restored: .empty, seed: 1, at: now)
         return NodeView(
             configuration: configuration, agreed: applied, consensus: follower, nodes: present,

@@ -173,8 +173,8 @@ struct Cluster {
     mutating func killShard(_ group: String, rank: Int) throws {
         let victim = try #require(
             processes(of: group).first { $0.shard.rank.value == rank }, "\(story)")
-        simulation.queue.schedule(
-            .engineEnds(index(victim.node), victim.shard, .signal(9)), at: simulation.now)
+        let host = index(victim.node)
+        simulation.after(.zero) { $0.engineEnds(host, victim.shard, .signal(9)) }
     }
 
     /// Sends a request to an agent and waits for the answer.
@@ -198,4 +198,9 @@ extension PeerAnswer {
     var refusal: Refusal? {
         if case .refused(let refusal, _, _) = self { refusal } else { nil }
     }
+}
+
+extension ClusterSimulation {
+    /// Cuts the connections between a node and all others.
+    mutating func isolate(_ index: Int) { partition([index]) }
 }

@@ -56,7 +56,8 @@ import Testing
         let index = cluster.index(process.node)
         try cluster.killShard("prefill-0", rank: 1)
         cluster.wait { (try? $0.group("prefill-0", by: 0).lastFailure) != nil }
-        #expect(try cluster.group("prefill-0", by: 0).lastFailure?.diagnosis?.kind == "ended")
+        #expect(
+            try cluster.group("prefill-0", by: 0).lastFailure?.diagnosis?.kind == "process-killed")
         let late = finding("EI0016", cluster, on: index)
         let found = LogFinding(
             kind: late.kind, line: late.line,
@@ -100,7 +101,7 @@ import Testing
         let failure = try #require(cluster.group("decode-0", by: witness).lastFailure)
         #expect(failure.kind == "nodeLost" && failure.node == cluster.name(lost))
         #expect(failure.why.contains("is gone; rank 0 on"), "\(failure.why)")
-        #expect(failure.diagnosis?.kind == "ended" && failure.diagnosis?.rank == .master)
+        #expect(failure.diagnosis?.kind == "process-killed" && failure.diagnosis?.rank == .master)
     }
 
     @Test(arguments: ["peer-closed", "npu-memory"])
@@ -142,6 +143,6 @@ import Testing
         try cluster.killShard("prefill-0", rank: 0)
         cluster.wait { (try? $0.group("prefill-0", by: 0).lastFailure?.generation) == 2 }
         let told = try cluster.group("prefill-0", by: 0).lastFailure?.diagnosis
-        #expect(told?.kind == "ended" && told?.rank == NodeRank(0))
+        #expect(told?.kind == "process-killed" && told?.rank == NodeRank(0))
     }
 }

@@ -211,11 +211,12 @@ import Testing
             (.code(1), "the process ended by itself"), (.code(255), "the process ended by itself"),
             (.code(137), "the process was killed"), (.signal(9), "the process was killed"),
             (.signal(15), "the process was killed"), (.signal(11), "the process crashed"),
+            (.signal(7), "the process crashed with a bus error"),
             (.unknown, "the process ended, and the reason is unknown"),
         ]
         for end in ends {
-            let kind = FailureKind.named("ended", saying: "\(end.status)")
-            #expect(kind.id == "ended" && kind.title == end.title, "\(end.status)")
+            let kind = end.status.failureKind
+            #expect(FailureKind.ends.contains(kind.id) && kind.title == end.title, "\(end.status)")
             #expect(!(kind.meaning + kind.remedy).contains("memory"), "nobody has seen that")
         }
     }

@@ -18,8 +18,7 @@ struct GroupDriver {
         generator = SeededGenerator(seed: seed)
         view = GroupView(
             phase: phase, generation: Generation(phase == .idle ? 0 : 3), failures: failures,
-            isWanted: true, launchDiffers: false, prerequisite: nil,
-            ranks: (0..<ranks).map { Self.rank($0, nil) }, leftovers: [])
+            ranks: (0..<ranks).map { Self.rank($0, nil) })
     }
 
     /// A generation that serves and was polled once.

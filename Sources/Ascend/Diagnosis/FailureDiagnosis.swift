@@ -22,7 +22,7 @@ public struct RankFinding: Hashable, Sendable {
 
     /// Whether the finding only says that a process ended, without a reason.
     var isEnd: Bool {
-        finding.kind == FailureKind.ended.id || finding.kind == FailureKind.schedulerLost.id
+        FailureKind.ends.contains(finding.kind) || finding.kind == FailureKind.schedulerLost.id
     }
 }
 

@@ -60,8 +60,8 @@ public struct FailureKind: Hashable, Sendable {
                 remedy: "ask an agent of the newest version")
     }
 
-    /// The kind with that ID, refined by the numbers in the log line. For example, the line says whether a process was
-    /// killed or crashed, and who uses the memory of the die.
+    /// The kind with that ID, refined by the numbers in the log line. For example, the line says who uses the memory of
+    /// the die.
     public static func named(_ id: String, saying line: String) -> FailureKind {
         var kind = named(id)
         let variant = kind.variants.first { variant in
@@ -87,8 +87,10 @@ public struct FailureKind: Hashable, Sendable {
             ?? FaultTable.standard.kind(withCode: code.uppercased())
     }
 
-    /// A process ended. Its shim observed this.
+    /// A process ended, and its exit status is unknown.
     public static let ended = FailureKind.named("ended")
+    /// A process ended with an exit code.
+    public static let exited = FailureKind.named("process-exited")
     /// The process of the engine could not be started.
     public static let notStarted = FailureKind.named("not-started")
     /// Problems of a process or node that the agent observed itself. No log contains them.
@@ -106,9 +108,23 @@ public struct FailureKind: Hashable, Sendable {
     /// A line with an error code that is not in the table.
     public static let unknownCode = FailureKind.named("unknown-code")
 
-    /// The kinds whose line is already part of the cause of an end.
-    public static let seenByAgents: Set<String> = [
-        "ended", "scheduler-lost", "process-stopped", "process-stuck", "node-lost",
-        "agent-away", "not-serving",
+    /// The kind for a process that this signal has ended.
+    public static func ended(bySignal signal: Int32) -> FailureKind {
+        switch signal {
+        case 7: named("process-bus-error")
+        case 4...8, 11: named("process-crashed")
+        default: named("process-killed")
+        }
+    }
+
+    /// The kinds that only say how a process ended.
+    public static let ends: Set<String> = [
+        "ended", "process-exited", "process-bus-error", "process-crashed", "process-killed",
     ]
+
+    /// The kinds whose line is already part of the cause of an end.
+    public static let seenByAgents = ends.union([
+        "scheduler-lost", "process-stopped", "process-stuck", "node-lost", "agent-away",
+        "not-serving",
+    ])
 }

@@ -3,9 +3,6 @@
 
 /// A number that a variant in faults.yaml can refer to. The raw value is its name there.
 enum LogNumber: String, Hashable, Sendable, CaseIterable {
-    /// The signal that ended a process.
-    case signal
-    case exitCode = "exit code"
     /// The value of --mem-fraction-static.
     case memoryFraction = "memory fraction"
     /// The free memory of the die before the weights were loaded, in GB.
@@ -17,16 +14,10 @@ enum LogNumber: String, Hashable, Sendable, CaseIterable {
 
     func value(in line: String) -> Double? {
         switch self {
-        case .signal:
-            if let signal = Self.number(after: "killed by signal ", in: line) { return signal }
-            // If a signal ends a process, its shell returns 128 plus the signal number.
-            let code = Self.number(after: "exit code ", in: line)
-            return code.flatMap { (129...192).contains($0) ? $0 - 128 : nil }
-        case .exitCode: return Self.number(after: "exit code ", in: line)
-        case .memoryFraction: return Self.number(after: Self.fractionName, in: line)
-        case .freeAtStart: return Self.number(after: Self.freeName, in: line)
-        case .ownShare: return Self.shares(in: line)?.own
-        case .shareOfOthers: return Self.shares(in: line)?.others
+        case .memoryFraction: Self.number(after: Self.fractionName, in: line)
+        case .freeAtStart: Self.number(after: Self.freeName, in: line)
+        case .ownShare: Self.shares(in: line)?.own
+        case .shareOfOthers: Self.shares(in: line)?.others
         }
     }
 

@@ -1415,32 +1415,43 @@ ended:
   remedy: >-
     read the end of its log (`glm-agent logs`), and the lines of that time in dmesg on that node
   source: glm-agent
-  variants:
-    - when: signal = 7
-      title: the process crashed with a bus error
-      meaning: >-
-        the process used memory that does not exist. Mostly /dev/shm is too small: Docker gives a container only 64 MB
-      remedy: >-
-        check it with df -h /dev/shm, and start the container with --shm-size=64g or --ipc=host. If it is not full, read dmesg
-        on that node
-    - when: signal = 4-8, 11
-      title: the process crashed
-      meaning: "native code failed: a library, a driver, or an abort"
-      remedy: >-
-        read the end of its log (`glm-agent logs`), look for a core file, and read dmesg on that node
-    - when: signal = 1-64
-      title: the process was killed
-      meaning: >-
-        a person, a script, another program or the kernel has sent this signal to the process
-      remedy: >-
-        read dmesg on that node: if the kernel has killed the process, dmesg says so. If not, it was a person or a program
-    - when: exit code = 0-255
-      title: the process ended by itself
-      meaning: >-
-        the process had an error that glm-agent cannot explain; the last lines of its log usually name it
-      remedy: >-
-        read the end of its log (`glm-agent logs`). If it has no traceback and the engine runs in a container, check that
-        numactl may bind to the NUMA node there
+
+process-bus-error:
+  title: the process crashed with a bus error
+  role: unknown
+  meaning: >-
+    the process used memory that does not exist. Mostly /dev/shm is too small: Docker gives a container only 64 MB
+  remedy: >-
+    check it with df -h /dev/shm, and start the container with --shm-size=64g or --ipc=host. If it is not full, read dmesg
+    on that node
+  source: glm-agent
+
+process-crashed:
+  title: the process crashed
+  role: unknown
+  meaning: "native code failed: a library, a driver, or an abort"
+  remedy: >-
+    read the end of its log (`glm-agent logs`), look for a core file, and read dmesg on that node
+  source: glm-agent
+
+process-killed:
+  title: the process was killed
+  role: unknown
+  meaning: >-
+    a person, a script, another program or the kernel has sent this signal to the process
+  remedy: >-
+    read dmesg on that node: if the kernel has killed the process, dmesg says so. If not, it was a person or a program
+  source: glm-agent
+
+process-exited:
+  title: the process ended by itself
+  role: unknown
+  meaning: >-
+    the process had an error that glm-agent cannot explain; the last lines of its log usually name it
+  remedy: >-
+    read the end of its log (`glm-agent logs`). If it has no traceback and the engine runs in a container, check that
+    numactl may bind to the NUMA node there
+  source: glm-agent
 
 not-started:
   title: the engine could not be started

@@ -96,13 +96,10 @@ extension Participants {
         case .record: return .success(self)
         case .addLearner(let node):
             guard !contains(node) else { return .failure(.takesPartAlready(node)) }
-            return .success(with(learners: learners + [node], disks: disks))
+            return .success(with(learners: learners + [node]))
         case .promote(let node):
             guard learners.contains(node) else { return .failure(.noLearner(node)) }
-            return .success(
-                Participants(
-                    quorum: Quorum(voters: voters + [node]), learners: learners, disks: disks,
-                    cluster: cluster))
+            return .success(with(voters: voters + [node]))
         case .demote(let node):
             guard quorum.contains(node) else { return .failure(.noVoter(node)) }
             return without(node, learners: learners + [node])
@@ -111,14 +108,14 @@ extension Participants {
             return without(node, learners: learners.filter { $0 != node })
         case .doubt(let nodes):
             let left = disks?.filter { !nodes.contains($0.key) }
-            return .success(with(learners: learners, disks: left))
+            return .success(with(disks: left))
         case .trust(let new):
             // A new disk counts only after the old one was removed by an earlier change.
             if let node = new.keys.sorted().first(where: { disks?[$0] != nil }) {
                 return .failure(.remembersAlready(node))
             }
             let all = (disks ?? [:]).merging(new) { old, _ in old }
-            return .success(with(learners: learners, disks: all))
+            return .success(with(disks: all))
         case .form(let disks, let number):
             return .success(
                 Participants(
@@ -126,28 +123,21 @@ extension Participants {
         }
     }
 
-    private func with(learners: [NodeID], disks: [NodeID: DiskID]?) -> Participants {
-        Participants(quorum: quorum, learners: learners, disks: disks, cluster: cluster)
-    }
-
-    /// The participants with which `leader` continues a cluster that too few voters remember. The leader becomes a
-    /// voter, the promises on these disks count, and the cluster gets a new number.
-    func goingOn(
-        with leader: NodeID, disks: [NodeID: DiskID], as cluster: ClusterNumber
+    /// The same participants with some parts replaced.
+    func with(
+        voters: [NodeID]? = nil, learners: [NodeID]? = nil, disks: [NodeID: DiskID]? = nil,
+        cluster: ClusterNumber? = nil
     ) -> Participants {
         Participants(
-            quorum: Quorum(voters: voters + [leader]), learners: learners, disks: disks,
-            cluster: cluster)
+            quorum: voters.map(Quorum.init) ?? quorum, learners: learners ?? self.learners,
+            disks: disks ?? self.disks, cluster: cluster ?? self.cluster)
     }
 
     private func without(
         _ node: NodeID, learners: [NodeID]
     ) -> Result<Participants, RaftRefusal> {
         let rest = voters.filter { $0 != node }
-        guard
-            let new = Participants(
-                voters: rest, learners: learners, disks: disks, cluster: cluster)
-        else { return .failure(.lastVoter(node)) }
-        return .success(new)
+        guard !rest.isEmpty else { return .failure(.lastVoter(node)) }
+        return .success(with(voters: rest, learners: learners))
     }
 }

@@ -26,8 +26,4 @@ public struct Quorum: Hashable, Sendable {
         return voters.map(value).sorted(by: >)[size - 1]
     }
 
-    /// Whether these nodes include a majority of the voters.
-    func isReached(by nodes: Set<NodeID>) -> Bool {
-        voters.count(where: nodes.contains) >= size
-    }
 }

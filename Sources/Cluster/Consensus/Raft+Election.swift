@@ -17,8 +17,7 @@ extension Raft {
         if isVoter { return mayBegin || participants.cluster != nil }
         if participants.cluster != nil, memoryRank == .longest { return true }
         guard let newest = log.participants, newest.index > commitIndex else { return false }
-        let agreed = log.participants(upTo: commitIndex)?.participants ?? bootstrap
-        return agreed.quorum.contains(local)
+        return agreedParticipants.quorum.contains(local)
     }
 
     mutating func armElection(at now: Instant) {
@@ -129,7 +128,7 @@ extension Raft {
 
     private mutating func setHardState(_ new: HardState) {
         hardState = new
-        write { $0.hardState = new }
+        unwritten.hardState = new
     }
 
     /// The election restriction (§5.4.1): a candidate that lacks a committed entry must not win.

@@ -41,16 +41,14 @@ extension Quorum {
 extension Raft {
     /// Whether a majority has voted for this node, and enough of these voters remember.
     var isElected: Bool {
-        let granted = votes.filter(\.value.isGranted)
-        let remembering = granted.filter { participants.remembers($0.key, $0.value.disk) }
-        return hasMajority
-            && quorum.voters.count(where: { remembering[$0] != nil }) >= quorum.rememberingSize
+        let remembering = votes.count { voter, ballot in
+            ballot.isGranted && quorum.contains(voter) && participants.remembers(voter, ballot.disk)
+        }
+        return hasMajority && remembering >= quorum.rememberingSize
     }
 
     /// Whether a majority has voted for this node, whether or not the voters remember.
-    var hasMajority: Bool {
-        quorum.isReached(by: Set(votes.filter(\.value.isGranted).keys))
-    }
+    var hasMajority: Bool { quorum.voters.count { votes[$0]?.isGranted == true } >= quorum.size }
 
     /// The largest value that counts as reached on this leader. Voters that may have forgotten are considered.
     func reached<Value: Comparable>(
@@ -158,12 +156,12 @@ extension Raft {
     }
 
     /// This new leader remembers more than every other reachable node, but too few voters remember. From now on the
-    /// disks of the voters that elected it count.
+    /// disks of the voters that elected it count. The leader becomes a voter, and the cluster gets a new number.
     mutating func goOn(with disks: [NodeID: DiskID], at now: Instant) {
         let forgetful = quorum.voters.filter { !participants.remembers($0, disks[$0]) }
-        let new = participants.goingOn(
-            with: local, disks: disks,
-            as: ClusterNumber(continuing: participants.cluster, random: generator.next()))
+        let new = participants.with(
+            voters: quorum.voters + [local], disks: disks,
+            cluster: ClusterNumber(continuing: participants.cluster, random: generator.next()))
         goesOnAlone = false
         appendAsLeader(.participants(new), at: now)
         notify(.wentOn(without: forgetful))

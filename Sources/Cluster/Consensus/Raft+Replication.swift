@@ -74,7 +74,7 @@ extension Raft {
         let before = participants
         log.append([entry])
         if case .participants = payload { participantsChanged(from: before, at: now) }
-        write { $0.entries.append(entry) }
+        unwritten.entries.append(entry)
         send(.appendReply(accepted: true, matched: entry.index), to: local)
     }
 
@@ -219,10 +219,10 @@ extension Raft {
                 first.index > commitIndex,
                 "committed entry \(first.index) is overwritten; \(stateForFailure)")
             log.truncate(from: first.index)
-            write { $0.truncateFrom = first.index }
+            unwritten.truncateFrom = first.index
         }
         log.append(entries)
-        write { $0.entries += entries }
+        unwritten.entries += entries
     }
 
     /// The index at which the leader should try next after the logs differed at `previous`. It lies before all entries

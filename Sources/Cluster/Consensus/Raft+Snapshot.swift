@@ -49,7 +49,7 @@ extension Raft {
         guard index > log.snapshotIndex else { return }
         let snapshot = log.compact(
             upTo: index, state: state, keeping: configuration.tailEntriesLimit)
-        write { $0.snapshot = snapshot }
+        unwritten.snapshot = snapshot
     }
 
     /// Sends the snapshot, or the piece of it that begins at `offset`.
@@ -123,11 +123,10 @@ extension Raft {
         // Clear the property first: with two owners, each append would copy the whole array.
         self.incoming = nil
         incoming.append(piece)
-        self.incoming = incoming
         if let snapshot = incoming.whole {
-            self.incoming = nil
             installFromLeader(snapshot, from: leader)
         } else {
+            self.incoming = incoming
             let received = UInt64(incoming.state.count)
             send(
                 .snapshotPieceReply(index: piece.index, receivedByteCount: received), to: leader)
@@ -148,13 +147,11 @@ extension Raft {
         if known == snapshot.term {
             commitIndex = max(commitIndex, snapshot.index)
         } else if snapshot.index > commitIndex {
-            log.reset(to: snapshot)
+            log = RaftLog(snapshot: snapshot, entries: [])
             commitIndex = snapshot.index
             restoreApplication(from: snapshot)
-            write {
-                $0.snapshot = snapshot
-                $0.truncateFrom = snapshot.index.next
-            }
+            unwritten.snapshot = snapshot
+            unwritten.truncateFrom = snapshot.index.next
         }
         send(.snapshotReply(matched: commitIndex), to: leader)
     }

@@ -62,9 +62,9 @@ public struct Raft: Sendable {
     var reads = ReadQueue()
 
     // What a step emits at its end.
-    private(set) var unwritten = Unwritten()
+    var unwritten = Unwritten()
     private var outbox: [Envelope] = []
-    private var held: [HeldEnvelope] = []
+    private var held: [(token: PersistToken, envelope: Envelope)] = []
     private var lastToken = PersistToken(0)
     private var persistedToken = PersistToken(0)
     private var unrestored: Snapshot?
@@ -83,6 +83,7 @@ public struct Raft: Sendable {
         configuration: RaftConfiguration, local: NodeID, bootstrap: Participants?,
         restored: DurableState, disk: DiskID? = nil, seed: UInt64, at now: Instant
     ) {
+        configuration.validate()
         self.configuration = configuration
         self.local = local
         stamp = disk.map { DiskStamp(disk: $0, life: seed) }
@@ -146,7 +147,7 @@ public struct Raft: Sendable {
     }
 }
 
-// MARK: - What others may ask
+// MARK: - Queries
 
 extension Raft {
     public var term: Term { hardState.term }
@@ -344,11 +345,6 @@ private struct Envelope: Sendable {
     }
 }
 
-private struct HeldEnvelope: Sendable {
-    let token: PersistToken
-    let envelope: Envelope
-}
-
 private struct Standing: Equatable, Sendable {
     let role: RaftRole
     let term: Term
@@ -368,10 +364,6 @@ extension Raft {
             term: term ?? self.term, kind, stamp: kind.isPromise ? stamp : nil,
             cluster: participants.cluster)
         outbox.append(Envelope(message: message, receiver: receiver, waitsForDisk: waits))
-    }
-
-    mutating func write(_ change: (inout Unwritten) -> Void) {
-        change(&unwritten)
     }
 
     /// Emits the action at the end of the step, after all committed entries.
@@ -424,7 +416,7 @@ extension Raft {
         var spokeToItself = false
         for envelope in leaving {
             if envelope.waitsForDisk && persistedToken < lastToken {
-                held.append(HeldEnvelope(token: lastToken, envelope: envelope))
+                held.append((lastToken, envelope))
             } else if envelope.receiver == local {
                 spokeToItself = true
                 receive(envelope.message, from: local, at: now)

@@ -115,11 +115,6 @@ struct RaftLog: Sendable {
         return snapshot
     }
 
-    /// Replaces the whole log by a snapshot.
-    mutating func reset(to snapshot: Snapshot) {
-        self = RaftLog(snapshot: snapshot, entries: [])
-    }
-
     private func offset(of index: LogIndex) -> Int? {
         guard index > base.index, index <= lastIndex else { return nil }
         return Int(index.value - base.index.value) - 1

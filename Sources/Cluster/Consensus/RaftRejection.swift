@@ -51,33 +51,28 @@ extension RaftMessage {
 
     /// What is wrong with the message for a node in that term; nil if nothing is.
     func flaw(seenIn term: Term) -> RaftRejection? {
-        let isCountable = numbers.allSatisfy { $0 < Self.countLimit }
+        let isCountable = max(largestNumber, self.term.value) < Self.countLimit
         guard isCountable, self.term.value <= term.value + Self.termJumpLimit else {
             return .implausibleNumber
         }
         return isConsistent ? nil : .inconsistent
     }
 
-    /// All terms and indexes in the message. Of the entries, only the last index is included, as they have no gaps.
-    private var numbers: [UInt64] {
-        let numbers: [UInt64] =
-            switch kind {
-            case .preVoteRequest(let index, let term), .voteRequest(let index, let term, _):
-                [index.value, term.value]
-            case .append(let index, let term, let entries, let commit, let round):
-                [
-                    index.value, term.value, entries.last?.index.value ?? 0, commit.value,
-                    round.value,
-                ]
-            case .appendReply(_, let matched, let round, _): [matched.value, round.value]
-            case .installSnapshot(let snapshot): [snapshot.index.value, snapshot.term.value]
-            case .snapshotPiece(let piece):
-                [piece.index.value, piece.term.value, piece.stateByteCount, piece.offset]
-            case .snapshotReply(let index): [index.value]
-            case .snapshotPieceReply(let index, let received): [index.value, received]
-            case .preVoteReply, .voteReply, .timeoutNow: []
-            }
-        return numbers + [term.value]
+    /// The largest term, index or size in the content. Only the last entry counts, because entries have no gaps.
+    private var largestNumber: UInt64 {
+        switch kind {
+        case .preVoteRequest(let index, let term), .voteRequest(let index, let term, _):
+            max(index.value, term.value)
+        case .append(let index, let term, let entries, let commit, let round):
+            max(max(index, commit, entries.last?.index ?? .zero).value, term.value, round.value)
+        case .appendReply(_, let matched, let round, _): max(matched.value, round.value)
+        case .installSnapshot(let snapshot): max(snapshot.index.value, snapshot.term.value)
+        case .snapshotPiece(let piece):
+            max(piece.index.value, piece.term.value, piece.stateByteCount, piece.offset)
+        case .snapshotReply(let index): index.value
+        case .snapshotPieceReply(let index, let received): max(index.value, received)
+        case .preVoteReply, .voteReply, .timeoutNow: 0
+        }
     }
 
     private var isConsistent: Bool {

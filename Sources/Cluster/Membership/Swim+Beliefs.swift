@@ -14,41 +14,39 @@ enum UpdateChannel: Hashable, Sendable {
 extension Swim {
     // MARK: Evidence of streams
 
-    mutating func streamOpened(_ node: NodeID, _ turn: inout Turn) {
+    mutating func streamOpened(_ node: NodeID) {
         guard !hasLeft, let position = positions[node] else { return }
         peers[position].goneAt = nil
         // The earlier ping could not be sent without a stream, so send another one.
-        if peers[position].probe != nil { startProbe(position, isUrgent: true, &turn) }
+        if peers[position].probe != nil { startProbe(position, isUrgent: true) }
         refreshAttention(position)
-        meet(position, &turn)
+        meet(position)
     }
 
     /// The member's host reported that the agent is gone. A restarting agent looks the same, so the member gets a
     /// moment to come back. A second, later report ends the wait.
-    mutating func agentGone(_ node: NodeID, _ turn: inout Turn) {
+    mutating func agentGone(_ node: NodeID) {
         guard !hasLeft, let position = positions[node], !peers[position].isGone else { return }
         if let goneAt = peers[position].goneAt {
-            guard turn.now - goneAt >= configuration.goneSameEvent else { return }
-            return die(position, by: local.node, isSeen: true, &turn)
+            guard now - goneAt >= configuration.goneSameEvent else { return }
+            return die(position, by: local.node, isSeen: true)
         }
-        peers[position].goneAt = turn.now
-        startProbe(position, isUrgent: true, &turn)
+        peers[position].goneAt = now
+        startProbe(position, isUrgent: true)
     }
 
     /// A lost stream is only a hint. It starts a probe.
-    mutating func streamLost(_ node: NodeID, _ turn: inout Turn) {
+    mutating func streamLost(_ node: NodeID) {
         guard !hasLeft, let position = positions[node], !peers[position].isGone,
             peers[position].probe == nil
         else { return }
-        startProbe(position, isUrgent: true, &turn)
+        startProbe(position, isUrgent: true)
     }
 
     // MARK: Reports from other members
 
-    mutating func apply(
-        _ update: MemberUpdate, by channel: UpdateChannel, _ turn: inout Turn
-    ) {
-        if update.node == local.node { return answerRumour(update, &turn) }
+    mutating func apply(_ update: MemberUpdate, by channel: UpdateChannel) {
+        if update.node == local.node { return answerRumour(update) }
         guard let position = positions[update.node] else { return }
         let peer = peers[position]
         let isNewer = update.incarnation > peer.member.incarnation
@@ -60,16 +58,17 @@ extension Swim {
         case .alive:
             let settlesDoubt = peer.isDoubted && channel == .pushPull(hasMajority: true)
             if isNewer || settlesDoubt {
-                revive(position, incarnation: update.incarnation, &turn)
+                revive(position, incarnation: update.incarnation)
             }
         case .suspect:
             // This is an echo of this node's own suspicion, which it may have withdrawn since.
             guard isNewer || !peer.isGone, update.source != local.node else { return }
-            suspect(position, incarnation: update.incarnation, by: update.source, &turn)
-        case .dead: hearDeath(update, of: position, by: channel, &turn)
+            suspect(position, incarnation: update.incarnation, by: update.source)
+        case .dead: hearDeath(update, of: position, by: channel)
         case .left:
             guard peer.member.state != .left else { return }
-            bury(position, as: .left, update.incarnation, by: update.node, &turn)
+            settle(position)
+            change(position, to: .left, update.incarnation, by: update.node)
             tell(position)
         }
     }
@@ -77,52 +76,50 @@ extension Swim {
     /// Another node reports that a member is dead. This node believes it if its own observations agree. Otherwise it
     /// probes the member first, as the reporter may be the isolated one.
     private mutating func hearDeath(
-        _ update: MemberUpdate, of position: Int, by channel: UpdateChannel, _ turn: inout Turn
+        _ update: MemberUpdate, of position: Int, by channel: UpdateChannel
     ) {
         let peer = peers[position]
         if peer.isGone {
             peers[position].member.incarnation = update.incarnation
             peers[position].isDoubted = false
         } else if peer.hasFailed || peer.goneAt != nil {
-            die(position, by: update.source, incarnation: update.incarnation, &turn)
-        } else if checksHearsay(about: peer, &turn) {
+            die(position, by: update.source, incarnation: update.incarnation)
+        } else if checksHearsay(about: peer) {
             guard peer.claim == nil else { return }
             peers[position].claim = update
-            startProbe(position, isUrgent: true, &turn)
+            startProbe(position, isUrgent: true)
         } else if channel == .gossip {
-            die(position, by: update.source, incarnation: update.incarnation, &turn)
+            die(position, by: update.source, incarnation: update.incarnation)
         } else {
             // A full exchange may contain old reports, so the member gets time to refute.
-            suspect(position, incarnation: update.incarnation, by: update.source, &turn)
+            suspect(position, incarnation: update.incarnation, by: update.source)
         }
     }
 
-    private func checksHearsay(about peer: Peer, _ turn: inout Turn) -> Bool {
+    private func checksHearsay(about peer: Peer) -> Bool {
         if memberCount <= configuration.everyoneChecksLimit { return true }
-        return peer.lastHeard.map { turn.now - $0 <= configuration.freshness } ?? false
+        return peer.lastHeard.map { now - $0 <= configuration.freshness } ?? false
     }
 
     /// Answers a report about this node itself. It announces itself alive at an incarnation above the reported one. If
     /// the report says that it is alive at a higher incarnation, that incarnation is from an earlier run with a faster
     /// clock.
-    private mutating func answerRumour(_ update: MemberUpdate, _ turn: inout Turn) {
+    private mutating func answerRumour(_ update: MemberUpdate) {
         let isOutdated =
             update.state == .alive
             ? update.incarnation <= local.incarnation : update.incarnation < local.incarnation
         // At the highest possible incarnation, refutation is impossible.
         guard !isOutdated, update.incarnation.value < .max else { return }
         local.incarnation = Incarnation(update.incarnation.value + 1)
-        if update.state == .suspect { health.worsen(at: turn.now) }
+        if update.state == .suspect { health.worsen(at: now) }
         queue.enqueue(localUpdate)
         hasUrgentNews = true
-        probeAfterAccusation(&turn)
+        probeAfterAccusation()
     }
 
     // MARK: Transitions
 
-    mutating func suspect(
-        _ position: Int, incarnation: Incarnation, by accuser: NodeID, _ turn: inout Turn
-    ) {
+    mutating func suspect(_ position: Int, incarnation: Incarnation, by accuser: NodeID) {
         let isOwn = accuser == local.node
         var isNews = true
         if peers[position].member.state == .suspect {
@@ -130,12 +127,12 @@ extension Swim {
             isNews = peers[position].suspicion?.accuse(by: accuser) ?? false
         } else {
             peers[position].isDoubted = false
-            peers[position].suspicion = Suspicion(startedAt: turn.now, accuser: accuser)
-            change(position, to: .suspect, incarnation, by: accuser, &turn)
+            peers[position].suspicion = Suspicion(startedAt: now, accuser: accuser)
+            change(position, to: .suspect, incarnation, by: accuser)
         }
-        if peers[position].recheckAt == nil, isOwn || checksHearsay(about: peers[position], &turn) {
+        if peers[position].recheckAt == nil, isOwn || checksHearsay(about: peers[position]) {
             let pause = isOwn ? configuration.suspectRecheckInterval : .zero
-            peers[position].recheckAt = turn.now + pause
+            peers[position].recheckAt = now + pause
         }
         refreshAttention(position)
         guard isNews else { return }
@@ -145,26 +142,26 @@ extension Swim {
     }
 
     /// The member is alive at this incarnation. This is gossiped only if the incarnation is higher than before.
-    mutating func revive(_ position: Int, incarnation: Incarnation, _ turn: inout Turn) {
+    mutating func revive(_ position: Int, incarnation: Incarnation) {
         // In a large cluster nobody gossips about a member that starts, because it contacts every node itself.
         let isNews =
             incarnation > peers[position].member.incarnation
             && (peers[position].isKnown || !isLarge)
         let node = peers[position].node
         settle(position)
-        change(position, to: .alive, incarnation, by: node, &turn)
+        change(position, to: .alive, incarnation, by: node)
         if isNews { tell(position) } else { queue.forget(node) }
     }
 
     /// Declares the member dead. `isSeen`: a stream showed the death. Otherwise the death is inferred from silence,
     /// which proves nothing on an isolated node.
     mutating func die(
-        _ position: Int, by source: NodeID, incarnation: Incarnation? = nil, isSeen: Bool = false,
-        _ turn: inout Turn
+        _ position: Int, by source: NodeID, incarnation: Incarnation? = nil, isSeen: Bool = false
     ) {
         peers[position].isDeathSeen = isSeen
         let incarnation = incarnation ?? peers[position].member.incarnation
-        bury(position, as: .dead, incarnation, by: source, &turn)
+        settle(position)
+        change(position, to: .dead, incarnation, by: source)
         if isIsolated, !isSeen {
             peers[position].isDoubted = true
             queue.forget(peers[position].node)
@@ -172,14 +169,6 @@ extension Swim {
             tell(position)
             hasUrgentNews = true
         }
-    }
-
-    private mutating func bury(
-        _ position: Int, as state: MemberState, _ incarnation: Incarnation, by source: NodeID,
-        _ turn: inout Turn
-    ) {
-        settle(position)
-        change(position, to: state, incarnation, by: source, &turn)
     }
 
     /// Cancels every probe, timer and suspicion of the peer.
@@ -195,8 +184,7 @@ extension Swim {
     }
 
     private mutating func change(
-        _ position: Int, to state: MemberState, _ incarnation: Incarnation, by source: NodeID,
-        _ turn: inout Turn
+        _ position: Int, to state: MemberState, _ incarnation: Incarnation, by source: NodeID
     ) {
         let old = peers[position].member.state
         let wasGone = peers[position].isGone
@@ -204,13 +192,13 @@ extension Swim {
         peers[position].source = source
         guard state != old else { return }
         peers[position].member.state = state
-        peers[position].member.since = turn.now
-        alertUntil = turn.now + configuration.alertPeriod
-        turn.actions.append(.changed(peers[position].member, from: old))
+        peers[position].member.since = now
+        alertUntil = now + configuration.alertPeriod
+        actions.append(.changed(peers[position].member, from: old))
         if state == .alive, wasGone { hasUrgentNews = true }
         guard wasGone != peers[position].isGone else { return }
         liveCount += wasGone ? 1 : -1
-        updateIsolation(&turn)
+        updateIsolation()
     }
 
     /// This node has just lost the majority. It may itself be the isolated one, so it doubts all deaths that it
@@ -231,11 +219,11 @@ extension Swim {
         queue.enqueue(localUpdate)
     }
 
-    mutating func leave(_ turn: inout Turn) {
+    mutating func leave() {
         guard !hasLeft else { return }
         local.state = .left
-        local.since = turn.now
-        turn.actions.append(.changed(local, from: .alive))
+        local.since = now
+        actions.append(.changed(local, from: .alive))
         for position in peers.indices {
             settle(position)
         }

@@ -21,42 +21,40 @@ extension Swim {
     // MARK: Receiving
 
     /// Applies the updates first, as they may change the reply.
-    mutating func receive(_ message: SwimMessage, from node: NodeID, _ turn: inout Turn) {
+    mutating func receive(_ message: SwimMessage, from node: NodeID) {
         guard let sender = positions[node] else { return }
-        guard !hasLeft else { return answerAfterLeaving(message.kind, from: sender, &turn) }
-        peers[sender].lastHeard = turn.now
+        guard !hasLeft else { return answerAfterLeaving(message.kind, from: sender) }
+        peers[sender].lastHeard = now
         let channel = channel(of: message)
         for update in message.updates.prefix(updateLimit(of: message.kind)) {
-            apply(update, by: channel, &turn)
+            apply(update, by: channel)
         }
         switch message.kind {
         case .ping(let sequence):
-            send(.acknowledge(sequence, subject: local.node), to: sender, &turn)
+            send(.acknowledge(sequence, subject: local.node), to: sender)
         case .pingRequest(let sequence, let target):
-            relay(sequence, target: target, for: sender, &turn)
+            relay(sequence, target: target, for: sender)
         case .acknowledge(let sequence, let subject):
-            acknowledged(sequence, subject: subject, &turn)
-        case .negativeAcknowledge(let sequence): refused(sequence, &turn)
-        case .pushPull: send(.pullReply, to: sender, &turn)
+            acknowledged(sequence, subject: subject)
+        case .negativeAcknowledge(let sequence): refused(sequence)
+        case .pushPull: send(.pullReply, to: sender)
         case .pullReply, .gossip: break
         }
-        greet(sender, &turn)
+        greet(sender)
     }
 
     /// A member that has left still answers pings, so that no node declares it dead. It does nothing else.
-    private mutating func answerAfterLeaving(
-        _ kind: SwimMessage.Kind, from sender: Int, _ turn: inout Turn
-    ) {
+    private mutating func answerAfterLeaving(_ kind: SwimMessage.Kind, from sender: Int) {
         guard case .ping(let sequence) = kind else { return }
-        send(.acknowledge(sequence, subject: local.node), to: sender, &turn)
+        send(.acknowledge(sequence, subject: local.node), to: sender)
     }
 
     /// A member that was believed gone has sent a message. Exchange everything, as both sides may have missed updates.
-    private mutating func greet(_ position: Int, _ turn: inout Turn) {
+    private mutating func greet(_ position: Int) {
         let peer = peers[position]
         guard peer.isGone, peer.member.state != .left else { return }
-        if let last = peer.lastPushPull, turn.now - last < configuration.probeInterval { return }
-        meet(position, &turn)
+        if let last = peer.lastPushPull, now - last < configuration.probeInterval { return }
+        meet(position)
     }
 
     private func channel(of message: SwimMessage) -> UpdateChannel {
@@ -76,10 +74,7 @@ extension Swim {
 
     /// Sends a message with its updates, in this order: a report about the recipient that it must refute; this node's
     /// own state, if the recipient may not know it; the belief about the member `subject`; pending gossip.
-    mutating func send(
-        _ kind: SwimMessage.Kind, to recipient: Int, about subject: Int? = nil,
-        _ turn: inout Turn
-    ) {
+    mutating func send(_ kind: SwimMessage.Kind, to recipient: Int, about subject: Int? = nil) {
         var updates: [MemberUpdate] = []
         if let accusation = peers[recipient].accusation { updates.append(accusation) }
         switch kind {
@@ -99,7 +94,7 @@ extension Swim {
                 configuration.updatesPerMessage - updates.count,
                 retransmitLimit: configuration.retransmitLimit(memberCount: memberCount))
         }
-        turn.actions.append(
+        actions.append(
             .send(SwimMessage(kind, updates: updates), to: peers[recipient].node))
     }
 
@@ -107,45 +102,45 @@ extension Swim {
         peers.indices.filter { $0 != excluded }.compactMap { peers[$0].belief }
     }
 
-    mutating func sendPushPull(to position: Int, _ turn: inout Turn) {
-        peers[position].lastPushPull = turn.now
-        lastPushPull = turn.now
-        send(.pushPull, to: position, &turn)
+    mutating func sendPushPull(to position: Int) {
+        peers[position].lastPushPull = now
+        lastPushPull = now
+        send(.pushPull, to: position)
     }
 
     /// Exchanges the full state with a member. In a large cluster, a node that has done so with another member a
     /// moment ago only asks whether this one is there: a node that starts meets everybody at once.
-    mutating func meet(_ position: Int, _ turn: inout Turn) {
-        guard isLarge, let last = lastPushPull, turn.now - last < configuration.probeInterval
-        else { return sendPushPull(to: position, &turn) }
-        peers[position].lastPushPull = turn.now
-        send(.ping(nextSequence()), to: position, &turn)
+    mutating func meet(_ position: Int) {
+        guard isLarge, let last = lastPushPull, now - last < configuration.probeInterval
+        else { return sendPushPull(to: position) }
+        peers[position].lastPushPull = now
+        send(.ping(nextSequence()), to: position)
     }
 
     // MARK: Rounds
 
     /// Sends pending updates to some live members. If there are none, the queue is cleared.
-    mutating func gossipRound(fanOut: Int, _ turn: inout Turn) {
-        nextGossip = turn.now + configuration.gossipInterval
+    mutating func gossipRound(fanOut: Int) {
+        nextGossip = now + configuration.gossipInterval
         let listeners = sample(fanOut) { !$0.isGone }
         if listeners.isEmpty { queue.removeAll() }
         for position in listeners where !queue.isEmpty {
-            send(.gossip, to: position, &turn)
+            send(.gossip, to: position)
         }
     }
 
     /// Sends urgent updates at the end of a step. They do not wait for the next round.
-    mutating func tellUrgentNews(_ turn: inout Turn) {
+    mutating func tellUrgentNews() {
         guard hasUrgentNews else { return }
         hasUrgentNews = false
         guard !queue.isEmpty else { return }
-        gossipRound(fanOut: configuration.urgentFanOut, &turn)
+        gossipRound(fanOut: configuration.urgentFanOut)
     }
 
-    mutating func pushPullRound(_ turn: inout Turn) {
-        nextPushPull = turn.now + configuration.pushPullInterval(memberCount: memberCount)
+    mutating func pushPullRound() {
+        nextPushPull = now + configuration.pushPullInterval(memberCount: memberCount)
         for position in sample(1, where: { !$0.isGone }) {
-            sendPushPull(to: position, &turn)
+            sendPushPull(to: position)
         }
     }
 }

@@ -11,7 +11,7 @@ public import Base
 
 /// The membership machine of one node. It is a value; time and messages are arguments.
 public struct Swim: Sendable {
-    let configuration: SwimConfiguration
+    var configuration: SwimConfiguration { .standard }
     var local: Member
     /// Sorted by name. Positions in this array identify peers.
     var peers: [Peer]
@@ -54,11 +54,9 @@ public struct Swim: Sendable {
     /// When `tick` is due; nil if no timer runs.
     public private(set) var nextDeadline: Instant?
 
-    /// The time of one step and the actions that it emits.
-    struct Turn {
-        let now: Instant
-        var actions: [SwimAction] = []
-    }
+    /// The time of the current step, and the actions that it emits.
+    private(set) var now: Instant
+    var actions: [SwimAction] = []
 
     /// A node that has not contacted anybody yet. Every peer counts as dead at incarnation 0 until this node hears from
     /// it or about it. This initial state is not gossiped.
@@ -66,11 +64,11 @@ public struct Swim: Sendable {
     /// `incarnation` must be above 0 and above those of all earlier runs of this node; the wall clock in milliseconds
     /// is suitable. `peers` are all configured members; this node may be among them.
     public init(
-        configuration: SwimConfiguration = .standard, local: NodeID, incarnation: Incarnation,
-        peers: [NodeID], seed: UInt64, at now: Instant
+        local: NodeID, incarnation: Incarnation, peers: [NodeID], seed: UInt64, at now: Instant
     ) {
-        invariant(incarnation > Incarnation(0), "\(local): incarnation 0 means not met")
-        self.configuration = configuration
+        invariant(incarnation > Incarnation(0), "\(local): the incarnation must be above 0")
+        let configuration = SwimConfiguration.standard
+        self.now = now
         self.local = Member(node: local, state: .alive, incarnation: incarnation, since: now)
         let others = Set(peers).subtracting([local]).sorted()
         self.peers = others.map { Peer(unmet: $0, by: local, at: now) }
@@ -88,7 +86,7 @@ public struct Swim: Sendable {
         nextDeadline = others.isEmpty ? nil : min(nextProbe, nextPushPull)
     }
 
-    // MARK: Questions
+    // MARK: Queries
 
     /// All configured members, this node included, sorted by name.
     public var members: [Member] {
@@ -114,87 +112,87 @@ public struct Swim: Sendable {
     public mutating func step(
         _ input: SwimInput, at now: Instant, into actions: inout [SwimAction]
     ) {
-        var turn = Turn(now: now)
-        swap(&turn.actions, &actions)
+        self.now = now
+        swap(&self.actions, &actions)
         if let nextDeadline, now - nextDeadline > configuration.lateTolerance {
-            restartVerdicts(late: now - nextDeadline, &turn)
+            restartVerdicts(late: now - nextDeadline)
         }
         switch input {
-        case .tick: tick(&turn)
-        case .received(let message, let sender): receive(message, from: sender, &turn)
-        case .streamOpened(let node): streamOpened(node, &turn)
-        case .agentGone(let node): agentGone(node, &turn)
-        case .streamLost(let node): streamLost(node, &turn)
-        case .heartbeat(let unanswered): heartbeat(unanswered: unanswered, &turn)
+        case .tick: tick()
+        case .received(let message, let sender): receive(message, from: sender)
+        case .streamOpened(let node): streamOpened(node)
+        case .agentGone(let node): agentGone(node)
+        case .streamLost(let node): streamLost(node)
+        case .heartbeat(let unanswered): heartbeat(unanswered: unanswered)
         case .describe(let metadata): describe(metadata)
-        case .configure(let nodes): configure(nodes, &turn)
-        case .leave: leave(&turn)
+        case .configure(let nodes): configure(nodes)
+        case .leave: leave()
         }
-        tellUrgentNews(&turn)
+        tellUrgentNews()
         // Some deadlines may lie in the past, such as a gossip round that had no updates. They count as due now, not as
         // late.
         nextDeadline = earliestDeadline().map { max($0, now) }
-        swap(&turn.actions, &actions)
+        swap(&self.actions, &actions)
     }
 
-    private mutating func tick(_ turn: inout Turn) {
-        expireRelays(&turn)
+    private mutating func tick() {
+        expireRelays()
         for position in attention.sorted() {
-            expire(position, &turn)
+            expire(position)
         }
-        forgiveLateness(&turn)
-        if !hasLeft, turn.now >= nextProbe { probeRound(&turn) }
-        if !hasLeft, turn.now >= nextRecontact { recontactRound(&turn) }
-        if !queue.isEmpty, turn.now >= nextGossip {
-            gossipRound(fanOut: configuration.gossipFanOut, &turn)
+        forgiveLateness()
+        if !hasLeft, now >= nextProbe { probeRound() }
+        if !hasLeft, now >= nextRecontact { recontactRound() }
+        if !queue.isEmpty, now >= nextGossip {
+            gossipRound(fanOut: configuration.gossipFanOut)
         }
-        if !hasLeft, turn.now >= nextPushPull {
-            pushPullRound(&turn)
+        if !hasLeft, now >= nextPushPull {
+            pushPullRound()
         }
     }
 
     /// Handles all timers of one peer that are due.
-    private mutating func expire(_ position: Int, _ turn: inout Turn) {
+    private mutating func expire(_ position: Int) {
         let peer = peers[position]
-        if let goneAt = peer.goneAt, turn.now >= goneAt + configuration.goneConfirmation {
-            return die(position, by: local.node, isSeen: true, &turn)
+        if let goneAt = peer.goneAt, now >= goneAt + configuration.goneConfirmation {
+            return die(position, by: local.node, isSeen: true)
         }
         if let probe = peer.probe {
-            if turn.now >= probe.deadline {
-                probeFailed(position, probe, &turn)
-            } else if let relaysAt = probe.relaysAt, turn.now >= relaysAt {
-                askRelays(position, &turn)
+            if now >= probe.deadline {
+                probeFailed(position, probe)
+            } else if let relaysAt = probe.relaysAt, now >= relaysAt {
+                askRelays(position)
             }
         }
-        if let suspicion = peers[position].suspicion, turn.now >= deadline(of: suspicion) {
-            return die(position, by: local.node, &turn)
+        if let suspicion = peers[position].suspicion, now >= deadline(of: suspicion) {
+            return die(position, by: local.node)
         }
-        if let recheckAt = peers[position].recheckAt, turn.now >= recheckAt {
-            peers[position].recheckAt = turn.now + configuration.suspectRecheckInterval
-            if peers[position].probe == nil { startProbe(position, isUrgent: true, &turn) }
+        if let recheckAt = peers[position].recheckAt, now >= recheckAt {
+            peers[position].recheckAt = now + configuration.suspectRecheckInterval
+            if peers[position].probe == nil { startProbe(position, isUrgent: true) }
         }
     }
 
     /// This node was not running when a timer was due, so replies may still be unread. It probes every member under
     /// suspicion again and restarts the timeouts. A node that is always late therefore declares nobody dead, and the
     /// others judge it.
-    private mutating func restartVerdicts(late: Duration, _ turn: inout Turn) {
-        health.worsen(at: turn.now)
-        if lateAt == nil { turn.actions.append(.late(by: late)) }
-        lateAt = turn.now
+    private mutating func restartVerdicts(late: Duration) {
+        health.worsen(at: now)
+        if lateAt == nil { actions.append(.late(by: late)) }
+        lateAt = now
         relays.removeAll()
         for position in attention.sorted() {
-            peers[position].suspicion?.restart(at: turn.now)
-            if peers[position].goneAt != nil { peers[position].goneAt = turn.now }
+            peers[position].suspicion?.restart(at: now)
+            if peers[position].goneAt != nil { peers[position].goneAt = now }
             let isRoutine = peers[position].suspicion == nil && peers[position].goneAt == nil
-            startProbe(position, isUrgent: !isRoutine || peers[position].claim != nil, &turn)
+            startProbe(position, isUrgent: !isRoutine || peers[position].claim != nil)
         }
     }
 
-    private mutating func forgiveLateness(_ turn: inout Turn) {
-        guard let last = lateAt, turn.now - last >= configuration.lateMemory else { return }
+    private mutating func forgiveLateness() {
+        guard let last = lateAt, now - last >= configuration.lateMemory else { return }
         lateAt = nil
-        turn.actions.append(.inTime)
+        actions.append(.inTime)
     }
 
     private func earliestDeadline() -> Instant? {
@@ -220,12 +218,12 @@ public struct Swim: Sendable {
     }
 
     /// Replaces the list of members. Positions change, so everything that refers to positions starts anew.
-    private mutating func configure(_ nodes: [NodeID], _ turn: inout Turn) {
+    private mutating func configure(_ nodes: [NodeID]) {
         let others = Set(nodes).subtracting([local.node]).sorted()
         guard others != peers.map(\.node) else { return }
         let known = Dictionary(uniqueKeysWithValues: peers.map { ($0.node, $0) })
         for node in peers.map(\.node) where !others.contains(node) { queue.forget(node) }
-        peers = others.map { known[$0] ?? Peer(unmet: $0, by: local.node, at: turn.now) }
+        peers = others.map { known[$0] ?? Peer(unmet: $0, by: local.node, at: now) }
         positions = Dictionary(uniqueKeysWithValues: others.enumerated().map { ($1, $0) })
         attention = Set(peers.indices.filter { peers[$0].needsAttention })
         liveCount = peers.count { !$0.isGone }
@@ -233,7 +231,7 @@ public struct Swim: Sendable {
         probeOrder = peers.indices.shuffled(using: &random)
         probePosition = 0
         recontactPosition = 0
-        updateIsolation(&turn)
+        updateIsolation()
     }
 
     // MARK: Helpers
@@ -266,11 +264,11 @@ public struct Swim: Sendable {
     }
 
     /// Updates `isIsolated` after a peer came or went, and emits an action if it changed.
-    mutating func updateIsolation(_ turn: inout Turn) {
+    mutating func updateIsolation() {
         let isNowIsolated = liveCount + 1 < memberCount / 2 + 1
         guard isNowIsolated != isIsolated else { return }
         isIsolated = isNowIsolated
-        turn.actions.append(.isolated(isIsolated))
+        actions.append(.isolated(isIsolated))
         if isIsolated { doubtDeaths() }
     }
 }

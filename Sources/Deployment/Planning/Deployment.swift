@@ -9,10 +9,10 @@ public struct Deployment: Codable, Hashable, Sendable {
     /// The name of the profile, for people.
     public let profileName: String
     /// The resolved profile with every override applied, in the profile format.
-    public let profileYAML: String
+    public var profileYAML: String
     /// The directory of the weights, the same on every node.
-    public let modelPath: String
-    public let engine: EngineKind
+    public var modelPath: String
+    public var engine: EngineKind
 
     public init(
         profileName: String, profileYAML: String, modelPath: String, engine: EngineKind

@@ -40,7 +40,7 @@ extension GroupMachine {
         }
         guard let wait = waits.min(by: { $0.gate < $1.gate }) else { return answers }
         guard wait.gate <= now else {
-            lookAgain(at: wait.gate)
+            decideAgain(at: wait.gate)
             var decision = GroupDecision(
                 .degraded, why: wait.why, probesMaster: asks(at: now))
             decision.until = wait.limit
@@ -105,7 +105,7 @@ extension GroupMachine {
                     "\(lost.node) does not answer while the engine loads; the group waits for the node",
                 isStuck: silent > limit)
         }
-        lookAgain(at: now + RankView.hostAnswerLifetime)
+        decideAgain(at: now + RankView.hostAnswerLifetime)
         return Wait(
             rank: lost, gate: min(silent, limit), limit: limit,
             why:
@@ -121,12 +121,12 @@ extension GroupMachine {
         let patience = masterResult == nil ? policy.probeLimit * 2 : interval
         let due = masterAsked.map { $0 + patience } ?? now
         guard due <= now else {
-            lookAgain(at: due)
+            decideAgain(at: due)
             return false
         }
         masterAsked = now
         masterResult = nil
-        lookAgain(at: now + interval)
+        decideAgain(at: now + interval)
         return true
     }
 

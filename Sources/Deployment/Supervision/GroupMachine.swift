@@ -73,7 +73,7 @@ public struct GroupMachine: Hashable, Sendable {
         }
     }
 
-    mutating func lookAgain(at instant: Instant) {
+    mutating func decideAgain(at instant: Instant) {
         nextDeadline = min(nextDeadline ?? instant, instant)
     }
 
@@ -143,10 +143,10 @@ public struct GroupMachine: Hashable, Sendable {
         let limit = moved + policy.loadStall
         let worthTelling = moved + policy.loadStall / 2
         guard worthTelling <= now else {
-            lookAgain(at: worthTelling)
+            decideAgain(at: worthTelling)
             return starting
         }
-        lookAgain(at: limit)
+        decideAgain(at: limit)
         var decision = GroupDecision(
             .degraded,
             why: "no rank has made progress for a while; the group waits for rank \(stuck.rank) on "
@@ -187,7 +187,7 @@ public struct GroupMachine: Hashable, Sendable {
         }
         guard view.failures > 0 else { return decision }
         let settles = since + policy.settleAfter
-        if settles <= now { decision.proposal = .settle } else { lookAgain(at: settles) }
+        if settles <= now { decision.proposal = .settle } else { decideAgain(at: settles) }
         return decision
     }
 
@@ -201,7 +201,7 @@ public struct GroupMachine: Hashable, Sendable {
         let collected = since + policy.collectWindow
         let ended = view.ranks.filter(\.hasFallen)
         guard collected <= now || ended.count + absent.count == view.ranks.count else {
-            lookAgain(at: collected)
+            decideAgain(at: collected)
             return GroupDecision(.stopping, why: "a rank has ended; the others are being checked")
         }
         let first = ended.min { ($0.fellAt, $0.rank) < ($1.fellAt, $1.rank) }
@@ -257,7 +257,7 @@ public struct GroupMachine: Hashable, Sendable {
                 decision.launchAt = due
                 let wait = due - now
                 decision.isLaunchNear = wait <= policy.gateLead
-                lookAgain(at: wait <= policy.gateLead ? due : now + (wait - policy.gateLead))
+                decideAgain(at: wait <= policy.gateLead ? due : now + (wait - policy.gateLead))
                 return decision
             }
         }
@@ -286,7 +286,7 @@ public struct GroupMachine: Hashable, Sendable {
             return GroupDecision(.waiting, why: prerequisite)
         }
         if let silence = view.silence, now < gone + silence {
-            lookAgain(at: gone + silence)
+            decideAgain(at: gone + silence)
             return GroupDecision(
                 .waiting,
                 why: "until decode has noticed that the previous generation is gone, "
@@ -306,12 +306,12 @@ public struct GroupMachine: Hashable, Sendable {
         obstructedSince = since
         let problem = since + policy.obstacleLimit
         guard problem <= now else {
-            lookAgain(at: problem)
+            decideAgain(at: problem)
             return GroupDecision(.waiting, why: obstacle)
         }
         var decision = GroupDecision(
             .waiting,
-            why: "\(obstacle); \(GroupDecision.needsSomebody) "
+            why: "\(obstacle); this does not end by itself, an operator must act "
                 + "(it has lasted for more than \(policy.obstacleLimit.wholeSeconds))")
         decision.needsOperator = true
         return decision

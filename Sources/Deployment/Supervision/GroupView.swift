@@ -14,15 +14,15 @@ public struct GroupView: Hashable, Sendable {
     public var phase: Phase
     public var generation: Generation
     public var failures: Int
-    public var isWanted: Bool
+    public var isWanted = true
     /// Whether the plan requires another launch than the running one.
-    public var launchDiffers: Bool
+    public var launchDiffers = false
     /// Why the running generation continues although the launch differs. Nil if it must end.
     public var heldBack: String?
     /// A better explanation than "the plan has changed", if there is one.
     public var whyDiffers: String?
     /// Whether this generation has served, or would lose no loading progress if it ended.
-    public var hasServed: Bool
+    public var hasServed = false
     /// Set if a group that this generation needs is gone. Then this generation must end.
     public var lostDependency: EndCause?
     /// How long all ranks must have been gone before a launch, so that other groups notice it. Nil if no group must
@@ -42,30 +42,13 @@ public struct GroupView: Hashable, Sendable {
     /// The ranks in order, as launched if the group runs, else as planned.
     public var ranks: [RankView]
     /// Shards of any generation of the group that still run: `prefill-0.g2.r1 on node-2`.
-    public var leftovers: [String]
+    public var leftovers: [String] = []
 
-    public init(
-        phase: Phase, generation: Generation, failures: Int, isWanted: Bool, launchDiffers: Bool,
-        heldBack: String? = nil, whyDiffers: String? = nil, hasServed: Bool = false,
-        lostDependency: EndCause? = nil,
-        silence: Duration? = nil,
-        prerequisite: String?,
-        obstacle: String? = nil, ranks: [RankView], leftovers: [String]
-    ) {
+    public init(phase: Phase, generation: Generation, failures: Int, ranks: [RankView]) {
         self.phase = phase
         self.generation = generation
         self.failures = failures
-        self.isWanted = isWanted
-        self.launchDiffers = launchDiffers
-        self.heldBack = heldBack
-        self.whyDiffers = whyDiffers
-        self.hasServed = hasServed
-        self.lostDependency = lostDependency
-        self.silence = silence
-        self.prerequisite = prerequisite
-        self.obstacle = obstacle
         self.ranks = ranks
-        self.leftovers = leftovers
     }
 }
 
@@ -158,9 +141,6 @@ public struct GroupDecision: Hashable, Sendable {
         case end(EndCause, isTerminal: Bool)
         case settle
     }
-
-    /// The text for a group that needs an operator.
-    public static let needsSomebody = "this does not end by itself, an operator must act"
 
     public let condition: GroupCondition
     /// The reason, for people. Empty if the condition is enough.

@@ -166,7 +166,8 @@ public struct ShardMachine: Hashable, Sendable {
         case .unasked: unasked(at: now)
         case .schedulers(let finding):
             schedulers = finding
-            saw(finding)
+            // SGLang does not restart a scheduler. During loading, the kernel often kills one for lack of memory.
+            if !finding.ended.isEmpty { lose(finding.loss, at: finding.endedAt) }
         case .progressed(let progress):
             report.progress = isWarmingUp ? progress.inWarmup : progress
             if progress.phase == .ready, saidReadyAt == nil { saidReadyAt = now }
@@ -215,13 +216,6 @@ public struct ShardMachine: Hashable, Sendable {
         report.logTail = logTail
         report.processID = nil
         nextDeadline = nil
-    }
-
-    /// Handles an observation of the schedulers. A scheduler that ran and ended is permanently lost, because SGLang
-    /// does not restart it. During loading, the kernel has often killed it for lack of memory.
-    private mutating func saw(_ finding: SchedulerReport) {
-        guard !finding.ended.isEmpty else { return }
-        lose(finding.loss, at: finding.endedAt)
     }
 
     /// Records a permanent loss. The engine is not probed any more.

@@ -45,6 +45,17 @@ public enum ExitStatus: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
+    /// The kind of failure if a process ends like this without an order.
+    public var failureKind: FailureKind {
+        switch self {
+        // If a signal ends a process, its shell returns 128 plus the signal number.
+        case .code(let code): (129...192).contains(code) ? .ended(bySignal: code - 128) : .exited
+        case .signal(let number): .ended(bySignal: number)
+        case .notStarted: .notStarted
+        case .unknown: .ended
+        }
+    }
+
     /// The signals that end processes, with their numbers on Linux.
     private static let names: [Int32: String] = [
         1: "SIGHUP", 2: "SIGINT", 3: "SIGQUIT", 4: "SIGILL", 5: "SIGTRAP", 6: "SIGABRT",

@@ -22,7 +22,9 @@ extension ClusterSimulation {
             restored: hosts[index].disk, disk: hosts[index].diskID, seed: generator.next(),
             at: now, wall: wall(of: index))
         note("\(nodes[index].node) starts")
-        if let machine = machines[index] { invariants.begins(machine, hosts[index]) }
+        if let raft = machines[index]?.consensus {
+            invariants.broken(invariants.promises.began(raft, on: hosts[index]))
+        }
         invariants.hasContact(index, at: now)
         for shard in hosts[index].engines.keys.sorted() {
             let processID = hosts[index].engines[shard]?.processID ?? 0
@@ -86,9 +88,7 @@ extension ClusterSimulation {
         invariants.lifeEnded(nodes[index].node)
         plantAtCrash(index)
         hosts[index].rereadDisk()
-        for other in nodes.indices where other != index {
-            network[.init(index, other)].lastWords = [nil, nil]
-        }
+        for pair in network.pairs(of: index) { network[pair].drainingStream = [nil, nil] }
         for pair in network.pairs(of: index) where network[pair].isOpen {
             let peer = pair.peer(of: index)
             network[pair].isOpen = false
@@ -96,21 +96,23 @@ extension ClusterSimulation {
                 // After a crash, the kernel still sends data that the process had written, unless it resets the stream.
                 let direction = pair.direction(from: index)
                 let delivers = generator.chance(0.5)
-                if delivers { network[pair].lastWords[direction] = network[pair].stream }
+                if delivers { network[pair].drainingStream[direction] = network[pair].stream }
                 let read = delivers ? max(network[pair].lastArrival[direction], now) : now
                 let delay = generator.duration(in: .microseconds(100)...(.milliseconds(20)))
-                queue.schedule(
-                    .input(peer, life: hosts[peer].life, .agentGone(nodes[index].node)),
-                    at: read + delay)
+                later(.agentGone(nodes[index].node), peer, after: read + delay - now)
             } else {
-                let life = hosts[peer].life
-                queue.schedule(
-                    .input(peer, life: life, .streamLost(nodes[index].node)),
-                    at: now + Self.streamPatience)
+                later(.streamLost(nodes[index].node), peer, after: Self.streamPatience)
             }
             scheduleDial(pair)
         }
         disturbanceChanged()
+    }
+
+    /// Restarts the agent if it runs, as an operator does after changing its program or its file.
+    mutating func restartAgent(_ index: Int) {
+        guard hosts[index].isAgentUp else { return }
+        crashAgent(index)
+        repair(.startAgent(index), after: .milliseconds(100))
     }
 
     private mutating func plantAtCrash(_ index: Int) {
@@ -155,7 +157,7 @@ extension ClusterSimulation {
 
     mutating func scheduleDial(_ pair: SimulatedNetwork.Pair) {
         let delay = generator.duration(in: .milliseconds(5)...configuration.dialPatience)
-        queue.schedule(.dial(pair), at: now + delay)
+        after(delay) { $0.dial(pair) }
     }
 
     mutating func dial(_ pair: SimulatedNetwork.Pair) {
@@ -166,7 +168,7 @@ extension ClusterSimulation {
         if isUp == [true, true], !link.isCut, isAdmitted(pair) {
             network[pair].isOpen = true
             network[pair].stream += 1
-            network[pair].lastWords = [nil, nil]
+            network[pair].drainingStream = [nil, nil]
             network[pair].lastArrival = [now, now]
             for (one, other) in ends { give(.streamOpened(nodes[other].node), to: one) }
             return
@@ -194,14 +196,15 @@ extension ClusterSimulation {
     mutating func cut(from sender: Int, to receiver: Int) {
         let pair = SimulatedNetwork.Pair(sender, receiver)
         network[pair].cut[pair.direction(from: sender)] = true
-        queue.schedule(.drop(pair, stream: network[pair].stream), at: now + Self.streamPatience)
+        let stream = network[pair].stream
+        after(Self.streamPatience) { $0.drop(pair, stream: stream) }
     }
 
-    /// Cuts the connections between a node and all others.
-    mutating func isolate(_ index: Int) {
-        for other in nodes.indices where other != index {
-            cut(from: index, to: other)
-            cut(from: other, to: index)
+    /// Cuts the connections between these nodes and all others.
+    mutating func partition(_ side: [Int]) {
+        for pair in network.pairs where side.contains(pair.low) != side.contains(pair.high) {
+            cut(from: pair.low, to: pair.high)
+            cut(from: pair.high, to: pair.low)
         }
         disturbanceChanged()
     }
@@ -217,7 +220,9 @@ extension ClusterSimulation {
         return reached.count > voters.count / 2
     }
 
-    mutating func noteDisturbances() {
+    /// Tells the invariants which nodes are disturbed.
+    mutating func disturbanceChanged() {
+        guard !isStarting else { return }
         for index in nodes.indices {
             let host = hosts[index]
             let isCutOff = network.isDisturbed(index) || host.speaksOtherVersion

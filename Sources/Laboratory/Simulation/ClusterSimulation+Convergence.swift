@@ -9,7 +9,7 @@ import Supervision
 
 extension ClusterSimulation {
     /// After all repairs, the cluster must converge in time and then stay stable.
-    mutating func findTogether() {
+    mutating func awaitConvergence() {
         // Random launch obstacles continue after the repairs, and each delays a launch by up to ten seconds.
         let limit = configuration.convergenceLimit * (configuration.obstacleChance > 0 ? 2 : 1)
         let converged = advance(upTo: limit) { $0.hasConverged }
@@ -23,7 +23,7 @@ extension ClusterSimulation {
         // probation for ten seconds.
         advance(upTo: .seconds(12)) { $0.isRosterSettled }
         invariants.checkEnd(self)
-        if let untold { invariants.broken(untold) }
+        invariants.broken(unreportedRank)
         if counters["launches"] != launches || !hasConverged {
             invariants.broken("the cluster had converged and did not stay so: \(missing)")
         }
@@ -31,7 +31,8 @@ extension ClusterSimulation {
 
     /// Whether all nodes know the same leader and report that everything wanted serves, and whether that is true.
     var hasConverged: Bool {
-        guard isWorldAsPlanned, isRosterSettled, let leader = newestMachine?.consensus.leader else {
+        guard areEnginesAsPlanned, isRosterSettled, let leader = newestMachine?.consensus.leader
+        else {
             return false
         }
         let members = memberIndices
@@ -49,7 +50,7 @@ extension ClusterSimulation {
 
     /// Whether the newest file is committed and exactly the engines of the plan run, each on its node. No engine may
     /// hang, and the router must know all workers.
-    private var isWorldAsPlanned: Bool {
+    private var areEnginesAsPlanned: Bool {
         guard let newest = newestMachine, let plan = newest.state.plan,
             newest.state.deployment == hosts[0].file
         else { return false }

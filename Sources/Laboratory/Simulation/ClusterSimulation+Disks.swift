@@ -11,29 +11,23 @@ extension ClusterSimulation {
     /// How often the system restarts an agent that cannot write.
     private static let startInterval = Duration.seconds(2)
 
-    mutating func injectIntoDisk(_ fault: Fault, _ index: Int) {
-        switch fault.kind {
-        case .diskLoss:
-            guard mayForget(index) else { return }
-            crashAgent(index)
-            loseDisk(index)
-            queue.schedule(.repair(.startAgent(index)), at: now + fault.lasts / 4)
-        case .bitFlip:
-            guard mayForget(index) else { return }
-            hosts[index].isDiskDamaged = true
-            crashAgent(index)
-            queue.schedule(.repair(.replaceDisk(index)), at: now + fault.lasts)
-        default:
-            hosts[index].isDiskFull = true
-            queue.schedule(.repair(.freeDisk(index)), at: now + fault.lasts)
+    /// Makes the writes up to the token durable after some time, and then confirms them.
+    mutating func flush(upTo token: PersistToken, on index: Int) {
+        let isTooEarly = configuration.plantedBug == .confirmsBeforeFlush
+        let delay = generator.duration(
+            in: isTooEarly ? SimulatedHost.forgottenFlush : hosts[index].flushTime)
+        after(delay, on: index) {
+            $0.hosts[index].flush(upTo: token)
+            if !isTooEarly { $0.give(.persisted(token), to: index) }
         }
+        if isTooEarly { later(.persisted(token), index) }
     }
 
     /// The operator moves the damaged directory away. This happens only when enough other voters have their data.
     mutating func replaceDisk(_ index: Int) {
         guard hosts[index].isDiskDamaged else { return }
         guard mayForget(index) else {
-            queue.schedule(.repair(.replaceDisk(index)), at: now + .seconds(1))
+            repair(.replaceDisk(index), after: .seconds(1))
             return
         }
         hosts[index].isDiskDamaged = false
@@ -53,19 +47,15 @@ extension ClusterSimulation {
         note("\(nodes[index].node) cannot write")
         hosts[index].unflushed.removeLast(min(count, hosts[index].unflushed.count))
         crashAgent(index)
-        startLater(index)
+        repair(.startAgent(index), after: Self.startInterval)
     }
 
     /// Whether the agent can start with its disk. If the disk may recover by itself, another attempt is scheduled.
     mutating func canOpenDisk(_ index: Int) -> Bool {
         if hosts[index].isDiskDamaged { return false }
         guard hosts[index].isDiskFull else { return true }
-        startLater(index)
+        repair(.startAgent(index), after: Self.startInterval)
         return false
-    }
-
-    private mutating func startLater(_ index: Int) {
-        queue.schedule(.repair(.startAgent(index)), at: now + Self.startInterval)
     }
 
     mutating func loseDisk(_ index: Int) {
@@ -79,7 +69,7 @@ extension ClusterSimulation {
     /// Whether committed data survives if this node loses its disk. For every set of voters that any node uses, enough
     /// other voters must still have their data, and their disks must confirm it. If more disks are lost, no consensus
     /// algorithm could keep the data.
-    private func mayForget(_ index: Int) -> Bool {
+    func mayForget(_ index: Int) -> Bool {
         let disks = readableDisks(without: index)
         let voters = Set(recordedVoters + disks.compactMap(\.participants?.voters))
         guard !isVoteTakenAway(from: voters, by: disks), !canBeginAnew(without: index) else {

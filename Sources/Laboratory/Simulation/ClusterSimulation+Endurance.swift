@@ -22,7 +22,7 @@ extension ClusterSimulation {
     /// The time without faults at the end of each period. It is shorter if the periods are short.
     private static let quietEnd = Duration.seconds(240)
     /// Within this time, operators have repaired everything.
-    private static let mendingTime = Duration.seconds(60)
+    private static let repairTime = Duration.seconds(60)
 
     /// Simulates the given time. Calls `tell` with the progress after every period.
     public mutating func endure(
@@ -35,8 +35,8 @@ extension ClusterSimulation {
         if keepsCoverage { sample() }
         advance(to: faultsBegin)
         for _ in 0..<growth.looks {
-            liveThrough(period, using: &generator)
-            if let sentence = growth.look(at: sizes) { invariants.broken(sentence) }
+            simulatePeriod(period, using: &generator)
+            invariants.broken(growth.look(at: sizes))
             guard invariants.violation == nil else { break }
             tell(now - .zero)
         }
@@ -44,20 +44,16 @@ extension ClusterSimulation {
         return result
     }
 
-    private mutating func liveThrough(
+    private mutating func simulatePeriod(
         _ period: Duration, using generator: inout SeededGenerator
     ) {
         invariants.excusesNothingMore()
         let end = now + period
         configuration.faultPeriod = period - min(Self.quietEnd, period / 2)
         drawFaults(using: &generator)
-        for fault in configuration.faults { queue.schedule(.fault(fault), at: .zero + fault.at) }
-        let faultsEnd = faultsBegin + configuration.faultPeriod
-        queue.schedule(.endOfFaults, at: faultsEnd)
-        advance(to: faultsEnd)
-        findTogether()
+        runFaults()
         let launches = counters["launches"]
-        advance(to: max(end, faultsEnd + Self.mendingTime))
+        advance(to: max(end, faultsBegin + configuration.faultPeriod + Self.repairTime))
         // A probe may still be running.
         let isWhole = advance(upTo: ClusterSimulation.probeLimit * 2) { $0.hasConverged }
         if counters["launches"] != launches || !isWhole {

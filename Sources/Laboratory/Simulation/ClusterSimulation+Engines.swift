@@ -9,14 +9,23 @@ import Planning
 import Supervision
 
 extension ClusterSimulation {
+    mutating func checkPorts(of shard: ShardID, on index: Int) {
+        let older = hosts[index].oldestShard(of: shard.group)
+        // An engine that is stopping closes its ports before it releases its devices.
+        let isStopping = older.flatMap { hosts[index].engines[$0]?.isStopping } ?? false
+        let isSeen = configuration.plantedBug != .stopIsNoStop && !isStopping
+        let conflict = isSeen ? older.map { "held by \($0)" } : nil
+        later(.shard(shard, .portsChecked(conflict: conflict)), index)
+    }
+
     mutating func launch(_ shard: ShardID, _ spec: LaunchSpec?, on index: Int) {
         let loads = generator.duration(in: .milliseconds(200)...Self.longestLoad)
         let delay = generator.duration(in: .milliseconds(1)...(.milliseconds(50)))
         count("launches")
         note("\(nodes[index].node) launches \(shard)")
-        let running = hosts[index].engines.keys.sorted()
         let node = nodes[index].node
-        invariants.launched(shard, spec, on: node, beside: running)
+        invariants.launched(
+            shard, spec, on: node, beside: hosts[index].oldestShard(of: shard.group))
         invariants.acts(node, on: shard, isLaunch: true, disk: hosts[index].disk)
         let group = machines[index]?.state.record(of: shard.group).launched
         nextProcessID += 1
@@ -24,7 +33,7 @@ extension ClusterSimulation {
             processID: nextProcessID, rankCount: group?.ranks.count ?? 1,
             cluster: machines[index]?.consensus.participants.cluster, loadedAt: now + loads,
             workers: group?.workers.map { "http://\($0.http)" } ?? [])
-        queue.schedule(.engineStarted(index, shard), at: now + delay)
+        after(delay) { $0.engineStarted(index, shard) }
     }
 
     mutating func engineStarted(_ index: Int, _ shard: ShardID) {
@@ -32,7 +41,7 @@ extension ClusterSimulation {
         hosts[index].engines[shard]?.isStarted = true
         give(.shard(shard, .started(processID: engine.processID)), to: index)
         if configuration.failsAtStart?(shard) == true {
-            queue.schedule(.engineEnds(index, shard, .code(1)), at: now + .milliseconds(50))
+            after(.milliseconds(50)) { $0.engineEnds(index, shard, .code(1)) }
         }
     }
 
@@ -44,7 +53,7 @@ extension ClusterSimulation {
         note("\(nodes[index].node): \(shard) ends, \(status)")
         tellEnded(
             index, shard,
-            .exited(status, at: endTime(of: index), logTail: ["last words of \(shard)"]))
+            .exited(status, at: EndTime(wall(of: index)), logTail: ["last words of \(shard)"]))
         fell(shard)
     }
 
@@ -62,10 +71,10 @@ extension ClusterSimulation {
             invariants.acts(
                 nodes[index].node, on: shard, isLaunch: false, disk: hosts[index].disk)
         }
-        hosts[index].engines[shard]?.isGoing = true
+        hosts[index].engines[shard]?.isStopping = true
         let delay = generator.duration(in: .milliseconds(10)...(.milliseconds(1500)))
         let isWedged = hosts[index].engines[shard]?.isWedged == true
-        queue.schedule(.engineStopped(index, shard), at: now + delay + (isWedged ? grace : .zero))
+        after(delay + (isWedged ? grace : .zero)) { $0.engineStopped(index, shard) }
     }
 
     /// If a healthy generation ends, rank 0 must be stopped before the other ranks, as long as its node is reachable.
@@ -81,7 +90,7 @@ extension ClusterSimulation {
         let isSteady = [index, master].allSatisfy {
             invariants.disturbances.isSteady($0, for: .seconds(15), at: now)
         }
-        guard isSteady, let engine = hosts[master].engines[rankZero], !engine.isGoing else {
+        guard isSteady, let engine = hosts[master].engines[rankZero], !engine.isStopping else {
             return
         }
         invariants.broken("\(shard) is stopped before its rank 0 is")
@@ -91,13 +100,9 @@ extension ClusterSimulation {
         guard let engine = hosts[index].engines[shard] else { return }
         invariants.stopped(shard, on: nodes[index].node)
         hosts[index].engines[shard] = nil
-        tellEnded(index, shard, .stopped(.signal(15), at: endTime(of: index)))
+        tellEnded(index, shard, .stopped(.signal(15), at: EndTime(wall(of: index))))
         if configuration.plantedBug == .stopIsNoStop { hosts[index].engines[shard] = engine }
         fell(shard)
-    }
-
-    private func endTime(of index: Int) -> EndTime {
-        EndTime(microsecondsSinceEpoch: wall(of: index).millisecondsSinceEpoch * 1000)
     }
 
     private mutating func tellEnded(_ index: Int, _ shard: ShardID, _ input: ShardInput) {
@@ -115,7 +120,7 @@ extension ClusterSimulation {
                     hosts[index].engines[shard]?.isWedged = true
                 } else {
                     let delay = generator.duration(in: .milliseconds(20)...(.seconds(2)))
-                    queue.schedule(.engineEnds(index, shard, .code(1)), at: now + delay)
+                    after(delay) { $0.engineEnds(index, shard, .code(1)) }
                 }
             }
         }
@@ -131,24 +136,15 @@ extension ClusterSimulation {
 
     /// The answer of rank 0 to a probe.
     func answer(of shard: ShardID) -> ProbeResult {
-        var count = 0
-        var expected = 1
-        var isLoaded = true
-        var isWedged = false
-        for host in hosts {
-            for (other, engine) in host.engines
-            where other.group == shard.group && other.generation == shard.generation {
-                count += 1
-                expected = engine.rankCount
-                isLoaded = isLoaded && engine.loadedAt <= now
-                isWedged = isWedged || engine.isWedged
-            }
-        }
-        if isWedged, configuration.plantedBug != .wedgedEnginePasses {
+        let engines = hosts.flatMap(\.engines)
+            .filter { $0.key.group == shard.group && $0.key.generation == shard.generation }
+            .map(\.value)
+        if engines.contains(where: \.isWedged), configuration.plantedBug != .wedgedEnginePasses {
             return .failing("no answer in time")
         }
-        if count == 0 { return .unreachable("nobody listens") }
-        return count == expected && isLoaded ? .answers : .starting("loading")
+        guard let last = engines.last else { return .unreachable("nobody listens") }
+        let isLoaded = engines.count == last.rankCount && engines.allSatisfy { $0.loadedAt <= now }
+        return isLoaded ? .answers : .starting("loading")
     }
 
     /// Probes the engine of a group from another node.
@@ -183,7 +179,7 @@ extension ClusterSimulation {
     mutating func afterAnswer(_ input: NodeInput, _ index: Int) {
         guard generator.chance(0.1) else { return later(input, index) }
         let delay = generator.duration(in: .milliseconds(20)...Self.probeLimit)
-        queue.schedule(.input(index, life: hosts[index].life, input), at: now + delay)
+        later(input, index, after: delay)
     }
 
     private func isReachable(_ one: Int, _ other: Int) -> Bool {

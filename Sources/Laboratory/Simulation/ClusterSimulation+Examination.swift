@@ -35,22 +35,14 @@ extension ClusterSimulation {
         let isSlow = generator.chance(configuration.slowExaminationChance)
         let delay = generator.duration(
             in: isSlow ? .seconds(1)...(.seconds(8)) : .milliseconds(5)...(.milliseconds(400)))
-        queue.schedule(
-            .examined(index, life: hosts[index].life, group, round: round, findings),
-            at: now + delay)
-    }
-
-    /// Delivers the result to the asking node, if its agent still runs.
-    mutating func examined(
-        _ index: Int, life: UInt64, _ group: GroupName, round: UInt64, _ findings: [GateFinding]
-    ) {
-        guard hosts[index].life == life, let machine = machines[index] else { return }
-        // If the group is running, only its new nodes are examined.
-        if findings.isEmpty, machine.state.record(of: group).phase != .running {
-            let generation = machine.state.record(of: group).generation
-            invariants.foundClean(group, after: generation)
+        after(delay, on: index) { [findings] in
+            guard let record = $0.machines[index]?.state.record(of: group) else { return }
+            // If the group is running, only its new nodes are examined.
+            if findings.isEmpty, record.phase != .running {
+                $0.invariants.foundClean(group, after: record.generation)
+            }
+            $0.give(.groupExamined(group, round: round, findings), to: index)
         }
-        give(.groupExamined(group, round: round, findings), to: index)
     }
 
     mutating func findSGLang(_ shard: ShardID, on index: Int) {

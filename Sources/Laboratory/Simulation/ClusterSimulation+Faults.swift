@@ -23,19 +23,11 @@ extension ClusterSimulation {
         case newestVersion(Int)
         case freeDisk(Int)
         case quickSender(Int)
-        case start(GroupName?)
-        case uncordon(NodeID)
+        /// An operator gives this order to any running agent.
+        case order(Command.Action)
         case newFile(Int, Deployment)
         case replaceNode(Int)
         case restoreMembers
-
-        /// Whether an operator makes the repair with an order to the cluster.
-        var isOrder: Bool {
-            switch self {
-            case .start, .uncordon, .restoreMembers: true
-            default: false
-            }
-        }
     }
 
     mutating func inject(_ fault: Fault) {
@@ -46,93 +38,99 @@ extension ClusterSimulation {
         count(fault.kind.rawValue)
         note("\(fault)")
         if configuration.seed % 4 == 0 { readThrough(fault) }
-        switch fault.kind {
-        case .agentCrash, .agentFlap, .hostCrash, .powerCut, .writeCrash, .officeStorm, .voteStorm,
-            .otherVersion, .olderAgent:
-            injectIntoProcesses(fault, index)
-        case .partition, .oneWayCut, .lossySpell, .disorder, .slowSender:
-            injectIntoNetwork(fault, index)
-        case .pause: pause(index, for: fault.lasts)
-        case .clockJump:
-            var generator = fault.generator
-            let jump = generator.duration(in: .seconds(-86_400)...(.seconds(86_400)))
-            hosts[index].clockOffset = generator.chance(0.5) ? jump : jump / 10_000
-        case .slowDisk:
-            hosts[index].flushTime = SimulatedHost.slowFlush
-            queue.schedule(.repair(.quickDisk(index)), at: now + fault.lasts)
-        case .diskLoss, .bitFlip, .fullDisk: injectIntoDisk(fault, index)
-        case .engineKill:
-            guard let (index, shard) = engine(chosenBy: fault) else { return }
-            queue.schedule(.engineEnds(index, shard, .signal(9)), at: now)
-        case .engineWedge:
-            guard let (index, shard) = engine(chosenBy: fault) else { return }
-            wedge(index, shard)
-        case .operatorStop, .operatorRestart, .logRequest: operate(fault, index)
-        case .hastyQuestion: askInHaste(fault, index)
-        case .newFile: rollOut(fault)
-        case .nodeLeaves, .nodeJoins, .nodeReplaced, .voterMoves: injectIntoMembers(fault, index)
-        case .cordon, .drain, .forcedDrain: maintain(fault, index)
-        }
+        if let undo = cause(fault, index) { repair(undo, after: fault.lasts) }
         disturbanceChanged()
     }
 
-    private mutating func injectIntoProcesses(_ fault: Fault, _ index: Int) {
-        let lasts = fault.lasts
+    /// Makes the fault happen.
+    /// - Returns: the repair that is due at the end of the fault, if there is one.
+    private mutating func cause(_ fault: Fault, _ index: Int) -> Repair? {
+        var generator = fault.generator
         switch fault.kind {
         case .agentCrash:
             crashAgent(index)
-            queue.schedule(.repair(.startAgent(index)), at: now + lasts)
+            return .startAgent(index)
         case .agentFlap:
             crashAgent(index)
-            queue.schedule(.repair(.startAgent(index)), at: now + lasts / 40)
+            repair(.startAgent(index), after: fault.lasts / 40)
         case .hostCrash:
             crashHost(index)
-            queue.schedule(.repair(.boot(index)), at: now + lasts)
+            return .boot(index)
         case .powerCut:
             for index in nodes.indices where !configuration.survivors.contains(index) {
                 crashHost(index)
-                queue.schedule(.repair(.boot(index)), at: now + lasts / (index % 3 + 1))
+                repair(.boot(index), after: fault.lasts / (index % 3 + 1))
             }
-        case .writeCrash: hosts[index].fallsAtWrite = true
+        case .writeCrash: hosts[index].crashesAtWrite = true
+        case .leaderStorm: leaderStormEnd = now + fault.lasts
+        case .voteStorm: voteStormEnd = now + fault.lasts
+        case .pause: pause(index, for: fault.lasts)
         case .otherVersion:
             upgrade(index, isOther: true)
-            queue.schedule(.repair(.sameVersion(index)), at: now + lasts)
+            return .sameVersion(index)
         case .olderAgent:
             age(index, fault)
-            queue.schedule(.repair(.newestVersion(index)), at: now + lasts)
-        case .officeStorm: officeStormEnd = now + lasts
-        default: voteStormEnd = now + lasts
-        }
-    }
+            return .newestVersion(index)
+        case .clockJump:
+            let jump = generator.duration(in: .seconds(-86_400)...(.seconds(86_400)))
+            hosts[index].clockOffset = generator.chance(0.5) ? jump : jump / 10_000
 
-    private mutating func injectIntoNetwork(_ fault: Fault, _ index: Int) {
-        switch fault.kind {
-        case .partition: part(fault.nodes)
+        case .partition:
+            partition(fault.nodes)
+            return .heal
         case .oneWayCut:
             for receiver in fault.nodes.dropFirst() { cut(from: index, to: receiver) }
+            return .heal
         case .slowSender:
             network.slowSenders.insert(index)
-            queue.schedule(.repair(.quickSender(index)), at: now + fault.lasts)
-            return
+            return .quickSender(index)
         case .disorder:
             network.isDisorderly = true
-            queue.schedule(.repair(.calm), at: now + fault.lasts)
-            return
-        default:
-            var generator = fault.generator
+            return .calm
+        case .lossySpell:
             network.loss = Double.random(in: 0.05...0.4, using: &generator)
             network.delay = SimulatedNetwork.slowDelay
-            queue.schedule(.repair(.calm), at: now + fault.lasts)
-            return
+            return .calm
+
+        case .slowDisk:
+            hosts[index].flushTime = SimulatedHost.slowFlush
+            return .quickDisk(index)
+        case .diskLoss:
+            guard mayForget(index) else { break }
+            crashAgent(index)
+            loseDisk(index)
+            repair(.startAgent(index), after: fault.lasts / 4)
+        case .bitFlip:
+            guard mayForget(index) else { break }
+            hosts[index].isDiskDamaged = true
+            crashAgent(index)
+            return .replaceDisk(index)
+        case .fullDisk:
+            hosts[index].isDiskFull = true
+            return .freeDisk(index)
+
+        case .engineKill:
+            guard let (index, shard) = engine(chosenBy: fault) else { break }
+            after(.zero) { $0.engineEnds(index, shard, .signal(9)) }
+        case .engineWedge:
+            if let (index, shard) = engine(chosenBy: fault) { wedge(index, shard) }
+
+        case .operatorStop, .operatorRestart, .logRequest: operate(fault, index)
+        case .hastyQuestion: askBeforeCrash(fault, index)
+        case .newFile: rollOut(fault)
+        case .nodeLeaves, .nodeJoins, .nodeReplaced, .voterMoves: injectIntoMembers(fault, index)
+        case .cordon: return cordon(nodes[index].node, .cordon, fault)
+        case .drain: return cordon(nodes[index].node, .drain, fault)
+        case .forcedDrain: return cordon(nodes[index].node, .force, fault)
         }
-        queue.schedule(.repair(.heal), at: now + fault.lasts)
+        return nil
     }
 
     mutating func pause(_ index: Int, for lasts: Duration) {
         note("\(nodes[index].node) sleeps for \(lasts)")
         hosts[index].pausedUntil = max(hosts[index].pausedUntil, now + lasts)
         invariants.paused(nodes[index].node, until: hosts[index].pausedUntil)
-        queue.schedule(.repair(.wakeUp(index)), at: hosts[index].pausedUntil)
+        repair(.wakeUp(index), after: hosts[index].pausedUntil - now)
     }
 
     private mutating func wakeUp(_ index: Int) {
@@ -140,13 +138,6 @@ extension ClusterSimulation {
         let unread = hosts[index].unread
         hosts[index].unread = []
         for input in unread { give(input, to: index) }
-    }
-
-    private mutating func part(_ side: [Int]) {
-        for pair in network.pairs where side.contains(pair.low) != side.contains(pair.high) {
-            cut(from: pair.low, to: pair.high)
-            cut(from: pair.high, to: pair.low)
-        }
     }
 
     private func engine(chosenBy fault: Fault) -> (Int, ShardID)? {
@@ -171,12 +162,20 @@ extension ClusterSimulation {
         return id
     }
 
+    /// An operator sends a request to the first node of the cluster whose agent runs.
+    mutating func askAnyMember(_ request: OperatorRequest) {
+        if let index = memberIndices.first(where: { hosts[$0].isAgentUp }) { ask(index, request) }
+    }
+
     /// Requests confirmed reads from one node after the other while the fault begins. They must not return old data
     /// because a leader's lease is valid for too long.
     private mutating func readThrough(_ fault: Fault) {
         for number in 0..<10 {
             let index = (Int(fault.choice % 1000) + number) % nodes.count
-            queue.schedule(.read(index), at: now + .milliseconds(40 * number))
+            after(.milliseconds(40 * number)) {
+                $0.ask(index, .confirm)
+                $0.ask(index, .refresh)
+            }
         }
     }
 
@@ -191,7 +190,7 @@ extension ClusterSimulation {
             let which = generator.chance(0.3) ? nil : group
             invariants.operatorTouched(which)
             ask(index, .propose(.stop(which)))
-            queue.schedule(.repair(.start(which)), at: now + fault.lasts)
+            repair(.order(.start(which)), after: fault.lasts)
         case .operatorRestart:
             guard let group else { return }
             invariants.operatorTouched(group)
@@ -204,55 +203,50 @@ extension ClusterSimulation {
     }
 
     /// An operator cordons a node through any agent and removes the cordon later.
-    private mutating func maintain(_ fault: Fault, _ index: Int) {
-        let node = nodes[index].node
-        let kind: Cordon.Kind =
-            switch fault.kind {
-            case .drain: .drain
-            case .forcedDrain: .force
-            default: .cordon
-            }
+    private mutating func cordon(_ node: NodeID, _ kind: Cordon.Kind, _ fault: Fault) -> Repair {
         if kind != .cordon { invariants.drains(node) }
         let asked = Int(fault.choice % UInt64(nodes.count))
         ask(asked, .propose(.cordon(node, kind)))
-        queue.schedule(.repair(.uncordon(node)), at: now + fault.lasts)
+        return .order(.uncordon(node))
     }
 
     /// An operator sends a request while all disks are slow. The agent crashes before it answers, and after its restart
     /// it gets other requests at once. The late answer must not be taken for an answer to one of those.
-    private mutating func askInHaste(_ fault: Fault, _ index: Int) {
+    private mutating func askBeforeCrash(_ fault: Fault, _ index: Int) {
         for other in nodes.indices {
             hosts[other].flushTime = SimulatedHost.slowFlush
-            queue.schedule(.repair(.quickDisk(other)), at: now + .seconds(3))
+            repair(.quickDisk(other), after: .seconds(3))
         }
         ask(index, .propose(.start(nil)))
-        let life = hosts[index].life
         var generator = fault.generator
-        let falls = now + generator.duration(in: .milliseconds(6)...(.milliseconds(60)))
-        queue.schedule(.crash(index, life: life, restartsAfter: .milliseconds(10)), at: falls)
+        let delay = generator.duration(in: .milliseconds(6)...(.milliseconds(60)))
+        crash(index, after: delay, for: .milliseconds(10))
         for number in 1...20 {
-            queue.schedule(.hastyQuestion(index), at: falls + .milliseconds(40 * number))
+            after(delay + .milliseconds(40 * number)) {
+                $0.ask(index, .propose(.restart(GroupName("nobody"))))
+            }
         }
     }
 
     /// Every node gets a new configuration file, and every agent restarts to read it.
     private mutating func rollOut(_ fault: Fault) {
-        let old = configuration.deployment
-        let new = Deployment(
-            profileName: old.profileName, profileYAML: old.profileYAML,
-            modelPath: "/models/glm-5.1-\(now.nanoseconds)", engine: old.engine)
+        var new = configuration.deployment
+        new.modelPath = "/models/glm-5.1-\(now.nanoseconds)"
         var generator = fault.generator
         let longest = generator.chance(0.5) ? fault.lasts : fault.lasts / 20
         for index in nodes.indices {
             let delay = generator.duration(in: .zero...longest)
-            queue.schedule(.repair(.newFile(index, new)), at: now + delay)
+            repair(.newFile(index, new), after: delay)
         }
     }
 
     // MARK: - Repairs
 
+    mutating func repair(_ repair: Repair, after delay: Duration) {
+        after(delay) { $0.repair(repair) }
+    }
+
     mutating func repair(_ repair: Repair) {
-        if hasFoundTogether, repair.isOrder { return }
         switch repair {
         case .startAgent(let index): startAgent(index)
         case .boot(let index):
@@ -271,16 +265,11 @@ extension ClusterSimulation {
         case .newestVersion(let index): if faultsOn { renew(index) }
         case .freeDisk(let index): freeDisk(index)
         case .quickSender(let index): network.slowSenders.remove(index)
-        case .start(let group):
-            guard let index = memberIndices.first(where: { hosts[$0].isAgentUp }) else { return }
-            ask(index, .propose(.start(group)))
-        case .uncordon(let node):
-            guard let index = memberIndices.first(where: { hosts[$0].isAgentUp }) else { return }
-            ask(index, .propose(.uncordon(node)))
+        case .order(let action): if !areRepairsDone { askAnyMember(.propose(action)) }
         case .newFile(let index, let file):
             if faultsOn { replaceFile(of: index, by: file) }
         case .replaceNode(let index): if faultsOn { replaceNode(index) }
-        case .restoreMembers: restoreMembers()
+        case .restoreMembers: if !areRepairsDone { restoreMembers() }
         }
         disturbanceChanged()
     }
@@ -290,9 +279,7 @@ extension ClusterSimulation {
         guard hosts[index].speaksOtherVersion != isOther else { return }
         note("\(nodes[index].node) speaks \(isOther ? "another version" : "as the others do")")
         hosts[index].speaksOtherVersion = isOther
-        guard hosts[index].isAgentUp else { return }
-        crashAgent(index)
-        queue.schedule(.repair(.startAgent(index)), at: now + .milliseconds(100))
+        restartAgent(index)
     }
 
     /// Replaces the file and restarts the agent, because it reads its file only at its start.
@@ -302,18 +289,16 @@ extension ClusterSimulation {
         hosts[index].file = file
         hosts[index].pastFiles.append(file)
         invariants.filesHaveChanged = true
-        guard hosts[index].isAgentUp else { return }
-        crashAgent(index)
-        queue.schedule(.repair(.startAgent(index)), at: now + .milliseconds(100))
+        restartAgent(index)
     }
 
     mutating func endFaults() {
         note("faults end")
         repair(.heal)
         repair(.calm)
-        (officeStormEnd, voteStormEnd) = (now, now)
+        (leaderStormEnd, voteStormEnd) = (now, now)
         for index in nodes.indices {
-            hosts[index].fallsAtWrite = false
+            hosts[index].crashesAtWrite = false
             repair(.quickSender(index))
             hosts[index].pausedUntil = now
             wakeUp(index)
@@ -327,17 +312,17 @@ extension ClusterSimulation {
         faultsOn = false
         // Starts again what operators stopped. There are several attempts, because the first ones may find no leader.
         for delay in [3, 9, 27] {
-            queue.schedule(.repair(.start(nil)), at: now + .seconds(delay))
+            repair(.order(.start(nil)), after: .seconds(delay))
             let touched = Set(
                 configuration.faults.filter(\.kind.isMaintenance).flatMap(\.nodes)
                     .filter { $0 < nodes.count })
             for index in touched.sorted() {
                 let node = nodes[index].node
-                queue.schedule(.repair(.uncordon(node)), at: now + .seconds(delay))
+                repair(.order(.uncordon(node)), after: .seconds(delay))
             }
         }
         for delay in [2, 4, 8, 16, 32, 48] {
-            queue.schedule(.repair(.restoreMembers), at: now + .seconds(delay))
+            repair(.restoreMembers, after: .seconds(delay))
         }
     }
 }

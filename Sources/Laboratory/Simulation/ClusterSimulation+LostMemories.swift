@@ -46,7 +46,7 @@ extension ClusterSimulation {
     /// Some nodes lose their disks, then all agents start again. Checks until the cluster has converged again.
     mutating func loseMemories() {
         guard invariants.violation == nil, areFilesComplete else { return }
-        hasFoundTogether = true
+        areRepairsDone = true
         var chance = SeededGenerator(seed: configuration.seed ^ 0xF0_26E7)
         giveOrder(using: &chance)
         guard let state = newestMachine?.state else { return }
@@ -63,12 +63,12 @@ extension ClusterSimulation {
             if losesDisk { loseDisk(index) }
             let pause = chance.duration(
                 in: .milliseconds(10)...(isLate ? .seconds(20) : .seconds(2)))
-            queue.schedule(.repair(.startAgent(index)), at: now + pause)
+            repair(.startAgent(index), after: pause)
         }
-        let isWhole = advance(upTo: configuration.convergenceLimit) { $0.isWholeAgain }
+        let isWhole = advance(upTo: configuration.convergenceLimit) { $0.hasRecovered }
         if !isWhole {
             invariants.broken(
-                "\(configuration.convergenceLimit) after disks were lost, the cluster is not whole: \(missing)"
+                "\(configuration.convergenceLimit) after disks were lost, the cluster has not converged: \(missing)"
             )
         }
         advance(to: now + configuration.calmEnd)
@@ -136,7 +136,7 @@ extension ClusterSimulation {
         }
         if let knowing {
             invariants.broken(
-                "\(nodes[index].node) begins a cluster, and \(nodes[knowing].node) in its reach remembers one"
+                "\(nodes[index].node) forms a cluster, although the reachable \(nodes[knowing].node) remembers one"
             )
         }
         memoryWatch?.hasBegunAnew = true
@@ -173,7 +173,7 @@ extension ClusterSimulation {
     }
 
     /// Whether all nodes follow one leader in one cluster, and everything that served still serves.
-    private var isWholeAgain: Bool {
+    private var hasRecovered: Bool {
         guard let watch = memoryWatch, let newest = newestMachine,
             let leader = newest.consensus.leader
         else { return false }
@@ -196,7 +196,7 @@ extension ClusterSimulation {
             newest.consensus.participants.cluster?.isAkin(to: former) == true
         else { return }
         if MemoryWatch.Orders(newest.state) != watch.orders {
-            invariants.broken("an order was forgotten that a node in reach remembered")
+            invariants.broken("an order was forgotten that a reachable node remembered")
         }
     }
 }

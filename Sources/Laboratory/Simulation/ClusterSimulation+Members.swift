@@ -42,7 +42,7 @@ extension ClusterSimulation {
             addNode(index)
         case .nodeReplaced:
             askMembers(.remove(nodes[index].node, isForced: true), &generator)
-            queue.schedule(.repair(.replaceNode(index)), at: now + fault.lasts)
+            repair(.replaceNode(index), after: fault.lasts)
         default:
             let node = nodes[index].node
             let orders: [MembersOrder] = [.lead(node), .lead(node), .promote(node), .demote(node)]
@@ -72,8 +72,7 @@ extension ClusterSimulation {
             hosts[index].listed = memberIndices.map { nodes[$0] } + [nodes[index]]
             startAgent(index)
         }
-        guard let asked = memberIndices.first(where: { hosts[$0].isAgentUp }) else { return }
-        ask(asked, .members(.add(nodes[index])))
+        askAnyMember(.members(.add(nodes[index])))
     }
 
     /// A new server replaces a removed node. While the old node may still vote, its disk must not be lost, so the

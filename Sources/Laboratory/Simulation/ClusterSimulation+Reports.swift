@@ -13,15 +13,15 @@ extension ClusterSimulation {
         var actions: [NodeAction] = []
         reader.step(
             .operate(RequestID(0), .refresh), at: now, wall: wall(of: index), into: &actions)
-        for case .send(let question, let node) in actions where Self.isOfReports(question) {
+        for case .send(let question, let node) in actions where Self.concernsReports(question) {
             guard let other = indexOfNode[node], talk(index, other), var answerer = machines[other]
             else { continue }
             var answers: [NodeAction] = []
             answerer.step(
                 .frame(question, from: nodes[index].node), at: now, wall: wall(of: other),
                 into: &answers)
-            for case .send(let answer, nodes[index].node) in answers where Self.isOfReports(answer)
-            {
+            for case .send(let answer, nodes[index].node) in answers
+            where Self.concernsReports(answer) {
                 var ignored: [NodeAction] = []
                 reader.step(
                     .frame(answer, from: node), at: now, wall: wall(of: index), into: &ignored)
@@ -30,8 +30,8 @@ extension ClusterSimulation {
         return reader
     }
 
-    /// [version, kind, …]
-    private static func isOfReports(_ frame: [UInt8]) -> Bool {
+    /// Whether the frame requests or carries reports. Its content is [version, kind, …].
+    private static func concernsReports(_ frame: [UInt8]) -> Bool {
         frame.count > 2 && (frame[2] == 11 || frame[2] == 12)
     }
 
@@ -44,7 +44,7 @@ extension ClusterSimulation {
 
     /// A rank whose state is missing in the status of some node, although everything is healthy. Nil if every node
     /// shows all ranks.
-    var untold: String? {
+    var unreportedRank: String? {
         for index in memberIndices {
             guard let status = asked(index)?.status(at: now, wall: wall(of: index)) else {
                 continue

@@ -7,31 +7,39 @@ import Node
 import WireProtocol
 
 extension ClusterSimulation {
-    mutating func fallAtWrite(_ index: Int) {
-        hosts[index].fallsAtWrite = false
-        fall(index, within: .milliseconds(25), for: .milliseconds(300))
+    mutating func crashAtWrite(_ index: Int) {
+        hosts[index].crashesAtWrite = false
+        crash(index, within: .milliseconds(25), for: .milliseconds(300))
     }
 
-    mutating func fallInOffice(_ index: Int) {
+    mutating func crashNewLeader(_ index: Int) {
         // Crashes the new leader before its first message, or after only some nodes have received it.
         let longest: Duration = generator.chance(0.5) ? .milliseconds(40) : .milliseconds(1200)
-        fall(index, within: longest, for: .milliseconds(2500))
+        crash(index, within: longest, for: .milliseconds(2500))
     }
 
     /// Looks for a vote in the sent messages, not on the disk, to detect a vote that was not written.
-    mutating func fallAfterVote(_ index: Int, _ actions: [NodeAction]) {
+    mutating func crashAfterVote(_ index: Int, _ actions: [NodeAction]) {
         let hasVoted = actions.contains { action in
             guard case .send(let frame, _) = action else { return false }
             return PromiseWatch.isVote(frame)
         }
-        if hasVoted { fall(index, within: .milliseconds(30), for: .milliseconds(30)) }
+        if hasVoted { crash(index, within: .milliseconds(30), for: .milliseconds(30)) }
     }
 
-    private mutating func fall(_ index: Int, within longest: Duration, for pause: Duration) {
+    private mutating func crash(_ index: Int, within longest: Duration, for pause: Duration) {
         guard hosts[index].isAgentUp, !configuration.survivors.contains(index) else { return }
         let delay = generator.duration(in: .zero...longest)
         let restartsAfter = generator.duration(in: .milliseconds(2)...pause)
-        queue.schedule(
-            .crash(index, life: hosts[index].life, restartsAfter: restartsAfter), at: now + delay)
+        crash(index, after: delay, for: restartsAfter)
+    }
+
+    /// Crashes the running agent after the delay, unless the faults have ended. It starts again after the pause.
+    mutating func crash(_ index: Int, after delay: Duration, for pause: Duration) {
+        after(delay, on: index) {
+            guard $0.faultsOn else { return }
+            $0.crashAgent(index)
+            $0.repair(.startAgent(index), after: pause)
+        }
     }
 }

@@ -8,105 +8,17 @@ import Consensus
 import Doctor
 import Membership
 import Node
-public import Planning
+import Planning
 import Supervision
 import WireProtocol
 
-public struct SimulationConfiguration: Sendable {
-    public var seed: UInt64
-    /// The number of nodes at the start.
-    public var nodeCount: Int
-    /// The number of additional nodes that may join later.
-    public var newcomerCount = 0
-    public var deployment: Deployment
-    /// How long faults are injected. Before this period, the cluster has ``quietStart`` to form. After it, everything
-    /// is repaired. Then the cluster must converge within ``convergenceLimit`` and stay stable.
-    public var faultPeriod: Duration = .seconds(20)
-    public var quietStart: Duration = .seconds(6)
-    public var convergenceLimit: Duration = .seconds(120)
-    public var calmEnd: Duration = .seconds(2)
-    /// The faults and their times.
-    public var faults: [Fault] = []
-    /// The largest payload of one append message. With a small value, the log is sent entry by entry.
-    public var appendBytesLimit = 256 * 1024
-    /// The number of entries before the log is compacted. With a small value, snapshots are sent often.
-    public var logLimit = NodeConfiguration.standardLogLimit
-    /// The number of entries that are kept although a snapshot contains them. With a small value, a node needs the
-    /// snapshot even after a short absence.
-    var tailEntriesLimit = RaftConfiguration().tailEntriesLimit
-    /// The longest delay before a node connects again.
-    public var dialPatience = Duration.seconds(1)
-    /// How long a node without contact to a majority keeps its engines. Nil means forever.
-    public var isolation: Duration?
-    /// Whether the launch gate also examines nodes for an operator's own command.
-    var gatesCommands = false
-    /// The probability that an engine hangs forever when another rank of its generation has ended.
-    public var hangChance = 0.15
-    /// Whether the nodes have the published router. Nil if a test gives the answer itself.
-    var routerFinding: RouterFinding? = .installed
-    /// The SGLang of the nodes. Nil if a test gives the answer itself.
-    var sglang: SGLangFinding? = .unknown("nobody looks")
-    /// The probability that an examination finds an obstacle that is gone at the next one.
-    public var obstacleChance = 0.0
-    /// The probability that an examination takes seconds.
-    var slowExaminationChance = 0.1
-    var restartBudget = 1_000_000
-    /// Whether disks are lost after the cluster has converged.
-    public var losesMemories = false
-    /// The nodes whose agents never end, by index. They show the effects of a long run time.
-    var survivors: Set<Int> = []
-    var plantedBug: PlantedBug?
-    /// Which shards end right after their start.
-    var failsAtStart: (@Sendable (ShardID) -> Bool)?
-
-    var hostCount: Int { nodeCount + newcomerCount }
-
-    public init(seed: UInt64, nodeCount: Int, deployment: Deployment) {
-        self.seed = seed
-        self.nodeCount = nodeCount
-        self.deployment = deployment
-    }
-}
-
-public struct SimulationResult: Sendable {
-    /// The first broken invariant. Nil if none was broken.
-    public let violation: String?
-    public let simulated: Duration
-    public let steps: Int
-    /// The events as readable text. Empty if it was not requested.
-    public let transcript: [String]
-    public let counters: [String: Int]
-    /// The states that were reached. Empty if it was not requested.
-    public let coverage: Coverage
-}
-
 public struct ClusterSimulation {
-    enum Event {
-        case frame([UInt8], from: Int, to: Int, stream: UInt64)
-        case wake(Int, life: UInt64)
-        case flushed(Int, life: UInt64, PersistToken)
-        indirect case input(Int, life: UInt64, NodeInput)
-        case examined(Int, life: UInt64, GroupName, round: UInt64, [GateFinding])
-        case dial(SimulatedNetwork.Pair)
-        case drop(SimulatedNetwork.Pair, stream: UInt64)
-        case engineStarted(Int, ShardID)
-        case engineEnds(Int, ShardID, ExitStatus)
-        case engineStopped(Int, ShardID)
-        indirect case fault(Fault)
-        case crash(Int, life: UInt64, restartsAfter: Duration)
-        case beginsAnew(Int, life: UInt64)
-        case hastyQuestion(Int)
-        case read(Int)
-        case repair(Repair)
-        case endOfFaults
-        case sample
-    }
 
     var configuration: SimulationConfiguration
     let nodes: [ConfiguredNode]
     let indexOfNode: [NodeID: Int]
     var generator: SeededGenerator
-    var queue = EventQueue<Event>()
+    var queue = EventQueue()
     var now = Instant.zero
     var network: SimulatedNetwork
     var hosts: [SimulatedHost]
@@ -120,24 +32,24 @@ public struct ClusterSimulation {
     /// When the current or next fault period begins.
     var faultsBegin: Instant
     /// Until this time, every new leader crashes.
-    var officeStormEnd = Instant.zero
+    var leaderStormEnd = Instant.zero
     /// Until this time, every node that has voted crashes.
     var voteStormEnd = Instant.zero
     var nextProcessID: Int32 = 1000
     var nextRequest: UInt64 = 0
     var answers: [RequestID: PeerAnswer] = [:]
     var steps = 0
-    /// All frames that agents have sent.
+    /// The size of all frames that agents have sent.
     var sentBytes = 0
-    /// Every agent starts in this moment.
-    private var isStarting = false
+    /// Whether all agents are being started for the first time.
+    private(set) var isStarting = false
     var counters: [String: Int] = [:]
     var coverage = Coverage()
     let keepsTranscript: Bool
     let keepsCoverage: Bool
     var transcript: [String] = []
     /// Whether everything is repaired and operators have nothing left to do.
-    var hasFoundTogether = false
+    var areRepairsDone = false
     /// What must survive the loss of disks. Nil before the loss.
     var memoryWatch: MemoryWatch?
 
@@ -174,13 +86,20 @@ public struct ClusterSimulation {
     public mutating func run() -> SimulationResult {
         start()
         if keepsCoverage { sample() }
-        for fault in configuration.faults { queue.schedule(.fault(fault), at: now + fault.at) }
-        let faultsEnd = now + configuration.quietStart + configuration.faultPeriod
-        queue.schedule(.endOfFaults, at: faultsEnd)
-        advance(to: faultsEnd)
-        findTogether()
+        runFaults()
         if configuration.losesMemories { loseMemories() }
         return result
+    }
+
+    /// Injects the faults, repairs everything, and checks that the cluster converges.
+    mutating func runFaults() {
+        for fault in configuration.faults {
+            queue.schedule(at: .zero + fault.at) { $0.inject(fault) }
+        }
+        let faultsEnd = faultsBegin + configuration.faultPeriod
+        queue.schedule(at: faultsEnd) { $0.endFaults() }
+        advance(to: faultsEnd)
+        awaitConvergence()
     }
 
     var result: SimulationResult {
@@ -197,17 +116,11 @@ public struct ClusterSimulation {
         disturbanceChanged()
     }
 
-    /// Tells the invariants which nodes are disturbed.
-    mutating func disturbanceChanged() {
-        if !isStarting { noteDisturbances() }
-    }
-
     /// Processes all events until that time, or until an invariant is broken.
     mutating func advance(to end: Instant) {
-        while invariants.violation == nil, let due = queue.nextDue, due <= end {
-            guard let next = queue.next() else { return }
+        while invariants.violation == nil, let next = queue.next(until: end) {
             now = next.due
-            handle(next.event)
+            next.event(&self)
         }
         now = max(now, end)
     }
@@ -227,50 +140,20 @@ public struct ClusterSimulation {
 
     // MARK: - Events
 
-    private mutating func handle(_ event: Event) {
-        switch event {
-        case .frame(let bytes, let sender, let receiver, let stream):
-            guard network.delivers(from: sender, to: receiver, stream: stream) else { return }
-            give(.frame(bytes, from: nodes[sender].node), to: receiver)
-        case .wake(let index, let life):
-            guard hosts[index].life == life, let due = armed[index], due <= now else { return }
-            armed[index] = nil
-            give(.tick, to: index)
-            checkRest(index)
-        case .flushed(let index, let life, let token):
-            guard hosts[index].life == life, hosts[index].isAgentUp else { return }
-            hosts[index].flush(upTo: token)
-            guard configuration.plantedBug != .confirmsBeforeFlush else { return }
-            give(.persisted(token), to: index)
-        case .input(let index, let life, let input):
-            guard hosts[index].life == life else { return }
-            give(input, to: index)
-        case .dial(let pair): dial(pair)
-        case .drop(let pair, let stream): drop(pair, stream: stream)
-        case .examined(let index, let life, let group, let round, let findings):
-            examined(index, life: life, group, round: round, findings)
-        case .engineStarted(let index, let shard): engineStarted(index, shard)
-        case .engineEnds(let index, let shard, let status): engineEnds(index, shard, status)
-        case .engineStopped(let index, let shard): engineStopped(index, shard)
-        case .fault(let fault): inject(fault)
-        case .crash(let index, let life, let pause):
-            guard hosts[index].life == life, hosts[index].isAgentUp, faultsOn else { return }
-            crashAgent(index)
-            queue.schedule(.repair(.startAgent(index)), at: now + pause)
-        case .beginsAnew(let index, let life):
-            guard hosts[index].life == life, hosts[index].isAgentUp else { return }
-            crashAgent(index)
-            loseDisk(index)
-            startAgent(index)
-        case .hastyQuestion(let index):
-            ask(index, .propose(.restart(GroupName("nobody"))))
-        case .read(let index):
-            ask(index, .confirm)
-            ask(index, .refresh)
-        case .repair(let repair): self.repair(repair)
-        case .endOfFaults: endFaults()
-        case .sample: sample()
-        }
+    mutating func after(_ delay: Duration, _ event: @escaping EventQueue.Event) {
+        queue.schedule(at: now + delay, event)
+    }
+
+    /// Schedules an event for the running agent of a node. The event is dropped if that agent has ended before.
+    mutating func after(_ delay: Duration, on index: Int, _ event: @escaping EventQueue.Event) {
+        let life = hosts[index].life
+        after(delay) { if $0.hosts[index].life == life, $0.hosts[index].isAgentUp { event(&$0) } }
+    }
+
+    /// Gives an input to the running agent of a node after a delay. The default is a short random delay.
+    mutating func later(_ input: NodeInput, _ index: Int, after delay: Duration? = nil) {
+        let delay = delay ?? generator.duration(in: .microseconds(100)...(.milliseconds(20)))
+        after(delay, on: index) { $0.give(input, to: index) }
     }
 
     /// Gives an input to a node. If its agent is paused, the input waits.
@@ -285,10 +168,9 @@ public struct ClusterSimulation {
         var actions: [NodeAction] = []
         let deadline = machine.step(input, at: now, wall: wall(of: index), into: &actions)
         steps += 1
-        if machine.consensus.hasQuorum { invariants.hasContact(index, at: now) }
+        if configuration.isolation != nil { invariants.noteContact(of: machine, index, at: now) }
         var writes = 0
-        for action in actions {
-            guard case .persist(let request) = action else { continue }
+        for case .persist(let request) in actions {
             hosts[index].write(request)
             writes += 1
         }
@@ -305,17 +187,21 @@ public struct ClusterSimulation {
             invariants.check(machine, index, hosts: hosts, at: now)
         }
         machines[index] = consume machine
-        if invariants.newestTerm > term, officeStormEnd > now { fallInOffice(index) }
-        if endsUnread(index) { return }
+        if invariants.newestTerm > term, leaderStormEnd > now { crashNewLeader(index) }
+        if endsAtUnknownCommand(index) { return }
         for action in actions { perform(action, of: index) }
         arm(index, deadline)
         if writes > 0, hosts[index].isDiskFull { return failAtWrite(index, writes: writes) }
-        if writes > 0, hosts[index].fallsAtWrite { fallAtWrite(index) }
-        if voteStormEnd > now { fallAfterVote(index, actions) }
+        if writes > 0, hosts[index].crashesAtWrite { crashAtWrite(index) }
+        if voteStormEnd > now { crashAfterVote(index, actions) }
     }
 
-    /// A tick must clear the deadlines that are due. Otherwise a real agent keeps a processor busy.
-    private mutating func checkRest(_ index: Int) {
+    /// The timer of a node fires. A tick must clear the deadlines that are due. Otherwise a real agent keeps a
+    /// processor busy.
+    private mutating func wake(_ index: Int) {
+        guard let due = armed[index], due <= now else { return }
+        armed[index] = nil
+        give(.tick, to: index)
         let isOverdue = armed[index].map { $0 <= now } ?? false
         hosts[index].overdueTicks = isOverdue ? hosts[index].overdueTicks + 1 : 0
         guard hosts[index].overdueTicks > 100 else { return }
@@ -327,7 +213,7 @@ public struct ClusterSimulation {
         armed[index] = deadline
         // A timer may fire late but never early.
         let due = max(deadline, now) + .microseconds(Int64(steps % 500))
-        queue.schedule(.wake(index, life: hosts[index].life), at: due)
+        after(due - now, on: index) { $0.wake(index) }
     }
 
     /// The clock of a node. Clocks differ by some milliseconds, as with time synchronisation, or by a simulated clock
@@ -343,29 +229,23 @@ public struct ClusterSimulation {
     private mutating func perform(_ action: NodeAction, of index: Int) {
         switch action {
         case .send(let bytes, let node):
-            invariants.says(bytes, to: node, nodes[index].node, hosts, index)
+            if let promise = PromiseWatch.promise(in: bytes) {
+                invariants.broken(
+                    invariants.promises.said(
+                        promise, to: node, by: nodes[index].node, on: hosts[index]))
+            }
             send(bytes, from: index, to: node)
         case .connect(let contacts, let departed):
             connect(index, to: contacts, accepting: departed)
         case .beginAnew(let reason):
             note("\(nodes[index].node) begins anew: \(reason)")
-            queue.schedule(.beginsAnew(index, life: hosts[index].life), at: now)
-        case .persist(let request):
-            let isTooEarly = configuration.plantedBug == .confirmsBeforeFlush
-            let delay = generator.duration(
-                in: isTooEarly ? SimulatedHost.forgottenFlush : hosts[index].flushTime)
-            let life = hosts[index].life
-            queue.schedule(.flushed(index, life: life, request.token), at: now + delay)
-            if isTooEarly {
-                later(.persisted(request.token), index)
+            after(.zero, on: index) {
+                $0.crashAgent(index)
+                $0.loseDisk(index)
+                $0.startAgent(index)
             }
-        case .checkPorts(let shard, _):
-            let older = hosts[index].engines.keys.sorted().first { $0.group == shard.group }
-            // An engine that is stopping closes its ports before it releases its devices.
-            let isGoing = older.flatMap { hosts[index].engines[$0]?.isGoing } ?? false
-            let isSeen = configuration.plantedBug != .stopIsNoStop && !isGoing
-            let conflict = isSeen ? older.map { "held by \($0)" } : nil
-            later(.shard(shard, .portsChecked(conflict: conflict)), index)
+        case .persist(let request): flush(upTo: request.token, on: index)
+        case .checkPorts(let shard, _): checkPorts(of: shard, on: index)
         case .findRouter(let shard, _):
             note("\(nodes[index].node) looks for the router of \(shard)")
             if let finding = configuration.routerFinding {
@@ -392,9 +272,7 @@ public struct ClusterSimulation {
         case .findSGLang(let shard, _): findSGLang(shard, on: index)
         case .examine(let asker, _): later(.found(asker, .document("{}")), index)
         case .answer(let id, let answer):
-            if keepsTranscript {
-                note("\(nodes[index].node): request \(id.value) is answered: \(answer)")
-            }
+            note("\(nodes[index].node): request \(id.value) is answered: \(answer)")
             answers[id] = answer
             invariants.answered(id, answer)
         case .log(_, let text): note("\(nodes[index].node): \(text)")
@@ -416,25 +294,23 @@ public struct ClusterSimulation {
             // The first byte is the header of an array. The second byte is the version.
             bytes[1] += 1
         }
-        let frame = Event.frame(bytes, from: index, to: receiver, stream: stream)
-        guard network.isDisorderly, Self.bearsDisorder(bytes), generator.chance(0.3) else {
-            return queue.schedule(frame, at: due)
+        let frame: EventQueue.Event = { [bytes] in
+            guard $0.network.delivers(from: index, to: receiver, stream: stream) else { return }
+            $0.give(.frame(bytes, from: $0.nodes[index].node), to: receiver)
         }
-        if generator.chance(0.5) { queue.schedule(frame, at: due) }
+        guard network.isDisorderly, Self.toleratesReordering(bytes), generator.chance(0.3) else {
+            return queue.schedule(at: due, frame)
+        }
+        if generator.chance(0.5) { queue.schedule(at: due, frame) }
         let late = generator.duration(in: SimulatedNetwork.verySlowDelay)
-        queue.schedule(frame, at: due + late)
+        queue.schedule(at: due + late, frame)
     }
 
     /// Whether the receiver must tolerate a wrong order of frames. This is true for Raft and SWIM. All other messages
     /// rely on the order of a stream.
-    private static func bearsDisorder(_ bytes: [UInt8]) -> Bool {
+    private static func toleratesReordering(_ bytes: [UInt8]) -> Bool {
         // The content is [version, kind, …].
         bytes.count > 2 && (bytes[2] == 1 || bytes[2] == 2)
-    }
-
-    mutating func later(_ input: NodeInput, _ index: Int) {
-        let delay = generator.duration(in: .microseconds(100)...(.milliseconds(20)))
-        queue.schedule(.input(index, life: hosts[index].life, input), at: now + delay)
     }
 
     mutating func note(_ text: String) {

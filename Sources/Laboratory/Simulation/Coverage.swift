@@ -59,7 +59,7 @@ extension ClusterSimulation {
 
     /// Counts the current states of all nodes and the states that their leader reports.
     mutating func sample() {
-        queue.schedule(.sample, at: now + Self.sampleInterval)
+        after(Self.sampleInterval) { $0.sample() }
         for index in machines.indices {
             guard let machine = machines[index] else { continue }
             coverage.add("node \(machine.consensus.role.rawValue)")

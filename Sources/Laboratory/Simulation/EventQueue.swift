@@ -3,65 +3,39 @@
 
 import Base
 
-/// Future events, sorted by time. The heap moves only small entries. The events themselves stay in place.
-struct EventQueue<Event> {
-    private struct Entry {
-        let due: Int64
-        let order: UInt64
-        let slot: Int
+/// Future events, sorted by time.
+struct EventQueue {
+    typealias Event = (inout ClusterSimulation) -> Void
 
-        func isBefore(_ other: Entry) -> Bool {
-            due < other.due || due == other.due && order < other.order
-        }
-    }
+    private var heap: [(due: Int64, order: Int, event: Event)] = []
+    private var scheduled = 0
 
-    private var heap: [Entry] = []
-    private var events: [Event?] = []
-    private var freeSlots: [Int] = []
-    private var scheduled: UInt64 = 0
-
-    var nextDue: Instant? { heap.first.map { Instant(nanoseconds: $0.due) } }
-
-    mutating func schedule(_ event: Event, at due: Instant) {
-        let slot: Int
-        if let free = freeSlots.popLast() {
-            slot = free
-            events[slot] = event
-        } else {
-            slot = events.count
-            events.append(event)
-        }
-        let entry = Entry(due: due.nanoseconds, order: scheduled, slot: slot)
-        scheduled += 1
+    mutating func schedule(at due: Instant, _ event: @escaping Event) {
         var child = heap.count
-        heap.append(entry)
-        while child > 0, case let parent = (child - 1) / 2, entry.isBefore(heap[parent]) {
-            heap[child] = heap[parent]
+        heap.append((due.nanoseconds, scheduled, event))
+        scheduled += 1
+        while child > 0, case let parent = (child - 1) / 2, isEarlier(child, than: parent) {
+            heap.swapAt(child, parent)
             child = parent
         }
-        heap[child] = entry
     }
 
-    mutating func next() -> (due: Instant, event: Event)? {
-        guard let first = heap.first, let last = heap.popLast() else { return nil }
-        if !heap.isEmpty { sink(last) }
-        guard let event = events[first.slot] else {
-            preconditionFailure("slot \(first.slot) of the event queue is empty")
-        }
-        events[first.slot] = nil
-        freeSlots.append(first.slot)
-        return (Instant(nanoseconds: first.due), event)
-    }
-
-    /// Puts the entry at the top of the heap and moves it down to its place.
-    private mutating func sink(_ entry: Entry) {
+    /// Removes the earliest event. Returns nil if no event is due until `end`.
+    mutating func next(until end: Instant) -> (due: Instant, event: Event)? {
+        guard !heap.isEmpty, heap[0].due <= end.nanoseconds else { return nil }
+        heap.swapAt(0, heap.count - 1)
+        let first = heap.removeLast()
         var parent = 0
         while case var child = 2 * parent + 1, child < heap.count {
-            if child + 1 < heap.count, heap[child + 1].isBefore(heap[child]) { child += 1 }
-            guard heap[child].isBefore(entry) else { break }
-            heap[parent] = heap[child]
+            if child + 1 < heap.count, isEarlier(child + 1, than: child) { child += 1 }
+            guard isEarlier(child, than: parent) else { break }
+            heap.swapAt(child, parent)
             parent = child
         }
-        heap[parent] = entry
+        return (Instant(nanoseconds: first.due), first.event)
+    }
+
+    private func isEarlier(_ one: Int, than other: Int) -> Bool {
+        (heap[one].due, heap[one].order) < (heap[other].due, heap[other].order)
     }
 }

@@ -22,7 +22,7 @@ public struct Fault: Hashable, Sendable {
         case diskLoss = "disks are lost"
         case bitFlip = "bits flip"
         case fullDisk = "disks are full"
-        case officeStorm = "leaders fall"
+        case leaderStorm = "leaders fall"
         case voteStorm = "voters fall"
         case engineKill = "engine kills"
         case engineWedge = "engine wedges"
@@ -58,7 +58,7 @@ public struct Fault: Hashable, Sendable {
             case .agentCrash, .agentFlap, .hostCrash, .writeCrash, .otherVersion, .diskLoss,
                 .bitFlip, .fullDisk, .hastyQuestion, .nodeReplaced, .olderAgent:
                 true
-            case .powerCut, .officeStorm, .voteStorm, .newFile, .partition, .oneWayCut, .lossySpell,
+            case .powerCut, .leaderStorm, .voteStorm, .newFile, .partition, .oneWayCut, .lossySpell,
                 .disorder, .slowSender, .pause, .clockJump, .slowDisk, .engineKill, .engineWedge,
                 .operatorStop, .operatorRestart, .logRequest, .nodeLeaves, .nodeJoins, .voterMoves,
                 .cordon, .drain, .forcedDrain:
@@ -75,7 +75,7 @@ public struct Fault: Hashable, Sendable {
                 .operatorRestart, .logRequest, .slowSender, .nodeLeaves, .nodeJoins, .nodeReplaced,
                 .voterMoves:
                 2
-            case .powerCut, .otherVersion, .newFile, .clockJump, .officeStorm, .voteStorm,
+            case .powerCut, .otherVersion, .newFile, .clockJump, .leaderStorm, .voteStorm,
                 .disorder, .hastyQuestion, .olderAgent, .cordon, .drain, .forcedDrain:
                 1
             }

@@ -105,7 +105,7 @@ struct FaultMix: Sendable {
         let nodes: [Int] =
             switch kind {
             case .powerCut, .lossySpell, .disorder, .engineKill, .engineWedge, .newFile,
-                .officeStorm,
+                .leaderStorm,
                 .voteStorm, .nodeJoins:
                 []
             case .partition: (0..<nodeCount).filter { _ in generator.chance(0.4) }

@@ -85,12 +85,8 @@ struct GrowthWatch {
     mutating func look(at sizes: Sizes) -> String? {
         done += 1
         if done <= span { early.formUnion(sizes) }
-        if done > looks - span { keep(sizes) }
+        if done > looks - span { late = late?.smaller(of: sizes) ?? sizes }
         return done == looks ? growth : nil
-    }
-
-    private mutating func keep(_ sizes: Sizes) {
-        late = late.map { $0.smaller(of: sizes) } ?? sizes
     }
 
     private var growth: String? {

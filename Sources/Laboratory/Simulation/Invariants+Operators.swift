@@ -57,27 +57,14 @@ extension Invariants {
             guard !text.hasPrefix("log of \(group)") else { return }
             broken("request \(id.value) for the log of \(shard) is answered with another: \(text)")
         case (.propose(let action), .accepted(let text)):
-            let isAgreed = committed.values.contains {
-                $0.index > question.after && $0.action == action
-            }
             if case .restart(let group) = action,
                 !plans.values.contains(where: { $0.group(group) != nil })
             {
                 broken("request \(id.value) to restart \(group) is answered as accepted (\(text))")
             }
-            if !isAgreed {
-                broken(
-                    "request \(id.value) is answered as accepted (\(text)), and nothing is agreed")
-            }
+            checkCommitted(action, id, question, answer: text)
         case (.members(let order), .accepted(let text)):
-            guard let action = order.action else { return }
-            let isAgreed = committed.values.contains {
-                $0.index > question.after && $0.action == action
-            }
-            if !isAgreed {
-                broken(
-                    "request \(id.value), \(order), is answered (\(text)), and nothing is agreed")
-            }
+            if let action = order.action { checkCommitted(action, id, question, answer: text) }
         case (.apply, .accepted), (.examine, .document), (.inventory, .document),
             (.compare, .document), (.refresh, .accepted):
             break
@@ -88,11 +75,33 @@ extension Invariants {
                     + "when it was asked")
         case (.log, _), (.propose, _), (.apply, _), (.examine, _), (.inventory, _), (.compare, _),
             (.members, _), (.confirm, _), (.refresh, _):
-            broken("request \(id.value) is answered with another's answer")
+            broken("request \(id.value) gets the answer to another request")
+        }
+    }
+
+    /// An accepted order must have been committed after it was given.
+    private mutating func checkCommitted(
+        _ action: Command.Action, _ id: RequestID, _ question: Question, answer: String
+    ) {
+        if !committed.values.contains(where: { $0.index > question.after && $0.action == action }) {
+            broken("request \(id.value) is answered as accepted (\(answer)), but is not committed")
         }
     }
 
     mutating func lifeEnded(_ node: NodeID) {
         questions = questions.filter { $0.value.node != node }
+    }
+}
+
+extension MembersOrder {
+    /// The action that an accepted order commits. Nil for a transfer of leadership, which has no log entry.
+    fileprivate var action: Command.Action? {
+        switch self {
+        case .add(let node): .admit(node)
+        case .remove(let node, _): .dismiss(node)
+        case .promote(let node): .seat(node, mayVote: true)
+        case .demote(let node): .seat(node, mayVote: false)
+        case .lead: nil
+        }
     }
 }

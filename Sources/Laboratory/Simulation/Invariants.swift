@@ -60,15 +60,17 @@ struct Invariants {
     private var stopsAsked: Set<ShardID> = []
     /// When each node last had contact with a majority, or started.
     private var contactAt: [Instant]
+    /// The nodes that reached their limit for isolation while they knew the launch as running.
+    private var givenUp: [Launch: Set<NodeID>] = [:]
     private var fallen: Set<Launch> = []
     var touched: Set<GroupName> = []
     var everythingTouched = false
     var maintenance = MaintenanceWatch()
-    private var promises = PromiseWatch()
+    var promises = PromiseWatch()
     private(set) var versions = VersionWatch()
     var questions: [RequestID: Question] = [:]
 
-    private struct Launch: Hashable {
+    fileprivate struct Launch: Hashable {
         let group: GroupName
         let generation: Generation
     }
@@ -102,29 +104,15 @@ struct Invariants {
         new.alone = alone
         new.contactAt = contactAt
         new.questions = questions
+        new.violation = violation
         new.everythingTouched = true
         new.oneFileIsEnough = true
         self = new
     }
 
-    mutating func broken(_ sentence: String) {
+    /// Records the first broken invariant. Nil means that a check has found nothing.
+    mutating func broken(_ sentence: String?) {
         if violation == nil { violation = sentence }
-    }
-
-    // MARK: - Promises
-
-    mutating func says(
-        _ frame: [UInt8], to receiver: NodeID, _ sender: NodeID, _ hosts: [SimulatedHost],
-        _ index: Int
-    ) {
-        guard let promise = PromiseWatch.promise(in: frame) else { return }
-        if let sentence = promises.said(promise, to: receiver, by: sender, on: hosts[index]) {
-            broken(sentence)
-        }
-    }
-
-    mutating func begins(_ machine: NodeMachine, _ host: SimulatedHost) {
-        if let sentence = promises.began(machine.consensus, on: host) { broken(sentence) }
     }
 
     // MARK: - After each step of a node
@@ -172,11 +160,7 @@ struct Invariants {
         while next <= machine.consensus.lastIndex {
             defer { next = next.next }
             guard let entry = hosts[index].entry(at: next) else { continue }
-            if let sentence = versions.proposed(
-                entry, by: machine, hosts: hosts, index: indexOfNode)
-            {
-                broken(sentence)
-            }
+            broken(versions.proposed(entry, by: machine, hosts: hosts, index: indexOfNode))
             guard case .launch(let group, let generation, _, _)? = entry.action else { continue }
             checkStore(group, machine.state)
             let held = machine.state.record(of: group.name).launched?.ranks.map(\.node) ?? []
@@ -187,10 +171,9 @@ struct Invariants {
             waitedFor[launch, default: []].formUnion(present.map(\.node))
             for member in present {
                 let host = indexOfNode[member.node] ?? 0
-                let older = hosts[host].engines.keys.sorted().first {
-                    $0.group == group.name && $0.generation < generation
-                }
-                if let older {
+                if let older = hosts[host].oldestShard(of: group.name),
+                    older.generation < generation
+                {
                     broken(
                         "generation \(generation) of \(group.name) is proposed while \(older) runs "
                             + "on \(member.node), which is there")
@@ -251,7 +234,7 @@ struct Invariants {
                 }
                 if committed[index] == nil {
                     noteCommand(of: entry)
-                    if let sentence = maintenance.agreed(entry.action, rosters) { broken(sentence) }
+                    broken(maintenance.agreed(entry.action, rosters))
                 }
                 committed[index] = entry
             }
@@ -281,7 +264,7 @@ struct Invariants {
                 if known != plan { broken("epoch \(plan.epoch) has two plans") }
             } else {
                 plans[plan.epoch] = plan
-                if let sentence = maintenance.violation(of: plan) { broken(sentence) }
+                broken(maintenance.violation(of: plan))
                 for group in plan.groups
                 where Set(group.ranks.map(\.node)).count != group.ranks.count {
                     broken("a node holds two ranks of \(group.name) in epoch \(plan.epoch)")
@@ -291,8 +274,7 @@ struct Invariants {
         for record in state.groups {
             if record.generation > generations[record.name] ?? .none {
                 generations[record.name] = record.generation
-                launchedModels[Launch(group: record.name, generation: record.generation)] =
-                    state.deployment?.modelPath
+                launchedModels[Launch(record)] = state.deployment?.modelPath
                 checkLaunch(record, state, hosts: hosts, at: now)
             }
             let isRunning = record.phase == .running
@@ -311,8 +293,8 @@ struct Invariants {
     private mutating func checkLaunch(
         _ record: GroupRecord, _ state: ReplicatedState, hosts: [SimulatedHost], at now: Instant
     ) {
-        launchedGroups[Launch(group: record.name, generation: record.generation)] = record.launched
-        let place = launchedAt[Launch(group: record.name, generation: record.generation)]
+        launchedGroups[Launch(record)] = record.launched
+        let place = launchedAt[Launch(record)]
         if let stranger = rosters.stranger(in: record.launched, launchedAt: place) {
             broken(
                 "\(record.name) is launched with \(stranger), which is not a node of the cluster")
@@ -321,10 +303,8 @@ struct Invariants {
         guard let leader = leaders[newestTerm].flatMap({ indexOfNode[$0] }), isHeard(leader)
         else { return }
         for index in members(of: state) where isHeard(index) {
-            let older = hosts[index].engines.keys.sorted().first {
-                $0.group == record.name && $0.generation < record.generation
-            }
-            if let older {
+            let older = hosts[index].oldestShard(of: record.name)
+            if let older, older.generation < record.generation {
                 broken(
                     "generation \(record.generation) of \(record.name) is launched while \(older) "
                         + "runs on a node that the leader hears")
@@ -344,7 +324,7 @@ struct Invariants {
         }
         for sharer in state.sharers(ofStoreIn: owner)
         where state.record(of: sharer).phase == .running {
-            broken("\(owner) is proposed while \(sharer) runs, which knew its old store")
+            broken("\(owner) is proposed while \(sharer) runs, which used its previous store")
         }
     }
 
@@ -359,15 +339,14 @@ struct Invariants {
         hosts: [SimulatedHost], at now: Instant
     ) {
         let planned = state.plan?.group(record.name)
-        let launch = Launch(group: record.name, generation: record.generation)
+        let launch = Launch(record)
         let hasFallen = fallen.contains(launch)
         let isJustified: Bool
         switch cause.kind {
         case .failure:
             isJustified =
                 hasFallen || wasAwayInLoad(record, at: now)
-                // With a limit for isolation, a shard that waits for its start is given up without an observable event.
-                || cause.why.contains("isolation: stop-after")
+                || cause.node.map { givenUp[launch]?.contains($0) } == true
         case .nodeLost:
             let index = cause.node.flatMap { indexOfNode[$0] } ?? 0
             // If loading takes too long, the cause may be a node that is absent at that moment.
@@ -377,7 +356,7 @@ struct Invariants {
                     ClusterSimulation.stableView - .seconds(2), of: index,
                     within: Self.lateAgreement, at: now)
             if !hasFallen, serves(record, hosts: hosts, at: now) {
-                broken("\(record.name) is ended for a lost node, though its engine could be asked")
+                broken("\(record.name) is ended for a lost node, although its engine answers")
             }
         case .byOperator:
             isJustified =
@@ -443,17 +422,17 @@ struct Invariants {
     /// A shard may be started only once, by the node that has its rank in the committed launch. All older generations
     /// that this node knows must be gone, and no other shard of the group may run there.
     mutating func launched(
-        _ shard: ShardID, _ spec: LaunchSpec?, on node: NodeID, beside running: [ShardID]
+        _ shard: ShardID, _ spec: LaunchSpec?, on node: NodeID, beside older: ShardID?
     ) {
         if let holder = holders[shard] {
             broken("\(shard) was launched twice: on \(holder) and on \(node)")
         }
         holders[shard] = node
-        let launch = Launch(group: shard.group, generation: shard.generation)
+        let launch = Launch(shard)
         guard let ranks = launchedGroups[launch]?.ranks, shard.rank.value < ranks.count,
             ranks[shard.rank.value].node == node
         else {
-            broken("\(node) starts \(shard), which nobody agreed it should hold")
+            broken("\(node) starts \(shard), although no committed launch gives it this rank")
             return
         }
         if let spec, spec.role.isEngine, let model = launchedModels[launch],
@@ -461,7 +440,7 @@ struct Invariants {
         {
             broken("\(node) starts \(shard) from another deployment than it was launched with")
         }
-        if let older = running.first(where: { $0.group == shard.group }) {
+        if let older {
             broken("\(node) starts \(shard) while it still runs \(older)")
         }
         let later = Launch(group: shard.group, generation: shard.generation.next)
@@ -482,9 +461,9 @@ struct Invariants {
 
     /// A group with dies may be launched only after an examination of its nodes without findings.
     mutating func launchedThroughGate(_ shard: ShardID) {
-        let launch = Launch(group: shard.group, generation: shard.generation)
+        let launch = Launch(shard)
         if !foundClean.contains(launch) {
-            broken("\(shard) is launched, and its nodes were not found clean before")
+            broken("\(shard) is launched without a successful examination of its nodes")
         }
     }
 
@@ -506,6 +485,17 @@ struct Invariants {
 
     mutating func hasContact(_ node: Int, at now: Instant) { contactAt[node] = now }
 
+    /// Called after each step of a node with a limit for isolation. After the limit, the node also gives up shards that
+    /// still wait for their start. No action shows that.
+    mutating func noteContact(of machine: NodeMachine, _ index: Int, at now: Instant) {
+        if machine.consensus.hasQuorum { return hasContact(index, at: now) }
+        guard let limit = machine.configuration.isolation, now - contactAt[index] >= limit
+        else { return }
+        for record in machine.state.groups where record.phase == .running {
+            givenUp[Launch(record), default: []].insert(machine.configuration.local)
+        }
+    }
+
     /// Whether an agent stops this engine because it had no contact with a majority for the time that its file sets.
     mutating func givesUp(
         _ shard: ShardID, _ node: Int, isolation: Duration?, at now: Instant
@@ -520,7 +510,7 @@ struct Invariants {
     mutating func acts(
         _ node: NodeID, on shard: ShardID, isLaunch: Bool, disk: DurableState
     ) {
-        let launch = Launch(group: shard.group, generation: shard.generation)
+        let launch = Launch(shard)
         guard let reason = isLaunch ? launchedAt[launch] : endedAt[launch],
             reason > disk.lastIndex
         else { return }
@@ -538,7 +528,7 @@ struct Invariants {
 
     /// Records that an engine ended or hangs by itself.
     mutating func fell(_ shard: ShardID) {
-        fallen.insert(Launch(group: shard.group, generation: shard.generation))
+        fallen.insert(Launch(shard))
     }
 
     // MARK: - At the end
@@ -558,6 +548,11 @@ struct Invariants {
             states[machine.appliedIndex] = machine.state
         }
     }
+}
+
+extension Invariants.Launch {
+    init(_ record: GroupRecord) { self.init(group: record.name, generation: record.generation) }
+    init(_ shard: ShardID) { self.init(group: shard.group, generation: shard.generation) }
 }
 
 extension LogEntry {

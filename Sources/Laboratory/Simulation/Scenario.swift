@@ -31,21 +31,20 @@ extension SimulationConfiguration {
             seed: seed, nodeCount: nodeCount ?? max(profile.nodeCount + spares, many),
             deployment: deployment)
         configuration.draw(using: &generator)
-        if profile.store != nil, !asPublished, generator.chance(0.2) {
-            configuration.givesStoreAProcess()
-        }
-        if !asPublished, generator.chance(0.1) {
+        if asPublished { return configuration }
+        if profile.store != nil, generator.chance(0.2) { configuration.givesStoreAProcess() }
+        if generator.chance(0.1) {
             configuration.isolation = .seconds(Int64.random(in: 3...8, using: &generator))
         }
-        if !asPublished, generator.chance(0.3) { configuration.hasDies(using: &generator) }
+        if generator.chance(0.3) { configuration.hasDies(using: &generator) }
         // With an isolation limit, nodes end their engines themselves after losing the majority. Then engines may end
         // although only disks were lost.
-        if !asPublished, configuration.isolation == nil {
+        if configuration.isolation == nil {
             var chance = SeededGenerator(seed: seed ^ 0x10_57)
             configuration.losesMemories = chance.chance(0.34)
         }
         // A group with too many failures starts again when an operator orders it.
-        if !asPublished, generator.chance(0.1) {
+        if generator.chance(0.1) {
             configuration.restartBudget = Int.random(in: 1...3, using: &generator)
         }
         return configuration
@@ -53,25 +52,15 @@ extension SimulationConfiguration {
 
     /// Uses the real engine. Its nodes are examined before each launch.
     private mutating func hasDies(using generator: inout SeededGenerator) {
-        setEngine(.sglang)
+        deployment.engine = .sglang
         obstacleChance = [0, 0.2, 0.5].randomElement(using: &generator) ?? 0
-    }
-
-    mutating func setEngine(_ engine: EngineKind) {
-        deployment = Deployment(
-            profileName: deployment.profileName, profileYAML: deployment.profileYAML,
-            modelPath: deployment.modelPath, engine: engine)
     }
 
     /// Runs the transfer store as a separate process, as an operator may configure it.
     mutating func givesStoreAProcess() {
         do {
             let overrides = try ProfileOverrides("store: {process: standalone}", file: "scenario")
-            let profile = try Profile.parse(deployment.profileYAML, file: deployment.profileName)
-                .applying(overrides)
-            deployment = Deployment(
-                profileName: deployment.profileName, profileYAML: profile.yaml,
-                modelPath: deployment.modelPath, engine: deployment.engine)
+            deployment.profileYAML = try profile.applying(overrides).yaml
         } catch {
             fatalError("the profile \(deployment.profileName) takes no store process: \(error)")
         }
@@ -80,7 +69,8 @@ extension SimulationConfiguration {
     /// Draws the faults and some limits. Small limits reveal bugs that large ones hide.
     private mutating func draw(using generator: inout SeededGenerator) {
         appendBytesLimit = [256 * 1024, 1, 6000].randomElement(using: &generator) ?? 1
-        logLimit = [Self.largeLogLimit, 8, 30].randomElement(using: &generator) ?? 8
+        logLimit =
+            [NodeConfiguration.standardLogLimit, 8, 30].randomElement(using: &generator) ?? 8
         dialPatience =
             [.seconds(1), .milliseconds(60)].randomElement(using: &generator) ?? .seconds(1)
         hangChance = [0.15, 0.15, 0.8].randomElement(using: &generator) ?? 0.15
@@ -100,7 +90,7 @@ extension SimulationConfiguration {
         do {
             return try Profile.parse(deployment.profileYAML, file: deployment.profileName)
         } catch {
-            fatalError("the profile \(deployment.profileName) does not read: \(error)")
+            fatalError("the profile \(deployment.profileName) cannot be parsed: \(error)")
         }
     }
 
@@ -109,8 +99,6 @@ extension SimulationConfiguration {
 
     /// Which process runs the transfer store. Nil if the profile has none.
     var storeProcess: StoreProfile.Process? { profile.store?.process }
-
-    private static let largeLogLimit = NodeConfiguration.standardLogLimit
 
     private static func profile(named name: String) throws(UnknownProfile) -> Profile {
         guard let prefillGroups = shapes[name] else {
@@ -127,7 +115,7 @@ extension SimulationConfiguration {
         do {
             return try Profile.parse(text, file: name)
         } catch {
-            fatalError("the profile \(name) does not read: \(error)")
+            fatalError("the profile \(name) cannot be parsed: \(error)")
         }
     }
 

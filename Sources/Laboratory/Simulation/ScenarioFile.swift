@@ -48,7 +48,7 @@ extension SimulationConfiguration {
         guard let seed = word("seed").flatMap({ UInt64($0) }), let profile = word("profile"),
             let nodes = word("nodes").flatMap({ Int($0) }), (1...1000).contains(nodes)
         else {
-            throw ScenarioError(line: 1, what: "a scenario names its seed, profile and nodes")
+            throw ScenarioError(line: 1, what: "a scenario must name its seed, profile and nodes")
         }
         // If the text names an engine, missing settings have their published values. Otherwise they are drawn from the
         // seed.
@@ -85,7 +85,7 @@ extension SimulationConfiguration {
             return ["lost", "kept"].contains(words[1])
         }
         if key == "engine" {
-            setEngine(words[1] == "sglang" ? .sglang : .rehearsal)
+            deployment.engine = words[1] == "sglang" ? .sglang : .rehearsal
             return ["sglang", "rehearsal"].contains(words[1])
         }
         if key == "store" {

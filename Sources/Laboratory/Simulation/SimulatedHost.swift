@@ -23,7 +23,7 @@ struct SimulatedHost {
         /// Whether the process runs but answers nothing. Only SIGKILL ends it.
         var isWedged = false
         /// Whether it was ordered to end.
-        var isGoing = false
+        var isStopping = false
     }
 
     /// The deployment in the agent's configuration file. The agent reads it at its start.
@@ -67,7 +67,7 @@ struct SimulatedHost {
     /// Until this time, the agent is stopped by a signal or gets no CPU time.
     var pausedUntil = Instant.zero
     /// Whether the agent crashes at its next write. The write may be missing, partial or complete.
-    var fallsAtWrite = false
+    var crashesAtWrite = false
     /// Whether the data on the disk is damaged. Then the agent does not start.
     var isDiskDamaged = false
     /// Whether the disk is full. Then the agent ends at its next write and cannot start.
@@ -92,6 +92,11 @@ struct SimulatedHost {
         self.file = file
         self.listed = listed
         pastFiles = [file]
+    }
+
+    /// The running shard of the group with the lowest generation.
+    func oldestShard(of group: GroupName) -> ShardID? {
+        engines.keys.filter { $0.group == group }.min()
     }
 
     mutating func write(_ request: PersistRequest) {

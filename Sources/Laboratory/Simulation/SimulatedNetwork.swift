@@ -15,13 +15,13 @@ struct SimulatedNetwork {
         /// The arrival time of the last frame in transit, by direction.
         var lastArrival: [2 of Instant] = [.zero, .zero]
         /// A closed stream whose frames in transit still arrive, by direction.
-        var lastWords: [2 of UInt64?] = [nil, nil]
+        var drainingStream: [2 of UInt64?] = [nil, nil]
 
         var isCut: Bool { cut[0] || cut[1] }
     }
 
     /// An unordered pair of nodes, by index.
-    struct Pair: Hashable, Comparable {
+    struct Pair {
         let low: Int
         let high: Int
 
@@ -32,13 +32,8 @@ struct SimulatedNetwork {
 
         func direction(from sender: Int) -> Int { sender == low ? 0 : 1 }
 
-        func contains(_ node: Int) -> Bool { low == node || high == node }
-
         func peer(of node: Int) -> Int { low == node ? high : low }
 
-        static func < (left: Pair, right: Pair) -> Bool {
-            (left.low, left.high) < (right.low, right.high)
-        }
     }
 
     private(set) var pairs: [Pair] = []
@@ -103,6 +98,6 @@ struct SimulatedNetwork {
         let link = self[pair]
         let direction = pair.direction(from: sender)
         let isOpen = link.isOpen && link.stream == stream
-        return (isOpen || link.lastWords[direction] == stream) && !link.cut[direction]
+        return (isOpen || link.drainingStream[direction] == stream) && !link.cut[direction]
     }
 }

@@ -12,7 +12,7 @@ struct TurnWatch {
     private var changing: Set<GroupName> = []
     /// Groups that ended because a node was removed and do not serve again yet. The groups that use their transfer
     /// store end too.
-    private var uprooted: Set<GroupName> = []
+    private var displaced: Set<GroupName> = []
     private var stopped: Set<GroupName> = []
     private var isAtOnce = false
     private var isStopped = false
@@ -28,7 +28,7 @@ struct TurnWatch {
             guard launched[group]?.generation == generation else { return nil }
             serving.insert(group)
             changing.remove(group)
-            uprooted.remove(group)
+            displaced.remove(group)
         case .end(let group, let generation, let cause, let isTerminal, _):
             guard launched[group]?.generation == generation else { return nil }
             let wasServing = serving.remove(group) != nil
@@ -38,10 +38,10 @@ struct TurnWatch {
             defer { changing.insert(group) }
             let ranks = launched[group]?.group.ranks.map(\.node) ?? []
             guard departed.isDisjoint(with: ranks) else {
-                uprooted.insert(group)
+                displaced.insert(group)
                 return nil
             }
-            return wasServing ? trespass(of: group, plan) : nil
+            return wasServing ? overlap(of: group, plan) : nil
         case .restart(let group): serving.remove(group)
         case .deploy: isAtOnce = false
         case .apply(_, let atOnce): isAtOnce = atOnce
@@ -57,13 +57,13 @@ struct TurnWatch {
     }
 
     /// The message if another group is still down for a change. A group that needs a node of this group does not count.
-    private func trespass(of group: GroupName, _ plan: Plan?) -> String? {
+    private func overlap(of group: GroupName, _ plan: Plan?) -> String? {
         guard !isAtOnce, !isStopped, let plan, let held = launched[group]?.group,
             held.role.isEngine, plan.group(group) != nil
         else { return nil }
         let other = plan.groups.first { other in
             other.name != group && other.role.isEngine && changing.contains(other.name)
-                && !stopped.contains(other.name) && !uprooted.contains(other.name)
+                && !stopped.contains(other.name) && !displaced.contains(other.name)
                 && !other.ranks.contains { held.rank(of: $0.node) != nil }
                 // A group that needs the new address of the transfer store cannot serve before the store's owner has
                 // moved.

@@ -74,15 +74,13 @@ extension ClusterSimulation {
         guard hosts[index].reads < Command.newest else { return }
         note("\(nodes[index].node) is upgraded")
         hosts[index].reads = Command.newest
-        guard hosts[index].isAgentUp else { return }
-        crashAgent(index)
-        queue.schedule(.repair(.startAgent(index)), at: now + .milliseconds(100))
+        restartAgent(index)
     }
 
     /// Ends an agent that has met a command that it cannot read, before it does anything else. The operator learns from
     /// the log that the agent is too old.
     /// - Returns: whether the agent ended.
-    mutating func endsUnread(_ index: Int) -> Bool {
+    mutating func endsAtUnknownCommand(_ index: Int) -> Bool {
         guard hosts[index].reads < Command.newest, let machine = machines[index],
             invariants.versions.endsAgent(
                 reading: hosts[index].reads, appliedUpTo: machine.appliedIndex)

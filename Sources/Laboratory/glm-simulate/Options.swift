@@ -12,25 +12,28 @@ struct Misuse: Error {
 struct Options {
     static let help = """
         glm-simulate runs clusters in simulated time under faults drawn from seeds. It checks the
-        invariants after every step. The first that breaks ends the run with exit code 1.
+        invariants after every step. The first broken one ends the run with exit code 1.
 
           --seed N          the first seed (1)
           --seeds N         how many seeds (1), or a range: 1..1000
           --nodes N         how many nodes (what the profile needs, and up to two spares)
-          --profile NAME    what they serve (drawn from the seed)
-          --scenario FILE   the history of this file instead of a seed's
-          --hours N         each cluster lives so long, and nothing in it may grow
-          --shrink          make a failing history small, and print its scenario
-          --coverage        print which states were reached, and which never
+          --profile NAME    the profile to deploy (drawn from the seed)
+          --scenario FILE   run the scenario in this file instead of a seed
+          --hours N         simulate N hours, and check that the memory of the nodes does not grow
+          --shrink          simplify a failing history, and print its scenario
+          --coverage        print which states were reached, and which were not
           --trace           print what happens
           --json            print the results as JSON
         """
     private static let flags = ["--shrink", "--coverage", "--trace", "--json"]
+    private static let withValue = [
+        "--seed", "--seeds", "--nodes", "--profile", "--scenario", "--hours",
+    ]
 
     /// The value of each option. A flag has no value.
     private var values: [String: String] = [:]
     private(set) var seeds: ClosedRange<UInt64> = 1...1
-    /// nil: half a minute of faults, followed by their repair.
+    /// The simulated hours. Nil means half a minute of faults, followed by their repair.
     private(set) var hours: Int?
 
     init(_ arguments: some Collection<String>) throws(Misuse) {
@@ -38,12 +41,10 @@ struct Options {
         while let word = words.popFirst() {
             if Self.flags.contains(word) {
                 values[word] = ""
-            } else if Self.help.contains("\(word) N") || word == "--scenario",
-                let value = words.popFirst()
-            {
+            } else if Self.withValue.contains(word), let value = words.popFirst() {
                 values[word] = value
             } else {
-                throw Misuse(message: "\(word) is no option, or lacks its value")
+                throw Misuse(message: "\(word) is not an option, or its value is missing")
             }
         }
         guard let seeds = seedRange else {
@@ -53,7 +54,8 @@ struct Options {
         guard let words = self["--hours"] else { return }
         hours = Int(words)
         guard let hours, (1...10_000).contains(hours), !has("--scenario"), !has("--shrink") else {
-            throw Misuse(message: "--hours takes a number, and neither --scenario nor --shrink")
+            throw Misuse(
+                message: "--hours takes a number and cannot be used with --scenario or --shrink")
         }
     }
 

@@ -126,18 +126,21 @@ extension Controller {
         let takeover = takeover(of: planned, record)
         var view = GroupView(
             phase: phase, generation: record.generation, failures: record.failures,
-            isWanted: state.isWanted(name) || (planned == nil && record.phase != .running),
-            launchDiffers: launchDiffers(record), heldBack: heldBack(record),
-            whyDiffers: whyDiffers(planned, record),
-            hasServed: record.servesSince != nil || group?.role.isEngine != true,
-            lostDependency: forcedOut(record) ?? lostStore(of: record),
-            silence: silence(before: group, record),
-            prerequisite: strangerPrerequisite(of: record.phase == .running ? nil : group)
-                ?? drainPrerequisite(of: group) ?? unreportedHolder(record)
-                ?? storePrerequisite(of: group)
-                ?? (group?.role == .router ? routerPrerequisite : nil),
-            obstacle: obstacle(to: group), ranks: rankViews(of: group, record),
-            leftovers: leftovers(of: name, record))
+            ranks: rankViews(of: group, record))
+        view.isWanted = state.isWanted(name) || (planned == nil && record.phase != .running)
+        view.launchDiffers = launchDiffers(record)
+        view.heldBack = heldBack(record)
+        view.whyDiffers = whyDiffers(planned, record)
+        view.hasServed = record.servesSince != nil || group?.role.isEngine != true
+        view.lostDependency = forcedOut(record) ?? lostStore(of: record)
+        view.silence = silence(before: group, record)
+        view.prerequisite =
+            strangerPrerequisite(of: record.phase == .running ? nil : group)
+            ?? drainPrerequisite(of: group) ?? unreportedHolder(record)
+            ?? storePrerequisite(of: group)
+            ?? (group?.role == .router ? routerPrerequisite : nil)
+        view.obstacle = obstacle(to: group)
+        view.leftovers = leftovers(of: name, record)
         view.takeover = takeover
         view.canary = canaryFinding(of: record)
         return view

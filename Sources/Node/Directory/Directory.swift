@@ -81,8 +81,8 @@ struct Directory: NodePart, Sendable {
             file: configuration.nodes, roster: disk, news: nil,
             participants: [consensus.participants])
         membership = Swim(
-            configuration: configuration.membership, local: configuration.local,
-            incarnation: incarnation, peers: contacts.everyone.map(\.node), seed: seed, at: now)
+            local: configuration.local, incarnation: incarnation,
+            peers: contacts.everyone.map(\.node), seed: seed, at: now)
         nodes = KnownNodes(contacts: contacts, roster: RosterKnowledge(onDisk: disk))
         otherNames = contacts.everyone.map(\.node).filter { $0 != configuration.local }
         (self.now, self.wall) = (now, wall)

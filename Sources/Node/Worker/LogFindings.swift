@@ -63,9 +63,9 @@ extension Worker {
             report.state == .exited || (report.state == .stopped && !report.why.isEmpty)
         else { return }
         let ended = (report.endedAt ?? EndTime(report.since)).microsecondsSinceEpoch
-        let isStarted: Bool = if case .notStarted = report.exit { false } else { true }
+        let status = report.state == .exited ? report.exit : nil
         logFindings[shard, default: ShardFindings()].end = LogFinding(
-            kind: isStarted ? FailureKind.ended.id : FailureKind.notStarted.id, line: report.why,
+            kind: (status ?? .unknown).failureKind.id, line: report.why,
             time: TimeSpan(earliest: ended, latest: ended))
     }
 

@@ -147,7 +147,7 @@ struct StatusView {
         let head =
             "last failure: generation \(failure.generation), \(failure.why), "
             + "\(screen.age(of: failure.time)) ago"
-        guard let told = failure.diagnosis, told.kind != FailureKind.ended.id else {
+        guard let told = failure.diagnosis, !FailureKind.ends.contains(told.kind) else {
             let last = failure.logTail.last
             return [head] + (last.map { ["its log ends: \($0.shortened(to: 160))"] } ?? [])
         }

@@ -90,7 +90,7 @@ struct WhyView {
         guard let told = failure.diagnosis else { return [head] + lastLines(of: failure) }
         // If no log line explains the end, the last lines of the log are the best information.
         let isUnexplained =
-            told.kind == FailureKind.ended.id && told.rank.value == failure.rank
+            FailureKind.ends.contains(told.kind) && told.rank.value == failure.rank
         let line = told.line == failure.why ? [] : [quoted(told.line)]
         return [head] + line + doubts(told) + (isUnexplained ? lastLines(of: failure) : [])
     }

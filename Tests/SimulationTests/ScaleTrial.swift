@@ -8,6 +8,8 @@ import Node
 import Planning
 import Profiles
 
+@testable import Simulation
+
 /// A cluster without faults.
 struct ScaleTrial {
     /// The average cost of one node per simulated second.

@@ -1,0 +1,74 @@
+// The input and the result of one simulation.
+
+import Base
+import Consensus
+import Node
+public import Planning
+
+public struct SimulationConfiguration: Sendable {
+    public var seed: UInt64
+    /// The number of nodes at the start.
+    public var nodeCount: Int
+    /// The number of additional nodes that may join later.
+    public var newcomerCount = 0
+    public var deployment: Deployment
+    /// How long faults are injected. Before this period, the cluster has ``quietStart`` to form. After it, everything
+    /// is repaired. Then the cluster must converge within ``convergenceLimit`` and stay stable.
+    public var faultPeriod: Duration = .seconds(20)
+    public var quietStart: Duration = .seconds(6)
+    public var convergenceLimit: Duration = .seconds(120)
+    public var calmEnd: Duration = .seconds(2)
+    /// The faults and their times.
+    public var faults: [Fault] = []
+    /// The largest payload of one append message. With a small value, the log is sent entry by entry.
+    public var appendBytesLimit = 256 * 1024
+    /// The number of entries before the log is compacted. With a small value, snapshots are sent often.
+    public var logLimit = NodeConfiguration.standardLogLimit
+    /// The number of entries that are kept although a snapshot contains them. With a small value, a node needs the
+    /// snapshot even after a short absence.
+    var tailEntriesLimit = RaftConfiguration.standard.tailEntriesLimit
+    /// The longest delay before a node connects again.
+    public var dialPatience = Duration.seconds(1)
+    /// How long a node without contact to a majority keeps its engines. Nil means forever.
+    public var isolation: Duration?
+    /// Whether the launch gate also examines nodes for an operator's own command.
+    var gatesCommands = false
+    /// The probability that an engine hangs forever when another rank of its generation has ended.
+    public var hangChance = 0.15
+    /// Whether the nodes have the published router. Nil if a test gives the answer itself.
+    var routerFinding: RouterFinding? = .installed
+    /// The SGLang of the nodes. Nil if a test gives the answer itself.
+    var sglang: SGLangFinding? = .unknown("nobody looks")
+    /// The probability that an examination finds an obstacle that is gone at the next one.
+    public var obstacleChance = 0.0
+    /// The probability that an examination takes seconds.
+    var slowExaminationChance = 0.1
+    var restartBudget = 1_000_000
+    /// Whether disks are lost after the cluster has converged.
+    public var losesMemories = false
+    /// The nodes whose agents never end, by index. They show the effects of a long run time.
+    var survivors: Set<Int> = []
+    var plantedBug: PlantedBug?
+    /// Which shards end right after their start.
+    var failsAtStart: (@Sendable (ShardID) -> Bool)?
+
+    var hostCount: Int { nodeCount + newcomerCount }
+
+    public init(seed: UInt64, nodeCount: Int, deployment: Deployment) {
+        self.seed = seed
+        self.nodeCount = nodeCount
+        self.deployment = deployment
+    }
+}
+
+public struct SimulationResult: Sendable {
+    /// The first broken invariant. Nil if none was broken.
+    public let violation: String?
+    public let simulated: Duration
+    public let steps: Int
+    /// The events as readable text. Empty if it was not requested.
+    public let transcript: [String]
+    public let counters: [String: Int]
+    /// The states that were reached. Empty if it was not requested.
+    public let coverage: Coverage
+}
