@@ -105,7 +105,7 @@ def counts(bugs):
     simulated = [bug for bug in bugs if is_simulated(bug)]
     told = [bug for bug in simulated if "scenario" in bug]
     return (f"`Tests/Mutations/bugs.txt` lists {len(bugs)} bugs of one line each in the node itself. The "
-            f"simulator finds {len(simulated)} of them, {len(told)} under a history told by hand; the other "
+            f"simulator finds {len(simulated)} of them, {len(told)} in a handwritten scenario; the other "
             f"{len(bugs) - len(simulated)} are found by tests that the table names.")
 
 

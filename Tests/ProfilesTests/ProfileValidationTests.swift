@@ -195,7 +195,7 @@ struct Mistake: Sendable, CustomTestStringConvertible {
         Mistake(
             "model: M", "model: [",
             "p.yaml:2:8: expected YAML: did not find expected ',' or ']'"
-                + " while parsing a flow sequence, which begins here; missed in line 4"),
+                + " while parsing a flow sequence, which begins here and is still open in line 4"),
     ])
     func `a mistake is reported with its place and the expected value`(mistake: Mistake)
         throws

@@ -102,7 +102,7 @@ import Testing
         arguments: [
             (ShardInput.exited(.code(1), logTail: ["last"]), "exit code 1", ["last"]),
             (.exited(.signal(9), logTail: []), "killed by signal 9 (SIGKILL)", []),
-            (.exited(.unknown, logTail: []), "ended unseen", []),
+            (.exited(.unknown, logTail: []), "exit status unknown", []),
             (.failed("no shim"), "no shim", []),
             (.stopped(.signal(15)), "stopped by somebody else, killed by signal 15 (SIGTERM)", []),
         ] as [(ShardInput, String, [String])])
@@ -337,7 +337,7 @@ import Testing
             #expect(shard.state == .loading)
         }
         #expect(shard.now >= end)
-        #expect(shard.report.why == "what it serves is not known yet")
+        #expect(shard.report.why == "its deployment is not known yet")
         // Now the address is known, and the usual limits apply.
         let limit =
             saysReady ? ShardDriver.policy.unresponsiveAfter : ShardDriver.policy.loadLimit

@@ -126,7 +126,7 @@ import Testing
         var group = GroupDriver(.ended(cause), failures: 1)
         let decision = group.decide()
         #expect(
-            decision.why == "failure 1 of 5. The last end was no failure: shares the transfer store"
+            decision.why == "failure 1 of 5. The last end was not a failure: shares the transfer store"
         )
     }
 

@@ -84,12 +84,12 @@ private func problems(_ text: String) -> [String] {
         (
             "a: 1\nb: [c\nd: 2\ne: 3\n",
             "a.yaml:2:4: expected YAML: did not find expected ',' or ']' "
-                + "while parsing a flow sequence, which begins here; missed in line 3"
+                + "while parsing a flow sequence, which begins here and is still open in line 3"
         ),
-        ("a:\n\tb: 1\n", "a.yaml:2:1: expected YAML: a tab stands here; indent with spaces"),
+        ("a:\n\tb: 1\n", "a.yaml:2:1: expected YAML: found a tab; indent with spaces"),
         (
             "a: 1\nb:\n  - c\n\t- d\n",
-            "a.yaml:4:1: expected YAML: a tab stands here; indent with spaces"
+            "a.yaml:4:1: expected YAML: found a tab; indent with spaces"
         ),
     ])
     func `a missing bracket is reported where it was opened, and a tab as a tab`(

@@ -44,14 +44,14 @@ extension DiskNews: CustomStringConvertible {
         switch self {
         case .replaced: "has a new state directory. \(Self.probation)"
         case .rolledBack:
-            "lacks log entries that it had confirmed: an older copy of its state directory was put back. "
+            "lacks log entries that it had confirmed: an older copy of its state directory was restored. "
                 + Self.probation
-        case .trusted: "knows again what is agreed. Its vote counts in full"
+        case .trusted: "has caught up with the log. Its vote counts in full"
         }
     }
 
     private static let probation =
-        "It is on probation: its vote does not count in full until it knows again what is agreed"
+        "It is on probation: its vote does not count in full until it has caught up with the log"
 }
 
 extension RaftMessage.Kind {

@@ -26,14 +26,14 @@ public struct MemorySurvey: Sendable {
         if let cluster = memory.cluster { clusters[cluster, default: 0] += 1 }
     }
 
-    /// The node is out of reach.
+    /// The node is unreachable.
     public mutating func lost(_ node: NodeID) {
         guard let cluster = told.removeValue(forKey: node)?.cluster else { return }
         let left = (clusters[cluster] ?? 1) - 1
         clusters[cluster] = left > 0 ? left : nil
     }
 
-    /// Whether a node in reach remembers another cluster.
+    /// Whether a reachable node remembers another cluster.
     public func knowsAnother(than cluster: ClusterNumber) -> Bool {
         clusters.keys.contains { $0 != cluster }
     }
@@ -70,7 +70,7 @@ public struct MemorySurvey: Sendable {
         }
         let since = enoughSince ?? now
         enoughSince = since
-        // Where nobody remembers a cluster, only voters come before this node.
+        // If no node remembers a cluster, only voters come before this node.
         let isBehind = (clusters.isEmpty ? voters : others).contains { node in
             guard node != local, let other = told[node] else { return false }
             // If two memories are equal, the voter's wins.

@@ -25,7 +25,7 @@ extension Raft {
     }
 
     /// Membership believes that the node is gone. If it was the leader, this node asks for votes soon and no longer
-    /// refuses its vote for that leader's sake.
+    /// refuses its vote because of that leader.
     mutating func suspect(_ node: NodeID, at now: Instant) {
         guard role == .follower, node == leader else { return }
         heardLeaderAt = nil

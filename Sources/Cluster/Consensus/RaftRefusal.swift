@@ -56,22 +56,22 @@ extension RaftRefusal: CustomStringConvertible {
             "leadership is being handed over to \(node): try again in a moment"
         case .newLeader: "the leader has only just been elected: try again in a moment"
         case .changeUnderWay(let index):
-            "the change at log index \(index) is not committed yet, and there is one at a time: "
-                + "try again once it is"
-        case .takesPartAlready(let node): "\(node) takes part already"
-        case .takesNoPart(let node): "\(node) does not take part"
+            "the change at log index \(index) is not committed yet, and only one may be pending: "
+                + "try again in a moment"
+        case .takesPartAlready(let node): "\(node) is already a voter or learner"
+        case .takesNoPart(let node): "\(node) is neither a voter nor a learner"
         case .noLearner(let node): "\(node) is not a learner; add it as one first"
         case .noVoter(let node): "\(node) is not a voter"
         case .recordedAlready: "the participants are in the log already"
         case .lastVoter(let node):
-            "\(node) is the last voter; promote another node first, or nothing could be agreed on"
+            "\(node) is the last voter; promote another node first"
         case .lagging(let node, let entries):
             "\(node) lacks \(entries) log entries or does not answer; promote it once it has "
                 + "caught up"
         case .noMajorityAfterwards(let answering, let need):
-            "only \(answering) of the voters that there would be answer, and \(need) are needed: "
-                + "bring nodes back first, or make learners that answer voters"
-        case .remembersAlready(let node): "another disk of \(node) counts still"
+            "only \(answering) of the new voters answer, and \(need) are needed: "
+                + "bring nodes back first, or promote learners that answer"
+        case .remembersAlready(let node): "another disk of \(node) still counts"
         case .nobodyToTransferTo: "there is no other voter to hand leadership to"
         case .transferTimedOut(let node):
             "\(node) did not take over within an election timeout; this node remains the leader"

@@ -28,7 +28,7 @@ public enum RaftRejection: Hashable, Sendable {
 extension RaftRejection: CustomStringConvertible {
     public var description: String {
         switch self {
-        case .ownName: "it comes in this node's own name"
+        case .ownName: "its sender uses the name of this node"
         case .implausibleNumber: "its term or index is implausibly high"
         case .inconsistent: "it contradicts itself"
         case .contradictsCommitted(let index):
@@ -38,7 +38,7 @@ extension RaftRejection: CustomStringConvertible {
             "\(first) leads term \(term) already: a state directory was copied or rolled back"
         case .answersNothing: "it answers a message that was never sent"
         case .notFromLeader: "only the leader may send it"
-        case .tooLong(let bytes): "its snapshot has \(bytes) bytes, more than are taken"
+        case .tooLong(let bytes): "its snapshot has \(bytes) bytes, which is above the limit"
         }
     }
 }

@@ -61,7 +61,7 @@ extension Swim {
                 revive(position, incarnation: update.incarnation)
             }
         case .suspect:
-            // This is an echo of this node's own suspicion, which it may have withdrawn since.
+            // Ignore this node's own suspicion when gossip returns it. The node may have withdrawn it since.
             guard isNewer || !peer.isGone, update.source != local.node else { return }
             suspect(position, incarnation: update.incarnation, by: update.source)
         case .dead: hearDeath(update, of: position, by: channel)

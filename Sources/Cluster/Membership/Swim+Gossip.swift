@@ -109,7 +109,7 @@ extension Swim {
     }
 
     /// Exchanges the full state with a member. In a large cluster, a node that has done so with another member a
-    /// moment ago only asks whether this one is there: a node that starts meets everybody at once.
+    /// moment ago only asks whether this one is alive, because a starting node contacts all members at once.
     mutating func meet(_ position: Int) {
         guard isLarge, let last = lastPushPull, now - last < configuration.probeInterval
         else { return sendPushPull(to: position) }

@@ -125,7 +125,7 @@ public struct Canary: Hashable, Sendable {
         }
         // Load explains a delay, but no internal error.
         if isError { return nil }
-        // The counters stand still during a forward pass, which can be longer than a short interval.
+        // The counters do not change during a forward pass, which can be longer than a short interval.
         if answer.call.limit < Self.longestPass,
             let engine = route.engines.first(where: { loads[$0]?.hasWork(as: $0.role) == true })
         {

@@ -38,7 +38,7 @@ public struct CanaryCall: Hashable, Sendable {
     public let engines: [CanaryEngine]
     /// How long to wait for the replies.
     public let limit: Duration
-    /// Tells this call from an earlier one.
+    /// Distinguishes this call from an earlier one.
     let madeAt: Instant
 }
 
@@ -91,7 +91,7 @@ public struct EngineLoad: Hashable, Sendable {
     }
 
     /// Whether the engine works for users. An engine with requests to compute passes a health check only after a forward
-    /// pass. So it works, unless its counter proves that it stands still.
+    /// pass. So it works, unless its counter proves that it makes no progress.
     func showsWork(since before: EngineLoad?, as role: Role) -> Bool {
         let hasWork = hasWork(as: role)
         guard let before, work > 0 else { return hasWork }

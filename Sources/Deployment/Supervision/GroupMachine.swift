@@ -271,7 +271,7 @@ public struct GroupMachine: Hashable, Sendable {
         let count = "failure \(failures) of \(policy.restartBudget)"
         guard let cause else { return count }
         return cause.isFailure
-            ? "\(count): \(cause.why)" : "\(count). The last end was no failure: \(cause.why)"
+            ? "\(count): \(cause.why)" : "\(count). The last end was not a failure: \(cause.why)"
     }
 
     private func reason(after cause: EndCause?) -> String {

@@ -332,7 +332,7 @@ public struct ShardMachine: Hashable, Sendable {
         guard loss == nil else { return }
         switch report.state {
         case .loading:
-            report.why = "what it serves is not known yet"
+            report.why = "its deployment is not known yet"
             report.hasFailedProbe = false
             loadingSince = now
             saidReadyAt = saidReadyAt.map { _ in now }

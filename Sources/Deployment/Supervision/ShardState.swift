@@ -41,7 +41,7 @@ public enum ExitStatus: Hashable, Sendable, CustomStringConvertible {
         case .signal(let number):
             "killed by signal \(number)" + (Self.names[number].map { " (\($0))" } ?? "")
         case .notStarted(let reason): "not started: \(reason)"
-        case .unknown: "ended unseen"
+        case .unknown: "exit status unknown"
         }
     }
 

@@ -94,7 +94,7 @@ struct GrowthWatch {
         guard !grown.isEmpty else { return nil }
         return grown.prefix(8).map { key in
             "\(key.dropFirst()) has grown from \(early.counts[key] ?? 0) to \(late?.counts[key] ?? 0), and "
-                + "\(limit(of: key)) is the most that it should be"
+                + "its limit is \(limit(of: key))"
         }.joined(separator: "; ")
     }
 

@@ -1,4 +1,4 @@
-// Runs histories side by side, reports them in their order, and ends at the first that breaks an invariant.
+// Runs histories in parallel and reports them in order. Stops at the first one that breaks an invariant.
 
 import Base
 import Simulation

@@ -68,7 +68,7 @@ private struct JSONParser {
         case "f": return try literal("false", .bool(false))
         case "n": return try literal("null", .null)
         case .some: return try number()
-        case nil: throw failure("the text ends where a value should stand")
+        case nil: throw failure("the text ends where a value is expected")
         }
     }
 
@@ -160,11 +160,11 @@ private struct JSONParser {
             default: content.append(byte)
             }
         }
-        throw failure("a string without its end")
+        throw failure("a string has no closing quote")
     }
 
     private mutating func escape() throws(JSONError) -> String {
-        guard let byte = current else { throw failure("a string without its end") }
+        guard let byte = current else { throw failure("a string has no closing quote") }
         offset += 1
         switch Character(UnicodeScalar(byte)) {
         case "\"": return "\""

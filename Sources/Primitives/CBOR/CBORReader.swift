@@ -75,7 +75,7 @@ public struct CBORReader {
 
     // MARK: - Items
 
-    /// Reads a head. It also passes the content of a string.
+    /// Reads a head. It also skips the content of a string.
     mutating func head() throws(CBORError) -> CBORHead {
         start = offset
         // Most heads are small numbers or begin short arrays. They have one byte and need no call of libcbor.

@@ -1,4 +1,4 @@
-// Any CBOR item as a tree. It serves to skip unknown fields and to show an item to people.
+// Any CBOR item as a tree. It is used to skip unknown fields and to show an item to people.
 
 import Base
 

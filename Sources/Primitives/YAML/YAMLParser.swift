@@ -135,13 +135,13 @@ private final class TreeParser {
         let begun = location(of: parser.pointee.context_mark)
         let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         if lines.dropFirst(found.line - 1).first?.dropFirst(found.column - 1).first == "\t" {
-            return stop("expected YAML: a tab stands here; indent with spaces", at: found)
+            return stop("expected YAML: found a tab; indent with spaces", at: found)
         }
         let message = "expected YAML: \(problem)\(context)"
         // libyaml notices a missing closing bracket only many lines later. Report the position of the opening bracket
         // instead.
         if context.contains("while parsing a flow"), begun.line < found.line {
-            return stop("\(message), which begins here; missed in line \(found.line)", at: begun)
+            return stop("\(message), which begins here and is still open in line \(found.line)", at: begun)
         }
         return stop(message, at: found)
     }
