@@ -49,6 +49,7 @@ extension Raft {
     /// Answers the reads whose round a majority has answered. Begins the next round if there is no lease.
     mutating func settleReads(at now: Instant) {
         finishRound()
+        guard !reads.waiting.isEmpty else { return }
         if hasLease(at: now) {
             for read in reads.waiting { notify(.readable(read)) }
             reads.waiting = []

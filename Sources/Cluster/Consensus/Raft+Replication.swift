@@ -9,7 +9,8 @@ import Base
 extension Raft {
     /// When this leader must step down if it hears from no other node; nil if it is the only voter.
     var quorumDeadline: Instant? {
-        guard quorum.voters != [local] else { return nil }
+        let quorum = quorum
+        guard quorum.voters.count != 1 || !quorum.contains(local) else { return nil }
         let heardAt = quorum.reached(
             { voter in
                 voter == local ? Instant(nanoseconds: .max) : progress[voter]?.heardAt ?? .zero

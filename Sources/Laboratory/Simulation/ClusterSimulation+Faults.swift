@@ -156,7 +156,7 @@ extension ClusterSimulation {
         nextRequest += 1
         let id = RequestID(nextRequest)
         guard hosts[index].isAgentUp else { return id }
-        note("\(nodes[index].node) is asked \(nextRequest): \(request)")
+        if keepsTranscript { note("\(nodes[index].node) is asked \(nextRequest): \(request)") }
         invariants.asked(id, request, of: nodes[index].node, at: max(now, hosts[index].pausedUntil))
         give(.operate(id, request), to: index)
         return id

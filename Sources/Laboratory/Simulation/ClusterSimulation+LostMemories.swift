@@ -127,10 +127,10 @@ extension ClusterSimulation {
             memoryWatch?.beginningGaveWay = true
             invariants.startOver()
         }
-        guard memoryWatch != nil, memoryWatch?.hasBegunAnew == false,
+        guard memoryWatch?.hasBegunAnew == false,
             machine.consensus.participants.cluster == nil
         else { return }
-        let knowing = memberIndices.first { other in
+        let knowing = memoryWatch?.members.first { other in
             other != index && hosts[other].disk.participants?.cluster != nil
                 && isAcquainted(index, other)
         }

@@ -13,7 +13,7 @@ extension ClusterSimulation {
     var newestMachine: NodeMachine? {
         // Compares indices, because copying a machine is expensive.
         let running = (memoryWatch?.members ?? Array(machines.indices)).filter {
-            machines[$0] != nil
+            hosts[$0].isAgentUp
         }
         let applied = running.map { machines[$0]?.appliedIndex ?? .zero }
         return zip(running, applied).max { $0.1 < $1.1 }.flatMap { machines[$0.0] }

@@ -163,30 +163,20 @@ public struct ClusterSimulation {
             hosts[index].unread.append(input)
             return
         }
-        // Moves the machine out and back, because copying it is expensive.
-        guard var machine = machines[index].take() else { return }
+        // A machine has several kilobytes, so it changes in place.
         var actions: [NodeAction] = []
-        let deadline = machine.step(input, at: now, wall: wall(of: index), into: &actions)
+        let (term, wall) = (invariants.newestTerm, wall(of: index))
+        let deadline = machines[index]?.step(input, at: now, wall: wall, into: &actions)
         steps += 1
-        if configuration.isolation != nil { invariants.noteContact(of: machine, index, at: now) }
         var writes = 0
         for case .persist(let request) in actions {
             hosts[index].write(request)
             writes += 1
         }
-        if machine.consensus.quorum.voters != voters[index] {
-            voters[index] = machine.consensus.quorum.voters
-            disturbanceChanged()
-        }
-        if machine.consensus.role == .leader { checkBeginning(index, machine) }
-        let term = invariants.newestTerm
-        // Most steps change nothing that the invariants check.
-        if machine.consensus.role == .leader || invariants.checked[index] != machine.appliedIndex,
-            !remembersFormerCluster(machine)
-        {
-            invariants.check(machine, index, hosts: hosts, at: now)
-        }
-        machines[index] = consume machine
+        var running: [NodeMachine?] = []
+        swap(&running, &machines)
+        running[index]?.inPlace { checkStep(of: &$0, index) }
+        swap(&running, &machines)
         if invariants.newestTerm > term, leaderStormEnd > now { crashNewLeader(index) }
         if endsAtUnknownCommand(index) { return }
         for action in actions { perform(action, of: index) }
@@ -194,6 +184,24 @@ public struct ClusterSimulation {
         if writes > 0, hosts[index].isDiskFull { return failAtWrite(index, writes: writes) }
         if writes > 0, hosts[index].crashesAtWrite { crashAtWrite(index) }
         if voteStormEnd > now { crashAfterVote(index, actions) }
+    }
+
+    /// Checks the invariants after a step. `machines` is empty meanwhile.
+    private mutating func checkStep(of machine: inout NodeMachine, _ index: Int) {
+        let current = machine.consensus.quorum.voters
+        if current != voters[index] {
+            voters[index] = current
+            disturbanceChanged()
+        }
+        if configuration.isolation != nil { invariants.noteContact(of: machine, index, at: now) }
+        let isLeader = machine.consensus.role == .leader
+        // Most steps change nothing that the other invariants read.
+        guard isLeader || invariants.checked[index] != machine.appliedIndex else { return }
+        if memoryWatch != nil {
+            if isLeader { checkBeginning(index, machine) }
+            if remembersFormerCluster(machine) { return }
+        }
+        invariants.check(machine, index, hosts: hosts, at: now)
     }
 
     /// The timer of a node fires. A tick must clear the deadlines that are due. Otherwise a real agent keeps a
@@ -272,11 +280,14 @@ public struct ClusterSimulation {
         case .findSGLang(let shard, _): findSGLang(shard, on: index)
         case .examine(let asker, _): later(.found(asker, .document("{}")), index)
         case .answer(let id, let answer):
-            note("\(nodes[index].node): request \(id.value) is answered: \(answer)")
+            if keepsTranscript {
+                note("\(nodes[index].node): request \(id.value) is answered: \(answer)")
+            }
             answers[id] = answer
             invariants.answered(id, answer)
-        case .log(_, let text): note("\(nodes[index].node): \(text)")
-        case .ledger(let event, let isNews):
+        case .log(_, let text): if keepsTranscript { note("\(nodes[index].node): \(text)") }
+        case .ledger(let event, let isNews, let isOwn):
+            if isOwn { invariants.posts(event) }
             guard isNews, keepsTranscript else { return }
             let group = event.group?.name ?? ""
             note("\(nodes[index].node): applied \(event.kind) \(group) \(event.text)")
@@ -323,4 +334,9 @@ public struct ClusterSimulation {
     mutating func count(_ what: String) {
         counters[what, default: 0] += 1
     }
+}
+
+extension NodeMachine {
+    /// Gives access to an optional machine without the copy that `if let` makes.
+    fileprivate mutating func inPlace(_ body: (inout NodeMachine) -> Void) { body(&self) }
 }

@@ -141,7 +141,8 @@ private final class TreeParser {
         // libyaml notices a missing closing bracket only many lines later. Report the position of the opening bracket
         // instead.
         if context.contains("while parsing a flow"), begun.line < found.line {
-            return stop("\(message), which begins here and is still open in line \(found.line)", at: begun)
+            return stop(
+                "\(message), which begins here and is still open in line \(found.line)", at: begun)
         }
         return stop(message, at: found)
     }
