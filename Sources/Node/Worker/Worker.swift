@@ -78,7 +78,9 @@ struct Worker: NodePart, Sendable {
 
     private mutating func handle(_ input: NodeInput) {
         switch input {
-        case .tick: for shard in shards.keys.sorted() { drive(shard, .tick) }
+        case .tick:
+            let due = shards.keys.filter { shards[$0]?.nextDeadline.map { $0 <= now } == true }
+            for shard in due.sorted() { drive(shard, .tick) }
         case .shard(let shard, let input): drive(shard, input)
         case .logFound(let shard, let found): logFound(found, in: shard)
         case .sglangFound(let shard, let finding): sglangFound(shard, finding)
