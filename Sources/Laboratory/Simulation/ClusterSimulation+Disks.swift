@@ -11,6 +11,29 @@ extension ClusterSimulation {
     /// How often the system restarts an agent that cannot write.
     private static let startInterval = Duration.seconds(2)
 
+    /// - Returns: the repair that is due at the end of the fault, if there is one.
+    mutating func injectIntoDisk(_ fault: Fault, _ index: Int) -> Repair? {
+        switch fault.kind {
+        case .slowDisk:
+            hosts[index].flushTime = SimulatedHost.slowFlush
+            return .quickDisk(index)
+        case .diskLoss:
+            guard mayForget(index) else { break }
+            crashAgent(index)
+            loseDisk(index)
+            repair(.startAgent(index), after: fault.lasts / 4)
+        case .bitFlip:
+            guard mayForget(index) else { break }
+            hosts[index].isDiskDamaged = true
+            crashAgent(index)
+            return .replaceDisk(index)
+        default:
+            hosts[index].isDiskFull = true
+            return .freeDisk(index)
+        }
+        return nil
+    }
+
     /// Makes the writes up to the token durable after some time, and then confirms them.
     mutating func flush(upTo token: PersistToken, on index: Int) {
         let isTooEarly = configuration.plantedBug == .confirmsBeforeFlush
@@ -69,7 +92,7 @@ extension ClusterSimulation {
     /// Whether committed data survives if this node loses its disk. For every set of voters that any node uses, enough
     /// other voters must still have their data, and their disks must confirm it. If more disks are lost, no consensus
     /// algorithm could keep the data.
-    func mayForget(_ index: Int) -> Bool {
+    private func mayForget(_ index: Int) -> Bool {
         let disks = readableDisks(without: index)
         let voters = Set(recordedVoters + disks.compactMap(\.participants?.voters))
         guard !isVoteTakenAway(from: voters, by: disks), !canBeginAnew(without: index) else {

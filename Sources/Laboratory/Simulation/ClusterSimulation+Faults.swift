@@ -92,23 +92,7 @@ extension ClusterSimulation {
             network.delay = SimulatedNetwork.slowDelay
             return .calm
 
-        case .slowDisk:
-            hosts[index].flushTime = SimulatedHost.slowFlush
-            return .quickDisk(index)
-        case .diskLoss:
-            guard mayForget(index) else { break }
-            crashAgent(index)
-            loseDisk(index)
-            repair(.startAgent(index), after: fault.lasts / 4)
-        case .bitFlip:
-            guard mayForget(index) else { break }
-            hosts[index].isDiskDamaged = true
-            crashAgent(index)
-            return .replaceDisk(index)
-        case .fullDisk:
-            hosts[index].isDiskFull = true
-            return .freeDisk(index)
-
+        case .slowDisk, .diskLoss, .bitFlip, .fullDisk: return injectIntoDisk(fault, index)
         case .engineKill:
             guard let (index, shard) = engine(chosenBy: fault) else { break }
             after(.zero) { $0.engineEnds(index, shard, .signal(9)) }
