@@ -20,7 +20,7 @@ import Testing
     }
 
     private func running(on index: Int, of cluster: Cluster) -> [ShardID] {
-        cluster.simulation.hosts[index].engines.filter { !$0.value.isGoing }.keys.sorted()
+        cluster.simulation.hosts[index].engines.filter { !$0.value.isStopping }.keys.sorted()
     }
 
     /// A node with a rank of decode-0 other than 0. It is not the leader.

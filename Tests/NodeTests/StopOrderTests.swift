@@ -16,10 +16,10 @@ import Testing
     /// - Returns: the engine of rank 0 at that moment.
     private func masterAtStopOfRank1(_ cluster: inout Cluster) -> SimulatedHost.Engine? {
         for _ in 0..<20_000 {
-            if cluster.engine("decode-0", rank: 1)?.isGoing != false { break }
+            if cluster.engine("decode-0", rank: 1)?.isStopping != false { break }
             cluster.pass(.milliseconds(1))
         }
-        #expect(cluster.engine("decode-0", rank: 1)?.isGoing == true)
+        #expect(cluster.engine("decode-0", rank: 1)?.isStopping == true)
         return cluster.engine("decode-0", rank: 0)
     }
 
