@@ -94,10 +94,13 @@ public final class Agent: ControlSource {
     let probes: EngineProbe
     let routers: RouterClient
     let canary: CanaryClient
+    private let metrics: MetricsWatch
     let logFiles: FileQueue
     let tuning: Host.HostTuning
     /// The queue for reading and writing host settings.
     let tuningQueue: FileQueue
+    /// Whether an engine was adopted, and its host settings were not yet checked. The check needs the plan.
+    private var isTuningDue = false
     var control: [ControlServer] = []
     private(set) var notifier: Notifier?
     /// The environment of this process. Engines inherit it if no scripts are sourced.
@@ -164,6 +167,7 @@ public final class Agent: ControlSource {
             let http = try HTTPClient(loop)
             routers = RouterClient(http)
             canary = CanaryClient(loop, http)
+            metrics = MetricsWatch(loop, http)
             probes = EngineProbe(
                 http, timeLimit: configuration.supervision.probeLimit)
         } catch {
@@ -232,6 +236,9 @@ public final class Agent: ControlSource {
         connect(to: machine.contacts, accepting: machine.departed)
         give(.tick)
         watchInventory()
+        metrics.start(
+            engines: { [weak self] in self?.machine.servingEngines ?? [:] },
+            onChange: { [weak self] in self?.give(.measured($0)) })
         noteAbandonedShards()
     }
 
@@ -264,6 +271,7 @@ public final class Agent: ControlSource {
         control = []
         notifier.take()?.close()
         logs?.close()
+        metrics.close()
         shards?.close()
         // Wait until the leave message is sent. It needs no reply.
         timer = loop.after(.milliseconds(100)) { [self] in
@@ -293,6 +301,10 @@ public final class Agent: ControlSource {
         isStepping = false
         notifier?.hasLeader = machine.consensus.leader != nil
         if let deadline { timer?.arm(at: deadline) }
+        if isTuningDue, state.plan != nil {
+            isTuningDue = false
+            tune {}
+        }
     }
 
     private func perform(_ action: NodeAction) {
@@ -378,6 +390,7 @@ public final class Agent: ControlSource {
         case .started(let processID): runs(shard, processID, .started(processID: processID))
         case .adopted(let processID):
             if processID == nil { logUnknown(shard) }
+            isTuningDue = true
             runs(shard, processID, .adopted(processID: processID))
         case .lingers(let processIDs): lingers(shard, processIDs)
         case .schedulers(let finding): give(.shard(shard, .schedulers(finding)))

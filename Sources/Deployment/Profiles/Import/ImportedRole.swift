@@ -36,6 +36,13 @@ struct ImportedRole {
             report(example.line, "\(setting.name) needs your own value: \(setting.value)")
         }
         checkAgreement(settings, report)
+        if arguments.named(["--enable-metrics"]) == nil {
+            profile.arguments = [Argument("--enable-metrics", [])]
+            deviate(
+                "argument --enable-metrics", from: nil, to: "given once",
+                because:
+                    "The agent reads the metrics for `glm-agent top` and `glm-agent why --slow`.")
+        }
         let first = commands[0]
         let address = first.value(Flag.distInit)
         var ports = RolePorts(http: first.number(["--port"]) ?? 30000)
