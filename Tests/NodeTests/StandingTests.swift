@@ -217,6 +217,8 @@ import Testing
         for end in ends {
             let kind = end.status.failureKind
             #expect(FailureKind.ends.contains(kind.id) && kind.title == end.title, "\(end.status)")
+            // Only a bus error proves a problem with memory.
+            if end.status == .signal(7) { continue }
             #expect(!(kind.meaning + kind.remedy).contains("memory"), "nobody has seen that")
         }
     }
