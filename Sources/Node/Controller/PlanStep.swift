@@ -99,13 +99,13 @@ extension Controller {
     /// Whether the planner may use a node. A rank moves only if its node is absent for long or cannot launch anything,
     /// and only while its group does not run. A running engine keeps its nodes.
     func isUsable(_ node: NodeID) -> Bool {
+        let isBlocked = isUnfit(node) || isOccupied(node)
+        if !isBlocked, absentSince(node) == nil { return true }
         let running = state.groups.filter {
             $0.phase == .running && $0.launched?.rank(of: node) != nil
         }
         // A running router does not protect its node, because a router follows its workers anyway.
-        if isUnfit(node) || isOccupied(node), running.allSatisfy({ $0.launched?.role == .router }) {
-            return false
-        }
+        if isBlocked, running.allSatisfy({ $0.launched?.role == .router }) { return false }
         guard let absentSince = absentSince(node) else { return true }
         // An absent node keeps its rank for a while, and gets no new one.
         return !running.isEmpty
