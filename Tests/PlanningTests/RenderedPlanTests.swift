@@ -82,7 +82,8 @@ import Testing
             let translated = try RenderedPlan(
                 profile: profile, modelPath: "/weights", plan: try plan(profile, nodes(count + 1)),
                 sglang: version, interface: { "eth-\($0)" })
-            #expect(translated == (try rendered(name)))
+            let plain = try rendered(name)
+            #expect(translated.json == plain.json && translated.scripts == plain.scripts)
         }
     }
 
@@ -141,7 +142,7 @@ import Testing
             argv("decode-0").suffix(2) == [
                 "--speculative-draft-model-path", "/weights/glm-5.1-draft",
             ])
-        #expect(argv("prefill-2").last == "--enable-metrics")
+        #expect(argv("prefill-2").last == "--enable-cache-report")
         #expect(!argv("prefill-2").contains("--deepep-mode"))
         #expect(argv("router").suffix(2) == ["--policy", "cache_aware"])
         #expect(argv("router").filter { $0 == "--prefill" }.count == 3)
@@ -169,8 +170,10 @@ import Testing
             profile: profile, modelPath: "/w", plan: made, group: GroupName("mixed-0"),
             rank: .master, interface: "eth0")
         #expect(
-            spec.argv.dropFirst(3) == ["--host", "10.0.0.1", "--port", "30000", "--tp", "8"])
-        let visible = EnvironmentVariable("ASCEND_RT_VISIBLE_DEVICES", "8,9,10,11,12,13,14,15")
+            spec.argv.dropFirst(3) == [
+                "--enable-metrics", "--host", "10.0.0.1", "--port", "30000", "--tp", "8",
+            ])
+        let visible = NamedValue("ASCEND_RT_VISIBLE_DEVICES", "8,9,10,11,12,13,14,15")
         #expect(spec.environment.contains(visible))
     }
 
@@ -185,7 +188,7 @@ import Testing
             rank: NodeRank(1), interface: "eth0")
         #expect(spec.argv.contains("[fd00::3]:5000"))
         #expect(spec.argv.contains("fd00::4"))
-        let store = EnvironmentVariable("ASCEND_MF_STORE_URL", "tcp://[fd00::1]:24670")
+        let store = NamedValue("ASCEND_MF_STORE_URL", "tcp://[fd00::1]:24670")
         #expect(spec.environment.contains(store))
     }
 

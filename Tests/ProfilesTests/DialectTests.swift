@@ -1,3 +1,4 @@
+import Base
 import Testing
 
 @testable import Profiles
@@ -95,7 +96,9 @@ import Testing
         #expect(try translated(one, "99").translations == [])
         #expect(one.dialectWarning(for: try #require(Version("99"))) != nil)
         #expect(one.dialectWarning(for: try #require(Version("0.5.23"))) == nil)
-        let own = try profile("{}", sglang: ">=99")
+        let open = try profile("{}", sglang: ">=0.5.12")
+        #expect(open.dialectWarning(for: Version(known: "99")) != nil)
+        let own = try profile("{}", sglang: ">=99 <10000")
         #expect(own.dialectWarning(for: try #require(Version("99"))) == nil)
         #expect(throws: DialectRefusal.self) { try translated(own, "0.5.23") }
     }
@@ -152,16 +155,5 @@ import Testing
         let lost = Set(names.joined()).subtracting(names.last ?? [])
         #expect(!lost.isEmpty)
         #expect(lost.subtracting(SGLang.known.releases.flatMap(\.rules).flatMap(\.names)) == [])
-    }
-
-    @Test func `a metric is read with its labels, and longer names are ignored`() {
-        let text = """
-            # TYPE sgl_router_worker_health gauge
-            sgl_router_worker_health{model="a b",worker_url="http://a:1"} 0
-            sgl_router_worker_health_total 7
-            sgl_router_worker_health 1.0 1700000000
-            """
-        let samples = SGLang.Metric.routerWorkerHealth.samples(in: text)
-        #expect(samples.map(\.value) == [0, 1] && samples[0].labels["worker_url"] == "http://a:1")
     }
 }

@@ -18,10 +18,12 @@ public enum Files {
     ) throws(UVError) -> [UInt8] {
         let file = try OpenFile(path, .read)
         var bytes: [UInt8] = []
-        var chunk = [UInt8](repeating: 0, count: 64 * 1024)
+        // Most files have a few bytes, and filling the buffer with zeros would cost more than reading them.
+        let chunk = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 64 * 1024)
+        defer { chunk.deallocate() }
         while true {
             let count = try systemCall("read", path) {
-                Glibc.read(file.descriptor, &chunk, chunk.count)
+                Glibc.read(file.descriptor, chunk.baseAddress, chunk.count)
             }
             guard count > 0 else { return bytes }
             bytes += chunk[..<count]
@@ -29,6 +31,11 @@ public enum Files {
                 throw UVError(errno: EFBIG, operation: "read", subject: path)
             }
         }
+    }
+
+    /// Reads a whole file as UTF-8. Invalid bytes become U+FFFD.
+    public static func text(_ path: String, limitBytes: Int = 256 << 20) throws(UVError) -> String {
+        String(decoding: try read(path, limitBytes: limitBytes), as: UTF8.self)
     }
 
     /// Replaces the content of a file. After a crash at any moment the file has either the old or the new content. When

@@ -14,11 +14,14 @@ struct HostReader: Sendable {
     func read() -> NodeInventory {
         let scan = ProcessScan(files)
         var found = NodeInventory()
+        found.holders = scan.holders
+        read(into: &found.kernel)
+        // The check of every minute uses no other facts from files.
+        guard request.scope != .dies else { return found }
         found.hostName = files.word("/proc/sys/kernel/hostname").value ?? ""
         found.pciFunctions = pciFunctions()
         found.deviceFiles = (files.names("/dev").value ?? []).compactMap(DieID.init(deviceName:))
             .sorted()
-        found.holders = scan.holders
         found.roceAddresses = roceAddresses()
         found.interfaces = interfaces()
         found.ownAddressesInHosts = HostFiles.addresses(
@@ -29,7 +32,6 @@ struct HostReader: Sendable {
         found.weights = weights()
         SoftwareReader(files: files, environment: environment).read(into: &found.software)
         read(scan, into: &found.firewall)
-        read(into: &found.kernel)
         return found
     }
 
@@ -124,17 +126,7 @@ struct HostReader: Sendable {
         }
         kernel.transparentHugePages = files.read(
             "/sys/kernel/mm/transparent_hugepage/enabled", HostFiles.chosen)
-        kernel.virtualization = hypervisor()
-    }
-
-    private func hypervisor() -> Fact<String> {
-        let names = ["sys_vendor", "product_name", "board_vendor", "bios_vendor"]
-        return HypervisorSigns(
-            firmware: names.compactMap { files.word("/sys/class/dmi/id/\($0)").value },
-            processors: files.text("/proc/cpuinfo").value,
-            kind: files.word("/sys/hypervisor/type").value,
-            deviceTree: files.word("/proc/device-tree/hypervisor/compatible").value
-        ).hypervisor
+        kernel.virtualization = HostFiles.hypervisor { files.word($0).value }
     }
 
     private func parameter(_ name: String) -> String? {
