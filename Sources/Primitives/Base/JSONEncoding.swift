@@ -84,15 +84,19 @@ extension JSONValue: Codable {
 extension CodingKey {
     /// The name of the member in JSON. For example, `superPodID` becomes `super_pod_id`.
     var memberName: String {
-        guard !(self is any VerbatimKey) else { return stringValue }
-        var name = ""
+        // Bytes are much faster than characters, and the test for the protocol is slow.
+        let (text, capitals) = (stringValue, UInt8(ascii: "A")...UInt8(ascii: "Z"))
+        guard text.utf8.contains(where: { capitals.contains($0) }), !(self is any VerbatimKey)
+        else { return text }
+        var name: [UInt8] = []
+        name.reserveCapacity(2 * text.utf8.count)
         var wasUpper = true
-        for character in stringValue {
-            if character.isUppercase, !wasUpper { name += "_" }
-            wasUpper = character.isUppercase
-            name += character.lowercased()
+        for byte in text.utf8 {
+            if capitals.contains(byte), !wasUpper { name.append(UInt8(ascii: "_")) }
+            wasUpper = capitals.contains(byte)
+            name.append(wasUpper ? byte - UInt8(ascii: "A") + UInt8(ascii: "a") : byte)
         }
-        return name
+        return String(decoding: name, as: UTF8.self)
     }
 }
 
