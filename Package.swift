@@ -24,8 +24,8 @@ let whole =
         "-wmo", "-disable-batch-mode", "-num-threads", "2", "-no-emit-module-separately-wmo",
     ])
 
-/// Tests compile in one batch for the same reason. A separate process for the module would expand all macros again.
-let oneBatch = strict + inDebugBuilds(["-driver-batch-count", "1", "-no-emit-module-separately"])
+/// Tests compile in one batch for the same reason.
+let oneBatch = strict + inDebugBuilds(["-driver-batch-count", "1"])
 
 /// The pure cores are optimized in debug builds too, because the tests simulate hundreds of clusters.
 let optimized = whole + inDebugBuilds(["-Osize"])
