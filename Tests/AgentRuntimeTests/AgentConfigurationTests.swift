@@ -77,7 +77,7 @@ import YAML
         #expect(configuration.ownNode == nil)
         #expect(configuration.deployment.profileName == Self.profile)
         #expect(configuration.deployment.modelPath == "/data/glm")
-        #expect(!configuration.deployment.profileYAML.contains(" date: "))
+        #expect(configuration.deployment.profileYAML.contains(" date: "))
     }
 
     @Test func `a misspelt name causes a warning, in the configuration file and in an own profile`()
