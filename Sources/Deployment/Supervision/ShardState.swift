@@ -41,7 +41,18 @@ public enum ExitStatus: Hashable, Sendable, CustomStringConvertible {
         case .signal(let number):
             "killed by signal \(number)" + (Self.names[number].map { " (\($0))" } ?? "")
         case .notStarted(let reason): "not started: \(reason)"
-        case .unknown: "ended unseen"
+        case .unknown: "exit status unknown"
+        }
+    }
+
+    /// The kind of failure if a process ends like this without an order.
+    public var failureKind: FailureKind {
+        switch self {
+        // If a signal ends a process, its shell returns 128 plus the signal number.
+        case .code(let code): (129...192).contains(code) ? .ended(bySignal: code - 128) : .exited
+        case .signal(let number): .ended(bySignal: number)
+        case .notStarted: .notStarted
+        case .unknown: .ended
         }
     }
 

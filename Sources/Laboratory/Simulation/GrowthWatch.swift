@@ -86,12 +86,8 @@ struct GrowthWatch {
     mutating func look(at sizes: Sizes) -> String? {
         done += 1
         if done <= span { early.formUnion(sizes) }
-        if done > looks - span { keep(sizes) }
+        if done > looks - span { late = late?.smaller(of: sizes) ?? sizes }
         return done == looks ? growth : nil
-    }
-
-    private mutating func keep(_ sizes: Sizes) {
-        late = late.map { $0.smaller(of: sizes) } ?? sizes
     }
 
     private var growth: String? {
@@ -99,7 +95,7 @@ struct GrowthWatch {
         guard !grown.isEmpty else { return nil }
         return grown.prefix(8).map { key in
             "\(key.dropFirst()) has grown from \(early.counts[key] ?? 0) to \(late?.counts[key] ?? 0), and "
-                + "\(limit(of: key)) is the most that it should be"
+                + "its limit is \(limit(of: key))"
         }.joined(separator: "; ")
     }
 

@@ -9,7 +9,7 @@ func installNodes(_ invocation: Invocation) throws -> ExitCode {
     let shared = try configurationToInstall(invocation, nodes, current)
     let entries = try shared.text.nodes()
     let status = try nodes.first(where: \.isStarted)?.status()
-    let members = status?["members"]?.arrayValue?.compactMap { $0["address"]?.stringValue }
+    let members = status?.members.compactMap(\.address)
     var programs = ProgramFiles(invocation)
     var advice: [String] = []
     let changes = try zip(nodes, current).map { node, current in
@@ -112,6 +112,7 @@ func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
         throw CommandFailure(
             "nothing was changed, because a package owns the program on \(names)",
             whatToDo: "Run the commands above. They upgrade these nodes one after the other. "
+                + "Groups restart if the new version changes your profile; its `plan --diff` shows that. "
                 + "To upgrade other nodes, name only those with --nodes.")
     }
     let changes = try nodes.map { node in
