@@ -152,8 +152,8 @@ let agent = join(
         "ControlAPI", in: "Agent",
         [
             "Base", "HTTP", "EventLoop", "Membership", "Node", "ClusterState", "Planning",
-            "Profiles", "Diagnosis", "Supervision", "WireProtocol", "YAML", "Ascend",
-        ]),
+            "Profiles", "Diagnosis", "Supervision", "WireProtocol", "YAML", "Ascend", "Doctor",
+        ], embedsFiles: true),
     module(
         "AgentRuntime", in: "Agent",
         [

@@ -17,8 +17,7 @@ extension Raft {
         if isVoter { return mayBegin || participants.cluster != nil }
         if participants.cluster != nil, memoryRank == .longest { return true }
         guard let newest = log.participants, newest.index > commitIndex else { return false }
-        let agreed = log.participants(upTo: commitIndex)?.participants ?? bootstrap
-        return agreed.quorum.contains(local)
+        return agreedParticipants.quorum.contains(local)
     }
 
     mutating func armElection(at now: Instant) {
@@ -26,7 +25,7 @@ extension Raft {
     }
 
     /// Membership believes that the node is gone. If it was the leader, this node asks for votes soon and no longer
-    /// refuses its vote for that leader's sake.
+    /// refuses its vote because of that leader.
     mutating func suspect(_ node: NodeID, at now: Instant) {
         guard role == .follower, node == leader else { return }
         heardLeaderAt = nil
@@ -129,7 +128,7 @@ extension Raft {
 
     private mutating func setHardState(_ new: HardState) {
         hardState = new
-        write { $0.hardState = new }
+        unwritten.hardState = new
     }
 
     /// The election restriction (§5.4.1): a candidate that lacks a committed entry must not win.

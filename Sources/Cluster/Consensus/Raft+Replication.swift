@@ -9,7 +9,8 @@ import Base
 extension Raft {
     /// When this leader must step down if it hears from no other node; nil if it is the only voter.
     var quorumDeadline: Instant? {
-        guard quorum.voters != [local] else { return nil }
+        let quorum = quorum
+        guard quorum.voters.count != 1 || !quorum.contains(local) else { return nil }
         let heardAt = quorum.reached(
             { voter in
                 voter == local ? Instant(nanoseconds: .max) : progress[voter]?.heardAt ?? .zero
@@ -74,7 +75,7 @@ extension Raft {
         let before = participants
         log.append([entry])
         if case .participants = payload { participantsChanged(from: before, at: now) }
-        write { $0.entries.append(entry) }
+        unwritten.entries.append(entry)
         send(.appendReply(accepted: true, matched: entry.index), to: local)
     }
 
@@ -219,10 +220,10 @@ extension Raft {
                 first.index > commitIndex,
                 "committed entry \(first.index) is overwritten; \(stateForFailure)")
             log.truncate(from: first.index)
-            write { $0.truncateFrom = first.index }
+            unwritten.truncateFrom = first.index
         }
         log.append(entries)
-        write { $0.entries += entries }
+        unwritten.entries += entries
     }
 
     /// The index at which the leader should try next after the logs differed at `previous`. It lies before all entries

@@ -31,9 +31,11 @@ struct LaunchComparison: Sendable {
     /// Compares each generation once with each deployment.
     mutating func update(_ state: ReplicatedState, sglang: Version?) {
         self.sglang = sglang
-        for record in state.groups
-        where record.phase == .running && record.launchedSerial != state.deploymentSerial {
-            guard isSame(record, state) == nil else { continue }
+        // This runs in most steps. A search by index copies no record.
+        for index in state.groups.indices
+        where state.groups[index].launchedSerial != state.deploymentSerial {
+            let record = state.groups[index]
+            guard record.phase == .running, isSame(record, state) == nil else { continue }
             answers[record.name] = Answer(
                 generation: record.generation, serial: state.deploymentSerial,
                 isSame: launchesSame(record, state))
