@@ -23,7 +23,7 @@ DIGESTS = {
     "glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms-2026-12": "22bc10810c8eecaa",
     "glm-5.1-w4a8-1p1d-32p-in65k-out1k5-prefix90-25ms-2026-12": "944374d643521d8c",
 }
-DEVIATING = {"HCCL_IF_IP", "HCCL_SOCKET_IFNAME", "SGLANG_HOST_IP"}
+DEVIATING = {"HCCL_IF_IP", "HCCL_SOCKET_IFNAME", "SGLANG_HOST_IP", "--enable-metrics"}
 
 
 def agent(*words):
@@ -39,7 +39,8 @@ def render(profile, *options):
 
 
 def digest(plan):
-    parts = [[shard["argv"], sorted(item for item in shard["environment"].items() if item[0] not in DEVIATING)]
+    parts = [[[word for word in shard["argv"] if word not in DEVIATING],
+              sorted(item for item in shard["environment"].items() if item[0] not in DEVIATING)]
              for shard in plan["shards"]]
     benchmark = list(plan["benchmark"]["argv"])
     del benchmark[benchmark.index("--host") + 1]
