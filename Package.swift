@@ -68,7 +68,7 @@ let cLibraries: [Target] = [
     system("CLibcbor", pkgConfig: "libcbor", debian: "libcbor-dev"),
     // Configuration and profiles, with a line and column for every node.
     system("CLibyaml", pkgConfig: "yaml-0.1", debian: "libyaml-dev"),
-    // TLS 1.3 with a pre-shared key between agents.
+    // TLS 1.3 between agents, and their keys and certificates.
     system("COpenSSL", pkgConfig: "openssl", debian: "libssl-dev"),
     // HTTP server: control socket, read-only listener, the endpoints of the rehearsal engine.
     system("CMicrohttpd", pkgConfig: "libmicrohttpd", debian: "libmicrohttpd-dev"),
@@ -101,7 +101,8 @@ let deployment = join(
         "Profiles", in: "Deployment", ["Base", "YAML"],
         embedsFiles: true, settings: optimized),
     module(
-        "Planning", in: "Deployment", ["Base", "Ascend", "Profiles"], testExclude: ["Published"],
+        "Planning", in: "Deployment", ["Base", "YAML", "Ascend", "Profiles"],
+        testExclude: ["Published"],
         settings: optimized),
     module(
         "Doctor", in: "Deployment", ["Base", "YAML", "Ascend", "Profiles"]),
@@ -135,7 +136,7 @@ let agent = join(
     [.target(name: "CSystem", path: path("CSystem", in: "Primitives"))],
     module("EventLoop", in: "Agent", ["Base", "CLibuv"]),
     module("HTTP", in: "Agent", ["Base", "EventLoop", "CMicrohttpd", "CCurl"]),
-    module("Transport", in: "Agent", ["Base", "CBOR", "EventLoop", "COpenSSL"]),
+    module("Transport", in: "Agent", ["Base", "CBOR", "EventLoop", "COpenSSL", "ClusterState"]),
     module(
         "Storage", in: "Agent", ["Base", "CBOR", "EventLoop", "Consensus", "WireProtocol"],
         tests: ["StorageTestHelper"]),

@@ -26,7 +26,9 @@ nodes:
 # interface: eth0
 
 # A file with at least 32 bytes that only the nodes of the cluster know. Its mode must be 0600. Create it
-# once with (umask 077; openssl rand -hex 32 > secret), and copy it to every node.
+# once with (umask 077; openssl rand -hex 32 > secret), and copy it to every node. A node needs it to join.
+# A node that joins later can have a token of `glm-agent join-token` in this file instead. The agent writes
+# the key of its node beside this file, as NODE.key. Never copy that key.
 secret_file: secret
 
 # The published profile to run (`glm-agent profiles` lists them), or the file of your own profile.
@@ -59,6 +61,16 @@ model_path: /data/glm-5.1-w4a8
 #       ports: {http: 9000}
 #   router:
 #     host: 0.0.0.0
+
+# What the deployment of the cluster may use on this node. Always allowed is what this file and the published
+# profiles use, other tags of the same image, and the directory that contains model_path. An entry of programs
+# is the beginning of a command, or a script. The list settings has names of kernel parameters, names of
+# variables that load code, and docker_options.
+# allow:
+#   programs: [/opt/venv/bin/python3 -m sglang.launch_server]
+#   directories: [/mnt/weights]
+#   images: [registry.example/sglang]
+#   settings: [LD_PRELOAD, vm.max_map_count]
 
 # The environment of an engine, in addition to that of the profile. With source, it is what the set_env.sh
 # scripts of CANN set in a clean shell. With inherit, it is the environment of the agent, and each engine runs

@@ -46,16 +46,15 @@ struct AppliedLog: Sendable {
 
     mutating func persisted(_ token: PersistToken) { lastPersisted = max(lastPersisted, token) }
 
-    /// The command of an entry. Nil if the entry has none.
+    /// The command of an entry. Nil if the entry has none, or if it cannot be read.
     static func command(of entry: LogEntry) -> Command? {
         guard case .command(let bytes) = entry.payload else { return nil }
-        do {
-            return try Command(decoding: bytes)
-        } catch {
-            // Every node decodes the same bytes in the same way. If this node continued, its state would differ from
-            // the others.
-            fatalError("log entry \(entry.index) of term \(entry.term) is no command: \(error)")
-        }
+        return try? Command(decoding: bytes)
+    }
+
+    /// Whether a node can continue from the state in a snapshot.
+    static func isUsable(_ state: [UInt8]) -> Bool {
+        (try? ReplicatedState(decoding: state)).map { $0.flaw == nil } ?? false
     }
 
     /// Applies the next entry.
@@ -64,7 +63,11 @@ struct AppliedLog: Sendable {
         _ entry: LogEntry, _ command: Command?
     ) -> (refusal: String?, events: [LedgerEvent]) {
         advance(to: entry.index, of: entry.term)
-        guard let command else { return (nil, []) }
+        guard case .command = entry.payload else { return (nil, []) }
+        guard let command else {
+            state.skip(because: "entry \(entry.index) is invalid, or is of a newer version")
+            return (nil, state.ledger.suffix(1))
+        }
         let (sequence, plan) = (state.nextSequence, state.plan)
         let serials = (state.roster.serial, state.deploymentSerial)
         let refusal = state.apply(command)

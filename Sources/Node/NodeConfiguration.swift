@@ -23,6 +23,8 @@ public struct NodeConfiguration: Sendable {
     public let deployment: Deployment
     /// Identifies this deployment.
     let deploymentDigest: UInt64
+    /// What the file allows a deployment to use.
+    public var allowance: Allowance
     public var supervision = SupervisionPolicy()
     /// Heartbeats are most of the work of an idle agent. Four of them fit into the shortest election timeout.
     public var consensus = RaftConfiguration(heartbeatInterval: .milliseconds(250))
@@ -72,6 +74,7 @@ public struct NodeConfiguration: Sendable {
         self.nodes = nodes
         self.deployment = deployment
         deploymentDigest = deployment.digest
+        allowance = Allowance(own: deployment)
     }
 
     public static let standardLogLimit: UInt64 = 1000

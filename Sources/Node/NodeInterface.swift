@@ -19,6 +19,8 @@ public enum NodeInput: Sendable {
     /// A frame arrived on an authenticated stream from that node.
     case frame([UInt8], from: NodeID)
     case streamOpened(NodeID)
+    /// The key with which a node is connected now; nil if it is not. The agent also gives its own key.
+    case keyPresented(NodeKey?, by: NodeID)
     /// The node's host shows that the agent is gone: by a connection reset, an end of stream or a refused connection.
     case agentGone(NodeID)
     /// A stream ended, but nothing shows that the agent is gone.
@@ -119,7 +121,7 @@ public enum Recipient: Hashable, Sendable {
 public enum NodeAction: Sendable {
     case send([UInt8], to: NodeID)
     /// From now on, keep streams to the nodes in `to`. Accept streams from the nodes in `accepting`, but do not connect
-    /// to them.
+    /// to them. ``NodeMachine/credentials`` may have changed too.
     case connect(to: [ConfiguredNode], accepting: [ConfiguredNode])
     case persist(PersistRequest)
     /// The cluster that continues is not the one that this node remembers. Set its consensus directory aside and start

@@ -27,6 +27,12 @@ extension NodeMachine {
     /// The removed nodes. This node still accepts their streams, to tell them that they were removed.
     public var departed: [ConfiguredNode] { directory.departed }
 
+    /// How this node recognises the others. A node without a credential needs the secret.
+    public var credentials: [NodeID: Credential] { directory.nodes.contacts.credentials }
+
+    /// The agreed deployment. Nil if there is none, or if this node's file does not allow it.
+    public var allowedDeployment: Deployment? { worker.deployment }
+
     /// Whether other nodes reported that this node was removed from the cluster.
     public var isDismissed: Bool { directory.nodes.isDismissed }
 

@@ -30,6 +30,7 @@ public struct NodeMachine: Sendable {
     private var leaderView = LeaderView(groups: [], reports: [], voters: 0)
     private var leaderViewAt: Instant?
     private var requests: Requests
+    private var senders: SenderRules
     /// When the worker or the controller needs a tick.
     private var partsDeadline: Instant?
     private var generator: SeededGenerator
@@ -37,7 +38,7 @@ public struct NodeMachine: Sendable {
     private var isOver = false
     /// The number of frames from each peer that could not be decoded.
     public private(set) var badFrames: [NodeID: Int] = [:]
-    /// The number of Raft messages from each peer that no correct node sends.
+    /// The number of messages from each peer that no correct node sends.
     public private(set) var rejectedMessages: [NodeID: Int] = [:]
 
     // The time of the current step.
@@ -62,6 +63,8 @@ public struct NodeMachine: Sendable {
             seed: membershipSeed, at: now, wall: wall)
         worker = Worker(directory.view)
         consensus.memoryRank = directory.memoryRank
+        consensus.isUsable = { AppliedLog.isUsable($0) }
+        senders = SenderRules(at: now)
         self.consensus = consensus
         self.configuration = configuration
         launches = LaunchComparison(interface: configuration.interface)
@@ -83,11 +86,13 @@ public struct NodeMachine: Sendable {
         if pause >= .zero { slept(for: pause, until: now) }
         self.now = now
         self.wall = wall
+        if consensus.leader != nil { senders.hadLeaderAt = now }
         switch handle(input) {
         case .routine: if !isViewCurrent { stepParts(input, directory: nil) }
         case .periodic: if !isViewCurrent || !arePartsIdle { stepParts(input, directory: nil) }
         case .other(let forDirectory): stepParts(input, directory: forDirectory)
         }
+        if !senders.held.isEmpty { releaseHeldMessages() }
         if controller?.shownView != nil { leaderViewAt = now }
         actions += self.actions
         self.actions.removeAll(keepingCapacity: true)
@@ -170,6 +175,10 @@ public struct NodeMachine: Sendable {
         case periodic
         case other(forDirectory: Directory.Input?)
 
+        var forDirectory: Directory.Input? {
+            if case .other(let input) = self { input } else { nil }
+        }
+
         static func membership(_ input: SwimInput) -> Routed {
             .other(forDirectory: .membership(input))
         }
@@ -190,6 +199,7 @@ public struct NodeMachine: Sendable {
             driveMembership(.tick)
             return .periodic
         case .streamOpened(let node): return .membership(.streamOpened(node))
+        case .keyPresented(let key, let node): return .other(forDirectory: .key(key, of: node))
         case .agentGone(let node): return .membership(.agentGone(node))
         case .streamLost(let node): return .membership(.streamLost(node))
         case .inventoried(let digest, _): return .membership(.describe(digest.metadata))
@@ -197,6 +207,7 @@ public struct NodeMachine: Sendable {
         case .persisted(let token):
             agreed.persisted(token)
             driveConsensus(.persisted(token))
+        case .operate(let id, .members(.revoke(let node))): return revoke(node, id)
         case .operate(let id, let request): perform(requests.operate(id, request, seeing: view))
         case .found(let recipient, let answer): actions.append(recipient.receive(answer))
         case .shard, .logFound, .sglangFound, .routerFound, .routerAnswered, .inherited, .noted,
@@ -218,6 +229,26 @@ public struct NodeMachine: Sendable {
             badFrames[sender, default: 0] += 1
             return .routine
         }
+        switch senders.verdict(on: message, from: sender, consensus, directory, at: now) {
+        case .accept: return receive(message, from: sender)
+        case .hold: senders.hold(message, from: sender, at: now)
+        case .drop(let reason): dropped(from: sender, because: reason)
+        }
+        return .routine
+    }
+
+    private mutating func releaseHeldMessages() {
+        let (confirmed, refuted) = senders.release(consensus, directory, at: now)
+        for held in confirmed {
+            let routed = receive(held.message, from: held.sender)
+            stepParts(.tick, directory: routed.forDirectory)
+        }
+        for held in refuted where held.message.isRaft {
+            dropped(from: held.sender, because: "it claims to lead, but no voter follows it")
+        }
+    }
+
+    private mutating func receive(_ message: WireMessage, from sender: NodeID) -> Routed {
         switch message {
         case .swim(let message):
             driveMembership(.received(message, from: sender))
@@ -234,6 +265,9 @@ public struct NodeMachine: Sendable {
         case .view(let view):
             if sender == consensus.leader { (leaderView, leaderViewAt) = (view, now) }
             return .periodic
+        case .shutOut(let node): return .other(forDirectory: .shutOut(node, by: sender))
+        case .request(let id, _) where !directory.nodes.contacts.isMember(sender):
+            answer(.peer(sender, id), .refused(.unsafe, "\(sender) is not a node of the cluster"))
         case .request(let id, let request): serve(request, for: .peer(sender, id))
         case .answer(let id, let answer):
             perform(requests.answered(id, answer, by: sender, applied: agreed.index))
@@ -243,7 +277,7 @@ public struct NodeMachine: Sendable {
                 ?? ReportChanges(mark: nil, isWhole: false, reports: [ownReport])
             send(.reports(changes), to: sender)
         case .reports(let changes):
-            requests.reader.take(changes, from: sender)
+            requests.reader.take(changes, from: sender, isLeader: sender == consensus.leader)
             perform(requests.answerReaders(at: now))
         }
         return .other(forDirectory: nil)
@@ -380,6 +414,8 @@ public struct NodeMachine: Sendable {
         switch order {
         case .add(let node): propose(.admit(node), for: asker)
         case .remove(let node, _): propose(.dismiss(node), for: asker)
+        case .invite(let node, let token): propose(.invite(node, token), for: asker)
+        case .revoke(let node): propose(.revoke(node), for: asker)
         case .promote(let node): propose(.seat(node, mayVote: true), for: asker)
         case .demote(let node): propose(.seat(node, mayVote: false), for: asker)
         case .lead(let node) where node == configuration.local:
@@ -387,6 +423,16 @@ public struct NodeMachine: Sendable {
         case .lead(let node):
             driveConsensus(.transferLeadership(to: node, requests.newProposal(for: .asker(asker))))
         }
+    }
+
+    /// Shuts the node out on all nodes, and asks the leader to record that.
+    private mutating func revoke(_ node: NodeID, _ id: RequestID) -> Routed {
+        if let refusal = view.refusal(toRevoke: node) {
+            actions.append(.answer(id, refusal))
+            return .routine
+        }
+        perform(requests.operate(id, .members(.revoke(node)), seeing: view))
+        return .other(forDirectory: .shutOut(node, by: configuration.local))
     }
 
     private mutating func propose(_ action: Command.Action, for asker: Recipient) {
@@ -470,7 +516,6 @@ public struct NodeMachine: Sendable {
         }
     }
 
-    /// Logged once for each peer, like frames that cannot be decoded.
     private mutating func rejected(_ reason: RaftRejection, from sender: NodeID) {
         // A node that started without a cluster and then finds one has nothing to lose.
         if case .contradictsCommitted = reason, consensus.participants.cluster == nil,
@@ -478,8 +523,13 @@ public struct NodeMachine: Sendable {
         {
             beginAnew("\(sender) leads a cluster that began before this node did")
         }
+        dropped(from: sender, because: "\(reason)")
+    }
+
+    /// Logged once for each peer, like frames that cannot be decoded.
+    private mutating func dropped(from sender: NodeID, because reason: String) {
         if rejectedMessages[sender, default: 0] == 0 {
-            log(.error, "dropped a consensus message of \(sender), and will drop others: \(reason)")
+            log(.error, "dropped a message of \(sender), and will drop others: \(reason)")
         }
         rejectedMessages[sender, default: 0] += 1
     }

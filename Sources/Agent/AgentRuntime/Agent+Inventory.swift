@@ -15,6 +15,7 @@ import Planning
 /// The subject of a note. Each subject has one set of texts. They are shown in this order.
 enum NoteSubject: Int, CaseIterable {
     case environment, tuning, directory, socket, disk, memory, processes, abandoned, logs, webhooks
+    case entries
 }
 
 extension Agent {
@@ -102,7 +103,7 @@ extension Agent {
     }
 
     /// The engine of the replicated deployment.
-    var engine: EngineKind { state.deployment?.engine ?? configuration.engine }
+    var engine: EngineKind { machine.allowedDeployment?.engine ?? configuration.engine }
 
     /// Sources the scripts if they have changed. This happens before a launch and not during it, so that a launched
     /// shard can be stopped at once.

@@ -16,7 +16,10 @@ extension Agent {
     func refused(asTwinBy node: NodeID, _ reason: String) {
         let since = refusedSince[node] ?? loop.now
         refusedSince[node] = since
-        guard loop.now - since >= Self.twinPatience else { return }
+        // One peer that lies must not end an agent that the others accept.
+        guard loop.now - since >= Self.twinPatience,
+            refusedSince.count > transport?.connected.count ?? 0
+        else { return }
         fail(
             AgentError(
                 "another agent runs as node \(own.node): \(reason). This agent ends, and its engines "

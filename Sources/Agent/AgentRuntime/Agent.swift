@@ -68,6 +68,7 @@ public final class Agent: ControlSource {
     /// Since when each peer refuses this agent because of another one with the same name.
     var refusedSince: [NodeID: Instant] = [:]
     let own: ConfiguredNode
+    private let keyFile: KeyFile
     /// The network interface with this node's address.
     let interface: String
     let examiner: NodeExaminer
@@ -81,7 +82,7 @@ public final class Agent: ControlSource {
     private var timer: LoopTimer?
     /// Runs until a drill stops or kills this agent.
     var drillTimer: LoopTimer?
-    private var transport: PeerTransport?
+    private(set) var transport: PeerTransport?
     var shards: ShardHost?
     private var logs: LogWatch?
     /// Remaining processes of shards whose shim is gone.
@@ -142,6 +143,7 @@ public final class Agent: ControlSource {
                 python: configuration.profile.command.first ?? "python3")
             let opened = try configuration.openStore(of: own.node, on: loop)
             store = opened.store
+            keyFile = try KeyFile(of: own.node, configuration)
             for repair in opened.repairs { log(.warning, repair) }
             var node = NodeConfiguration(
                 cluster: configuration.cluster, version: version, local: own.node,
@@ -149,6 +151,7 @@ public final class Agent: ControlSource {
                 deployment: configuration.deployment)
             node.supervision = configuration.supervision
             node.planGrace = configuration.planGrace
+            node.allowance = Allowance(own: node.deployment, lists: configuration.allowed)
             node.joins = configuration.joins
             node.isolation = configuration.isolation
             node.settings = configuration.settings
@@ -206,7 +209,10 @@ public final class Agent: ControlSource {
             throw AgentError("\(error)")
         }
         let found = unexamined.isEmpty ? "" : "; shards here already: \(unexamined.count)"
-        log(.info, "\(own.node) of cluster \(configuration.cluster) starts\(found)")
+        log(
+            .info,
+            "\(own.node) of cluster \(configuration.cluster) starts with key \(keyFile.identity.key)\(found)"
+        )
         if unexamined.isEmpty { try join() }
     }
 
@@ -214,9 +220,10 @@ public final class Agent: ControlSource {
         do {
             var settings = TransportConfiguration(
                 node: own.node, cluster: configuration.cluster,
-                key: try ClusterKey(configuration.secret),
+                key: try ClusterKey(configuration.secret), identity: keyFile.identity,
                 listen: Endpoint(host: own.address, port: configuration.peerPort),
                 peers: endpoints(of: machine.contacts))
+            settings.credentials = machine.credentials
             settings.machine = MachineNumber.ofBoot(configuration.root)
             settings.startedAt = loop.wallTime
             transport = try PeerTransport(loop, settings) { [weak self] in self?.peerEvent($0) }
@@ -228,6 +235,7 @@ public final class Agent: ControlSource {
             throw AgentError("\(error)")
         }
         connect(to: machine.contacts, accepting: machine.departed)
+        give(.keyPresented(keyFile.identity.key, by: own.node))
         give(.tick)
         watchInventory()
         metrics.start(
@@ -246,6 +254,7 @@ public final class Agent: ControlSource {
     /// Updates the peers after the nodes of the cluster have changed. Their addresses were checked when they were
     /// added.
     private func connect(to contacts: [ConfiguredNode], accepting departed: [ConfiguredNode]) {
+        transport?.setCredentials(machine.credentials)
         do {
             try transport?.setPeers(endpoints(of: contacts), accepting: endpoints(of: departed))
         } catch {
@@ -344,7 +353,15 @@ public final class Agent: ControlSource {
             if isOwn { notifier?.post(Notice(event)) }
             for server in control { server.ledgerGrew() }
             if isNews { log(.info, event.logLine(at: loop.wallTime)) }
+            if isNews, event.kind == .skipped { noteSkipped(event) }
         }
+    }
+
+    private func noteSkipped(_ event: LedgerEvent) {
+        let remedy =
+            "If this agent is older than the leader's, upgrade it and remove its directory `consensus`. "
+            + "Otherwise the leader that wrote the entry is faulty or was taken over"
+        note(.entries, ["\(event.text). \(remedy)"])
     }
 
     private func persisted(_ result: Result<PersistToken, StorageError>) {
@@ -367,13 +384,17 @@ public final class Agent: ControlSource {
         switch event {
         case .opened(let node):
             refusedSince[node] = nil
+            give(.keyPresented(transport?.key(of: node), by: node))
             give(.streamOpened(node))
         case .frame(let bytes, let node): give(.frame(bytes, from: node))
         case .dialFailed(let node, .twin(let reason)):
             give(.streamLost(node))
             refused(asTwinBy: node, reason)
         case .contested(let node, _): give(.streamLost(node))
-        case .closed(let node, let reason), .dialFailed(let node, let reason):
+        case .closed(let node, let reason):
+            give(.keyPresented(nil, by: node))
+            fallthrough
+        case .dialFailed(let node, let reason):
             give(reason.isAgentGone ? .agentGone(node) : .streamLost(node))
         case .warning(let text): log(.warning, text)
         }
@@ -428,6 +449,7 @@ public final class Agent: ControlSource {
                 "two agents run as \(node): the cluster uses the one that was started first. Stop "
                     + "the other")
         }
+        if !machine.isOutside { status.notes += (transport?.distrust ?? []).map(\.printable) }
         let refusing = transport?.refusing ?? []
         guard !refusing.isEmpty else { return status }
         if refusing.count == machine.contacts.count {

@@ -26,8 +26,12 @@ public struct AgentConfiguration: Sendable {
     /// The network interface for HCCL and Gloo, if the file gives it; otherwise the interface with the node's address
     /// is used.
     public var interface: String?
-    /// The secret key of the cluster.
+    /// The secret of the cluster, or the join token of this node.
     public var secret: [UInt8]
+    /// The directory of the secret file.
+    var secretDirectory: String
+    /// What a deployment may use, besides what this file's own deployment uses.
+    var allowed: [Allowance.Kind: [String]]
     public var stateDirectory: String
     public var controlSocket: String
     public var peerPort: UInt16

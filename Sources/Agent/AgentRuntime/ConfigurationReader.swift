@@ -23,7 +23,7 @@ struct ConfigurationReader {
     static let fields = [
         "cluster", "nodes", "join", "node", "interface", "secret_file", "state_directory",
         "control_socket", "peer_port", "http_listen", "engine", "profile", "profile_file",
-        "model_path", "overrides", "ascend_environment", "host_tuning", "launch_gate",
+        "model_path", "overrides", "allow", "ascend_environment", "host_tuning", "launch_gate",
         "preflight", "isolation", "notify", "host_root", "timing",
     ]
 
@@ -46,6 +46,8 @@ struct ConfigurationReader {
         let isolation = fields["isolation"].flatMap(isolation)
         let listener = httpListener(fields["http_listen"])
         let webhooks = fields["notify"].map(Webhook.list) ?? []
+        let allowed = allowed(fields["allow"])
+        let secretPath = fields["secret_file"].flatMap(path) ?? ""
         let joins = fields["join"]?.boolean() ?? false
         let interface = fields["interface"].flatMap(self.interface)
         guard let cluster, let nodes, let secret, let profile, let modelPath,
@@ -57,6 +59,9 @@ struct ConfigurationReader {
         return AgentConfiguration(
             cluster: cluster, nodes: nodes, joins: joins, ownNode: own,
             interface: interface, secret: secret,
+            secretDirectory: String(
+                secretPath.reversed().drop { $0 != "/" }.dropFirst().reversed()),
+            allowed: allowed,
             stateDirectory: fields["state_directory"].flatMap(path) ?? "/var/lib/glm-agent",
             controlSocket: fields["control_socket"].flatMap(path)
                 ?? "/run/glm-agent/agent.sock",
@@ -172,6 +177,15 @@ struct ConfigurationReader {
         let options = fields["docker_options"]?.strings(of: "options of docker run")
         let mounts = fields["mounts"]?.list(of: "paths")?.compactMap(absolutePath) ?? []
         return name.map { ContainerImage(name: $0, dockerOptions: options, mounts: mounts) }
+    }
+
+    private func allowed(_ reader: YAMLReader?) -> [Allowance.Kind: [String]] {
+        let fields = reader?.fields(Allowance.Kind.allCases.map(\.rawValue))
+        return Allowance.Kind.allCases.reduce(into: [:]) { lists, kind in
+            lists[kind] = fields?[kind.rawValue]?.list(of: kind.rawValue)?.compactMap {
+                kind == .directories ? absolutePath($0) : $0.string()
+            }
+        }
     }
 
     private func profile(_ fields: YAMLFields) -> Profile? {

@@ -142,8 +142,12 @@ public struct MembersBody: Codable, Sendable {
     public let address: String?
     public let superPod: String?
     public let force: Bool?
+    /// How long a join token is valid.
+    public var lifetimeSeconds: Int64?
 
-    public enum Order: String, Codable, Sendable { case add, remove, promote, demote, lead }
+    public enum Order: String, Codable, Sendable {
+        case add, remove, promote, demote, lead, invite, revoke
+    }
 
     public init(order: Order, node: String, address: String?, superPod: String?, force: Bool?) {
         self.order = order
@@ -163,6 +167,8 @@ public struct OrderAnswer: Codable, Sendable {
     /// The generation of the group before the order.
     public let generation: UInt64?
     public let text: String
+    /// The join token that the order has made.
+    public var token: String?
 }
 
 /// The fault that a drill injects.

@@ -34,7 +34,8 @@ extension ControlServer {
 
     func orderMembers(_ exchange: Exchange) throws {
         let body: MembersBody = try exchange.body(help: "members add")
-        let help = "`glm-agent members add --help` explains the arguments"
+        let command = body.order == .invite ? "join-token" : "members add"
+        let help = "`glm-agent \(command) --help` explains the arguments"
         guard body.node.isSafeName else {
             throw Rejection(
                 .badRequest,
@@ -43,15 +44,14 @@ extension ControlServer {
         let node = NodeID(body.node)
         let order: MembersOrder
         switch body.order {
-        case .add:
-            let text = body.address ?? ""
-            guard let address = try? Endpoint(host: text, port: 1).canonical().host else {
-                throw Rejection(
-                    .badRequest,
-                    "\"\(text)\" is no IPv4 or IPv6 address; engines are started with addresses, "
-                        + "not names", help)
-            }
-            order = .add(ConfiguredNode(node: node, address: address, superPod: body.superPod))
+        case .add: order = .add(try configuredNode(body, help))
+        case .invite:
+            let known = body.address == nil ? source.state.roster.knownNode(node) : nil
+            var entropy = SystemRandomNumberGenerator()
+            let expires = loop.wallTime + .seconds(body.lifetimeSeconds ?? 3600)
+            let token = JoinToken(using: &entropy, expires: expires)
+            order = .invite(try known ?? configuredNode(body, help), token)
+        case .revoke: order = .revoke(node)
         case .remove: order = .remove(node, isForced: body.force ?? false)
         case .promote: order = .promote(node)
         case .demote: order = .demote(node)
@@ -60,15 +60,30 @@ extension ControlServer {
         give(.members(order), group: nil, node: body.node, exchange)
     }
 
+    private func configuredNode(_ body: MembersBody, _ help: String) throws -> ConfiguredNode {
+        guard let text = body.address else {
+            throw Rejection(
+                .badRequest, "\(body.node) is a new node, so its address is needed", help)
+        }
+        guard let address = try? Endpoint(host: text, port: 1).canonical().host else {
+            throw Rejection(
+                .badRequest,
+                "\"\(text)\" is no IPv4 or IPv6 address; engines are started with addresses, "
+                    + "not names", help)
+        }
+        return ConfiguredNode(node: NodeID(body.node), address: address, superPod: body.superPod)
+    }
+
     private func give(_ order: OperatorRequest, group: String?, node: String?, _ exchange: Exchange)
     {
         let generation = group.map { source.state.record(of: GroupName($0)).generation.value }
         operate(order, for: exchange) { answer in
             guard case .accepted(let text) = answer else { throw Rejection(answer) }
-            exchange.answer(
-                OrderAnswer(
-                    accepted: true, order: exchange.command, group: group, node: node,
-                    generation: generation, text: text))
+            var accepted = OrderAnswer(
+                accepted: true, order: exchange.command, group: group, node: node,
+                generation: generation, text: text)
+            if case .members(.invite(_, let token)) = order { accepted.token = token.text }
+            exchange.answer(accepted)
         }
     }
 

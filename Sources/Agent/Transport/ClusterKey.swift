@@ -1,5 +1,5 @@
-// The secret key of a cluster. All its agents have the same key. An agent with another key cannot connect, and only
-// learns that the connection was closed.
+// The content of a node's secret file: the secret of the cluster, or a join token. It lets a node join. After that, the
+// node's own key identifies it.
 
 public import Base
 import CBOR
@@ -16,7 +16,7 @@ extension PlainError {
     }
 }
 
-/// A pre-shared key of a cluster.
+/// The secret with which a node joins.
 public struct ClusterKey: Hashable, Sendable, CustomStringConvertible {
     /// A shorter key could be guessed from one recorded handshake.
     public static let lengthBytes = 32...256
@@ -44,7 +44,7 @@ public struct ClusterKey: Hashable, Sendable, CustomStringConvertible {
     /// The fingerprint, never the secret.
     public var description: String { "cluster key \(fingerprint)" }
 
-    /// The name of the key in the client's first message, which is not encrypted.
+    /// The name of the key in the first message of an agent without a certificate.
     func identity(cluster: String) -> [UInt8] {
         Array("glm-agent/\(cluster)/\(fingerprint)".utf8)
     }

@@ -30,8 +30,10 @@ struct Hello: Hashable {
     var startedAt: WallTime
     /// Why the sender refuses the receiver; nil if it accepts.
     var refusal: Refusal?
+    /// The proofs that the sender knows its secret, and the join token of the receiver.
+    var proofs: [[UInt8]] = []
 
-    /// A reply that refuses a peer that knows the key.
+    /// A reply that refuses a peer that has a known key or secret.
     struct Refusal: Hashable {
         /// Another agent with the same name is connected and was started earlier.
         let isTwin: Bool
@@ -62,7 +64,7 @@ extension Hello: CBORRecord {
         output.record(
             version, cluster, node.name, target.name, Bits(instance), Bits(stream),
             Bits(endedStream), Bits(machine), startedAt.millisecondsSinceEpoch, reason,
-            refusal?.isTwin == true)
+            refusal?.isTwin == true, proofs.map(ByteString.init))
     }
 
     init(fields: inout CBORReader) throws(CBORError) {
@@ -74,5 +76,6 @@ extension Hello: CBORRecord {
         let reason: String? = try fields.next()
         let isTwin: Bool = try fields.next()
         refusal = reason.map { Refusal(isTwin: isTwin, reason: $0) }
+        if !fields.isAtEnd { proofs = try (fields.next() as [ByteString]).map(\.bytes) }
     }
 }

@@ -1,17 +1,20 @@
 // The events and the configuration of the transport.
 
 public import Base
+public import ClusterState
 
 /// What the end of a stream, or a failed dial, says about the peer.
 public enum PeerCloseReason: Hashable, Sendable, CustomStringConvertible {
     /// The agent is gone but its host is up. The host refused the connection, or the stream was reset or ended without
     /// the close message of a running agent.
     case agentGone(because: String)
-    /// The peer's host accepted the connection but ended it before TLS was established. The peer has another secret or
-    /// belongs to another cluster, as the name of the key includes the cluster.
+    /// The peer ended the connection without an answer to the hello. It has another secret or belongs to another
+    /// cluster.
     case secretRefused
-    /// The peer knows this agent's key but refuses it.
+    /// The peer knows this agent's key or secret, but refuses it.
     case refused(because: String)
+    /// This agent refuses the one at the peer's address.
+    case untrusted(because: String)
     /// The peer is connected to another agent with this agent's name that was started earlier.
     case twin(because: String)
     /// Any other reason. It does not show whether the agent runs: a timeout, no route to the host, a normal close, a
@@ -28,6 +31,7 @@ public enum PeerCloseReason: Hashable, Sendable, CustomStringConvertible {
         case .secretRefused:
             "rejected by the peer: it has another secret, or belongs to another cluster"
         case .refused(let why), .twin(let why): "rejected by the peer: \(why)"
+        case .untrusted(let why): "not trusted: \(why)"
         case .lost(let why): "lost: \(why)"
         }
     }
@@ -50,10 +54,13 @@ public enum PeerEvent: Sendable {
 }
 
 /// The settings of the connections to other agents.
-public struct TransportConfiguration: Sendable {
+public struct TransportConfiguration {
     public var node: NodeID
     public var cluster: String
     public var key: ClusterKey
+    public var identity: NodeIdentity
+    /// How this agent recognises its peers. A peer without a credential must know the secret.
+    public var credentials: [NodeID: Credential] = [:]
     /// The address to listen on. Outgoing connections use the same host, unless it is the wildcard address.
     public var listen: Endpoint
     /// All other agents of the cluster.
@@ -78,16 +85,19 @@ public struct TransportConfiguration: Sendable {
     /// s at the earliest. A new stream is ready sooner. The kernel counts from its first retransmission, 0.2 s after
     /// the bytes were sent.
     public var unacknowledgedLimit = Duration.milliseconds(1200)
-    /// The limit of incoming connections that have not sent a hello. Beyond it, the oldest is closed.
+    /// The limit of incoming connections that have not sent a hello. Beyond it, one of them is closed.
     public var halfOpenLimit = 128
+    /// How many handshakes one peer's host may begin in a second. All other hosts together may begin as many.
+    public var handshakeRateLimit = 50
 
     public init(
-        node: NodeID, cluster: String, key: ClusterKey, listen: Endpoint,
+        node: NodeID, cluster: String, key: ClusterKey, identity: NodeIdentity, listen: Endpoint,
         peers: [NodeID: Endpoint]
     ) {
         self.node = node
         self.cluster = cluster
         self.key = key
+        self.identity = identity
         self.listen = listen
         self.peers = peers
     }

@@ -28,11 +28,13 @@ final class PeerLink {
     private var retiring: [ObjectIdentifier: PeerStream] = [:]
     private var retry: LoopTimer?
     private var failuresInARow = 0
-    /// The number of consecutive dials that the peer's host accepted but ended before TLS was established.
+    /// The number of consecutive dials that the peer ended without an answer to the hello.
     private var unansweredDials = 0
-    /// Whether the peer certainly has another key. A peer that is killed during a connection looks the same once, but
+    /// Whether the peer certainly has another secret. A peer that is killed during a connection looks the same once, but
     /// not several times.
     var isSecretRefused: Bool { unansweredDials >= 3 }
+    /// Why this agent and the peer do not accept each other, according to the last dial.
+    private(set) var distrust: String?
     private var endedStream: UInt64 = 0
     /// The end of the last stream, not reported yet. The peer may have replaced the stream already, so the report waits
     /// for the current dial.
@@ -74,6 +76,10 @@ final class PeerLink {
         switch event {
         case .hello(let hello):
             dial = nil
+            if let objection = stream.objection {
+                stream.close()
+                return dialFailed(.untrusted(because: objection))
+            }
             if let objection = objection(to: hello) {
                 stream.close()
                 return dialFailed(.lost(because: objection))
@@ -110,6 +116,10 @@ final class PeerLink {
         guard current == nil else { return }
         failuresInARow += 1
         unansweredDials = reason == .secretRefused ? unansweredDials + 1 : 0
+        switch reason {
+        case .refused(let why), .untrusted(let why): distrust = why
+        default: distrust = nil
+        }
         dialLater()
         report()
         let isProven = reason != .secretRefused || isSecretRefused
@@ -204,6 +214,7 @@ final class PeerLink {
     private func use(_ stream: PeerStream, answer: Hello?, silently isSilent: Bool) {
         current = stream
         unansweredDials = 0
+        distrust = nil
         retry?.cancel()
         listen(to: stream)
         stream.open(answering: answer)
@@ -240,6 +251,15 @@ final class PeerLink {
     }
 
     // MARK: - Ending
+
+    /// Closes the stream if the credential of the peer no longer admits it.
+    func checkCredential() {
+        for stream in retiring.values where stream.objection != nil { stream.close() }
+        retiring = retiring.filter { $0.value.state != .ended }
+        guard let current, let objection = current.objection else { return }
+        replace(current, because: .untrusted(because: objection))
+        dialLater()
+    }
 
     private func ended(_ stream: PeerStream, _ reason: PeerCloseReason) {
         guard retiring.removeValue(forKey: ObjectIdentifier(stream)) == nil, stream === current

@@ -8,6 +8,7 @@
 
 import Base
 import CBOR
+import ClusterState
 import EventLoop
 
 /// The events of a stream. `ended` is the last one. It does not come if the owner ends the stream.
@@ -58,7 +59,7 @@ final class PeerStream {
         address = endpoint
         name = hello.stream
         ownHello = hello
-        session = try TLSSession(local.tls, .client)
+        session = try TLSSession(local.tls, .client, at: local.loop.wallTime)
         connection = try StreamConnection.connect(
             loop, to: .tcp(endpoint), from: configuration.sourceHost,
             within: configuration.dialLimit
@@ -71,7 +72,7 @@ final class PeerStream {
         self.local = local
         state = .securing
         address = connection.peerEndpoint ?? Endpoint(host: "?", port: 0)
-        session = try TLSSession(local.tls, .server)
+        session = try TLSSession(local.tls, .server, at: local.loop.wallTime)
         self.connection = connection
         prepare()
         connection.start { [weak self] in self?.handle($0) }
@@ -81,6 +82,47 @@ final class PeerStream {
     private var configuration: TransportConfiguration { local.configuration }
     /// Whether the peer may already consider this stream to be open.
     var hasSaidHello: Bool { state == .open || state == .retiring || state == .awaitingHello }
+
+    // MARK: - Who the peer is
+
+    /// The key in the peer's certificate.
+    var peerKey: NodeKey? { session.peer?.key }
+
+    /// Why the peer may not speak as the node in its hello. Nil if it may.
+    var objection: String? {
+        guard let remote else { return "it has sent no hello" }
+        return objection(as: remote.node, knows: peerKnows)
+    }
+
+    /// Whether the peer has a key or a secret that this agent knows. Only such a peer learns why it is refused.
+    var isRecognised: Bool {
+        guard let node = remote?.node else { return false }
+        return peerKey != nil && peerKey == local.credentials[node]?.key
+            || secrets(for: node).contains(where: peerKnows)
+    }
+
+    private func objection(as node: NodeID, knows: ([UInt8]) -> Bool) -> String? {
+        if let named = session.peer?.node, named != node {
+            return
+                "\(address.host) has the certificate of \(named), not of \(node); correct the node list"
+        }
+        let secrets = secrets(for: node)
+        return local.credentials[node, default: Credential()].objection(
+            to: peerKey, knowsSecret: knows(secrets[0]),
+            knowsToken: secrets.dropFirst().contains(where: knows), at: loop.wallTime
+        )?.text(about: node)
+    }
+
+    /// This agent's secret, and then the join token of that node if it has one.
+    private func secrets(for node: NodeID) -> [[UInt8]] {
+        let token = local.credentials[node]?.token.map { [Array($0.text.utf8)] }
+        return [configuration.key.bytes] + (token ?? [])
+    }
+
+    private func peerKnows(_ secret: [UInt8]) -> Bool {
+        guard session.peer != nil else { return secret == configuration.key.bytes }
+        return remote?.proofs.contains(session.proof(of: secret, byPeer: true)) == true
+    }
 
     // MARK: - What the owner does
 
@@ -93,7 +135,7 @@ final class PeerStream {
         openedAt = loop.now
         deadline = nil
         decoder.limitBytes = configuration.frameLimitBytes
-        if let hello { transmit(Frame.encode(hello.encoded)) }
+        if let hello { transmit(hello) }
     }
 
     /// Sends a frame.
@@ -122,7 +164,7 @@ final class PeerStream {
 
     /// Tells a peer why it is refused, and closes the stream.
     func refuse(answering hello: Hello) {
-        if state == .greeted { transmit(Frame.encode(hello.encoded)) }
+        if state == .greeted { transmit(hello) }
         close()
     }
 
@@ -176,8 +218,8 @@ final class PeerStream {
         }
     }
 
-    /// Runs a step of TLS and sends its output. If the step fails, nothing is sent, so that an agent without the key
-    /// learns nothing from a TLS alert.
+    /// Runs a step of TLS and sends its output. If the step fails, nothing is sent, so that a stranger learns
+    /// nothing from a TLS alert.
     @discardableResult
     private func proceed(_ step: () throws(PlainError) -> Void) -> Bool {
         do throws(PlainError) {
@@ -189,7 +231,13 @@ final class PeerStream {
         flush()
         if state == .securing, session.isOpen {
             state = .awaitingHello
-            if let ownHello { transmit(Frame.encode(ownHello.encoded)) }
+            guard let ownHello else { return true }
+            // An agent whose key cannot count gets no hello, and so no proof.
+            if let objection = objection(as: ownHello.target, knows: { _ in true }) {
+                end(.untrusted(because: objection))
+                return false
+            }
+            transmit(ownHello)
         }
         return true
     }
@@ -230,20 +278,21 @@ final class PeerStream {
         // has been silent for long. If the stream was active a moment ago, the reset means that the process ended.
         case (.open, .reset) where loop.now - lastHeard < configuration.unacknowledgedLimit / 2:
             .agentGone(because: close.description)
-        case (.securing, .endOfStream) where ownHello != nil: .secretRefused
-        case (.securing, .reset) where ownHello != nil: .secretRefused
-        case (.securing, .endOfStream), (.securing, .reset):
+        case (.awaitingHello, .endOfStream) where ownHello != nil: .secretRefused
+        case (.securing, .endOfStream), (.securing, .reset), (.awaitingHello, .endOfStream),
+            (.awaitingHello, .reset):
             .lost(because: "\(close) during the handshake")
-        case (.awaitingHello, .endOfStream), (.awaitingHello, .reset):
-            .lost(because: "\(close) during the handshake: \(Self.handshakeAdvice)")
         default: .lost(because: close.description)
         }
     }
 
-    private static let handshakeAdvice =
-        "the two agents may have different cluster names or node lists, see the log of the peer"
-
     // MARK: - Bytes out and the end
+
+    private func transmit(_ hello: Hello) {
+        var hello = hello
+        hello.proofs = secrets(for: hello.target).map { session.proof(of: $0, byPeer: false) }
+        transmit(Frame.encode(hello.encoded))
+    }
 
     private func transmit(_ plaintext: [UInt8]) {
         do throws(PlainError) {

@@ -2,6 +2,7 @@
 // agents may connect. Protocols/transport.md describes the protocol.
 
 public import Base
+public import ClusterState
 public import EventLoop
 
 /// Connects an agent with its peers and keeps it connected. All traffic is encrypted.
@@ -15,6 +16,10 @@ public final class PeerTransport {
     private var links: [NodeID: PeerLink] = [:]
     /// Incoming streams that have not sent a hello, the oldest first.
     private var halfOpen: [PeerStream] = []
+    /// The hosts of the peers.
+    private var hosts: Set<String> = []
+    /// The handshakes that began since a moment, by host. Unknown hosts count together, under nil.
+    private var handshakes: (since: Instant, counts: [String?: Int]) = (.zero, [:])
     private var limiter = LogLimiter()
     /// When two agents with this peer's name were last seen.
     private var twinsSeen: [NodeID: Instant] = [:]
@@ -59,9 +64,26 @@ public final class PeerTransport {
         links.filter { $0.value.current != nil }.keys.sorted()
     }
 
-    /// The peers that refuse this agent's key, sorted by name.
+    /// The peers that refuse this agent's secret, sorted by name.
     public var refusing: [NodeID] {
         links.filter { $0.value.isSecretRefused }.keys.sorted()
+    }
+
+    /// Why this agent and some of its peers do not accept each other. Each reason appears once.
+    public var distrust: [String] {
+        links.keys.sorted().compactMap { links[$0]?.distrust }.uniqued
+    }
+
+    /// The key with which a peer is connected. Nil if it is not connected, or has no key.
+    public func key(of node: NodeID) -> NodeKey? { links[node]?.current?.peerKey }
+
+    /// Replaces the credentials. The stream of a peer that they no longer admit is closed and reported.
+    public func setCredentials(_ credentials: [NodeID: Credential]) {
+        let before = local.credentials
+        local.credentials = credentials
+        for node in links.keys.sorted() where before[node] != credentials[node] {
+            links[node]?.checkCredential()
+        }
     }
 
     /// The peers for which two agents with the same name ran within the last minute, sorted by name.
@@ -76,6 +98,7 @@ public final class PeerTransport {
         _ peers: [NodeID: Endpoint], accepting: [NodeID: Endpoint] = [:]
     ) throws {
         let wanted = try configuration.canonical(peers.merging(accepting) { peer, _ in peer })
+        hosts = Set(wanted.values.map(\.host))
         for (node, link) in links.sorted(by: { $0.key < $1.key })
         where wanted[node] != link.endpoint {
             links[node] = nil
@@ -125,8 +148,18 @@ public final class PeerTransport {
     // MARK: - Incoming connections
 
     private func accept(_ connection: StreamConnection) {
-        if halfOpen.count >= configuration.halfOpenLimit, let oldest = halfOpen.first {
-            reject(oldest, "too many connections without a hello")
+        let host = connection.peerEndpoint?.host ?? ""
+        guard mayBeginHandshake(host) else {
+            connection.close()
+            return warn(
+                "rejected a connection from \(host): too many in one second", about: "flood")
+        }
+        if halfOpen.count >= configuration.halfOpenLimit {
+            // A flood from one host or from unknown hosts must not displace the handshakes of other peers.
+            let oldest = halfOpen.first {
+                $0.address.host == host || !hosts.contains($0.address.host)
+            }
+            reject(oldest ?? halfOpen[0], "too many connections without a hello")
         }
         do {
             let stream = try PeerStream(local, accepted: connection)
@@ -139,11 +172,19 @@ public final class PeerTransport {
         }
     }
 
+    /// A handshake needs a signature, which takes processor time.
+    private func mayBeginHandshake(_ host: String) -> Bool {
+        if loop.now - handshakes.since >= .seconds(1) { handshakes = (loop.now, [:]) }
+        let known = hosts.contains(host) ? host : nil
+        handshakes.counts[known, default: 0] += 1
+        return handshakes.counts[known, default: 0] <= configuration.handshakeRateLimit
+    }
+
     private func handle(_ event: PeerStreamEvent, ofArrival stream: PeerStream) {
         switch event {
         case .hello(let hello):
-            if let objection = objection(to: hello, from: stream.address.host) {
-                return reject(stream, objection, answering: hello)
+            if let objection = stream.objection ?? objection(to: hello, from: stream.address.host) {
+                return reject(stream, objection, answering: stream.isRecognised ? hello : nil)
             }
             halfOpen.removeAll { $0 === stream }
             links[hello.node]?.offer(stream, hello)
@@ -154,15 +195,17 @@ public final class PeerTransport {
 
     private func reject(_ stream: PeerStream, _ why: String, answering hello: Hello? = nil) {
         halfOpen.removeAll { $0 === stream }
-        warn("rejected a connection from \(stream.address): \(why)", about: stream.address.host)
-        guard let hello else { return stream.close() }
+        warn(
+            "rejected a connection from \(stream.address): \(why.printable)",
+            about: stream.address.host)
+        guard let hello else { return stream.abandon() }
         let refusal = Hello.Refusal(isTwin: false, reason: why)
         stream.refuse(
             answering: local.hello(to: hello.node, stream: hello.stream, ended: 0, refusal: refusal)
         )
     }
 
-    /// Why a peer that knows the key must be refused; nil if it may connect.
+    /// Why a peer with the right key or secret must be refused; nil if it may connect.
     private func objection(to hello: Hello, from host: String) -> String? {
         guard hello.version == Hello.currentVersion else {
             return "node \(hello.node) uses version \(hello.version) of the protocol, not "

@@ -1,46 +1,40 @@
-// TLS 1.3 with an external pre-shared key (RFC 8446 §2.2, §4.2.11). It converts bytes in memory and uses no socket. The
-// key exchange is always psk_dhe_ke, so a key that leaks later does not decrypt recorded traffic.
+// TLS 1.3 with a certificate on both sides. It converts bytes in memory and uses no socket. The handshake proves only that
+// the peer has the private key of its certificate. The transport decides afterwards whether that key may speak as a node.
 //
-// If no key matches, OpenSSL could fall back to a handshake with certificates. Three measures prevent that: neither
-// side has a certificate, the client requires verification, and a session that did not use the key is refused.
+// Agents of the version before node keys use the secret as a pre-shared key (RFC 8446 §4.2.11). The listener accepts
+// that too, so that a running cluster can be upgraded one node after the other.
 
 import Base
 import COpenSSL
+import ClusterState
 
-/// The common state of all sessions of a cluster.
+/// The common state of all sessions of an agent.
 final class TLSContext {
-    fileprivate let key: ClusterKey
-    /// The name of the key. The bytes stay at the same address so that OpenSSL can copy them.
-    fileprivate let identity: UnsafeMutableBufferPointer<UInt8>
+    fileprivate let configuration: TransportConfiguration
     fileprivate let raw: OpaquePointer
+    private var issuedAt: WallTime?
 
     /// - Throws: an error if OpenSSL does not support TLS 1.3 with this cipher.
-    init(cluster: String, key: ClusterKey) throws(PlainError) {
+    init(_ configuration: TransportConfiguration) throws(PlainError) {
         guard let raw = SSL_CTX_new(TLS_method()) else {
             throw PlainError(openSSL: "create a TLS context")
         }
         self.raw = raw
-        self.key = key
-        let name = key.identity(cluster: cluster)
-        identity = .allocate(capacity: name.count)
-        _ = identity.initialize(from: name)
+        self.configuration = configuration
         guard copenssl_require_tls13(raw) == 1,
             SSL_CTX_set_ciphersuites(raw, "TLS_AES_256_GCM_SHA384") == 1,
-            SSL_CTX_set_num_tickets(raw, 0) == 1
+            SSL_CTX_set_num_tickets(raw, 0) == 1,
+            SSL_CTX_set_session_id_context(raw, [0], 1) == 1,
+            SSL_CTX_use_PrivateKey(raw, configuration.identity.raw) == 1
         else { throw PlainError(openSSL: "configure TLS 1.3") }
         copenssl_disable_session_cache(raw)
         copenssl_release_idle_buffers(raw)
-        SSL_CTX_set_psk_use_session_callback(raw) { ssl, _, identity, length, session in
-            guard let offered = TLSSession.of(ssl)?.context else { return 0 }
-            identity?.pointee = UnsafePointer(offered.identity.baseAddress)
-            length?.pointee = offered.identity.count
-            session?.pointee = pskSession(ssl, key: offered.key)
-            return session?.pointee == nil ? 0 : 1
-        }
+        SSL_CTX_set_verify(raw, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nil)
+        // The roster vouches for a key, not an authority. The dates are not checked, so a wrong clock splits no cluster.
+        SSL_CTX_set_cert_verify_callback(raw, { _, _ in 1 }, nil)
         SSL_CTX_set_psk_find_session_callback(raw) { ssl, identity, length, session in
             let wanted = Array(UnsafeBufferPointer(start: identity, count: length))
-            let key = TLSSession.of(ssl)?.acceptKey(named: wanted)
-            // A missing key is not an error of the callback. The handshake fails afterwards.
+            let key = TLSSession.of(ssl)?.key(named: wanted)
             session?.pointee = key.flatMap { pskSession(ssl, key: $0) }
             return 1
         }
@@ -48,7 +42,17 @@ final class TLSContext {
 
     deinit {
         SSL_CTX_free(raw)
-        identity.deallocate()
+    }
+
+    /// Issues a new certificate if the present one is a day old, or if the clock was set back.
+    fileprivate func renewCertificate(at now: WallTime) throws(PlainError) {
+        if let issuedAt, issuedAt <= now, now - issuedAt < .seconds(86_400) { return }
+        let certificate = try configuration.identity.certificate(for: configuration.node, at: now)
+        defer { X509_free(certificate) }
+        guard SSL_CTX_use_certificate(raw, certificate) == 1 else {
+            throw PlainError(openSSL: "use the certificate")
+        }
+        issuedAt = now
     }
 }
 
@@ -74,38 +78,33 @@ final class TLSSession {
         case client, server
     }
 
-    /// The handshake is complete, and both ends have proved that they know the key.
     private(set) var isOpen = false
+    /// The name and the key in the peer's certificate. Nil if the peer has used the secret as a pre-shared key.
+    private(set) var peer: KeyedNode?
     /// The peer has sent a close_notify alert, so it ended the session on purpose. A dead process cannot send one.
     private(set) var peerSaidGoodbye = false
-    /// This side has offered or accepted the cluster key.
-    private var usesKey = false
-    /// The client has offered a key that this side does not have.
-    private var wasOfferedUnknownKey = false
 
+    private let side: Side
     fileprivate let context: TLSContext
     private let ssl: OpaquePointer
     private let incoming: OpaquePointer
     private let outgoing: OpaquePointer
 
     /// - Throws: an error if OpenSSL has no memory.
-    init(_ context: TLSContext, _ side: Side) throws(PlainError) {
+    init(_ context: TLSContext, _ side: Side, at now: WallTime) throws(PlainError) {
+        try context.renewCertificate(at: now)
         guard let ssl = SSL_new(context.raw), let incoming = BIO_new(BIO_s_mem()),
             let outgoing = BIO_new(BIO_s_mem())
         else { throw PlainError(openSSL: "create a TLS session") }
         self.context = context
+        self.side = side
         self.ssl = ssl
         self.incoming = incoming
         self.outgoing = outgoing
         SSL_set_bio(ssl, incoming, outgoing)  // takes both over
         switch side {
-        case .client:
-            usesKey = true
-            // Every certificate is rejected, as there is no certificate authority.
-            SSL_set_verify(ssl, SSL_VERIFY_PEER, nil)
-            SSL_set_connect_state(ssl)
-        case .server:
-            SSL_set_accept_state(ssl)
+        case .client: SSL_set_connect_state(ssl)
+        case .server: SSL_set_accept_state(ssl)
         }
         SSL_set_ex_data(ssl, 0, Unmanaged.passUnretained(self).toOpaque())
     }
@@ -115,32 +114,43 @@ final class TLSSession {
     }
 
     /// Continues the handshake. On the client, the first call produces the first message.
-    /// - Throws: an error if the peer does not know the key or does not support TLS 1.3.
+    /// - Throws: an error if the peer has no Ed25519 certificate or does not support TLS 1.3.
     func handshake() throws(PlainError) {
         guard !isOpen else { return }
         ERR_clear_error()
         let result = SSL_do_handshake(ssl)
         guard result == 1 else {
             guard SSL_get_error(ssl, result) == SSL_ERROR_WANT_READ else {
-                guard !wasOfferedUnknownKey else {
-                    // OpenSSL's message describes the later failure without a key, not its cause.
-                    ERR_clear_error()
-                    throw PlainError(
-                        "the other agent has another secret, or belongs to another cluster")
-                }
                 throw PlainError(openSSL: "TLS handshake")
             }
             return
         }
-        guard SSL_session_reused(ssl) == 1, usesKey else {
-            throw PlainError("TLS handshake: the peer has not proved that it knows the cluster key")
+        if SSL_session_reused(ssl) != 1 {
+            peer = KeyedNode(certificate: SSL_get0_peer_certificate(ssl))
+            guard peer != nil else {
+                throw PlainError("TLS handshake: the peer has no Ed25519 key")
+            }
         }
         isOpen = true
     }
 
+    /// The proof that this side, or its peer, knows a secret. It is valid only in this session and in this direction.
+    func proof(of secret: [UInt8], byPeer: Bool) -> [UInt8] {
+        let label = "EXPORTER-glm-agent-" + ((side == .client) != byPeer ? "client" : "server")
+        let cluster = Array(context.configuration.cluster.utf8)
+        var exported = [UInt8](repeating: 0, count: 32)
+        var proof = [UInt8](repeating: 0, count: 32)
+        let isMade =
+            SSL_export_keying_material(
+                ssl, &exported, 32, label, label.utf8.count, cluster, cluster.count, 1) == 1
+            && HMAC(EVP_sha256(), secret, Int32(secret.count), exported, 32, &proof, nil) != nil
+        invariant(isMade, "OpenSSL makes no proof for an open session")
+        return proof
+    }
+
     /// Decrypts bytes from the peer.
     /// - Returns: the plaintext that is complete; may be empty.
-    /// - Throws: an error if the peer does not know the key or the bytes were changed.
+    /// - Throws: an error if the handshake fails or the bytes were changed.
     func open(_ ciphertext: [UInt8]) throws(PlainError) -> [UInt8] {
         guard BIO_write(incoming, ciphertext, Int32(ciphertext.count)) == ciphertext.count else {
             throw PlainError(openSSL: "buffer ciphertext")
@@ -183,18 +193,11 @@ final class TLSSession {
     }
 
     /// The ciphertext to send to the peer.
-    func takeOutput() -> [UInt8] {
-        let pending = BIO_ctrl_pending(outgoing)
-        guard pending > 0 else { return [] }
-        return [UInt8](unsafeUninitializedCapacity: pending) { buffer, count in
-            count = max(0, Int(BIO_read(outgoing, buffer.baseAddress, Int32(pending))))
-        }
-    }
+    func takeOutput() -> [UInt8] { takeBytes(from: outgoing) }
 
-    fileprivate func acceptKey(named identity: [UInt8]) -> ClusterKey? {
-        usesKey = identity.elementsEqual(context.identity)
-        wasOfferedUnknownKey = !usesKey
-        return usesKey ? context.key : nil
+    fileprivate func key(named identity: [UInt8]) -> ClusterKey? {
+        let key = context.configuration.key
+        return identity == key.identity(cluster: context.configuration.cluster) ? key : nil
     }
 
     fileprivate static func of(_ ssl: OpaquePointer?) -> TLSSession? {

@@ -1,14 +1,15 @@
 // Validation of the transport's configuration, and what all streams of a transport share.
 
 import Base
+import ClusterState
 import EventLoop
 
 extension TransportConfiguration {
-    /// - Throws: an error if a name does not fit into a hello.
+    /// - Throws: an error if a name does not fit into a certificate.
     func validate() throws {
         for (what, name) in [("node", node.name), ("cluster", cluster)] {
-            guard !name.isEmpty, name.utf8.count <= 255 else {
-                throw PlainError("a \(what) name has 1 to 255 bytes, not \(name.utf8.count)")
+            guard !name.isEmpty, name.utf8.count <= 64 else {
+                throw PlainError("a \(what) name has 1 to 64 bytes, not \(name.utf8.count)")
             }
         }
     }
@@ -42,6 +43,7 @@ final class LocalEnd {
     let loop: Loop
     let configuration: TransportConfiguration
     let tls: TLSContext
+    var credentials: [NodeID: Credential]
     /// The number of streams that were dropped because both agents had dialled.
     var supersededStreams = 0
     private let instance = UInt64.random(in: 1 ... .max)
@@ -50,7 +52,8 @@ final class LocalEnd {
         try configuration.validate()
         self.loop = loop
         self.configuration = configuration
-        tls = try TLSContext(cluster: configuration.cluster, key: configuration.key)
+        tls = try TLSContext(configuration)
+        credentials = configuration.credentials
     }
 
     func hello(to node: NodeID, stream: UInt64, ended: UInt64, refusal: Hello.Refusal?) -> Hello {

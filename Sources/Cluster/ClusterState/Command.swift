@@ -58,6 +58,12 @@ public struct Command: Hashable, Sendable {
         case uncordon(NodeID)
         /// The operator sets a deployment, whatever the nodes' configuration files say.
         case apply(Deployment, atOnce: Bool)
+        /// These nodes have joined with these keys. Takes effect only for nodes whose key the roster awaits.
+        case identify([KeyedNode])
+        /// The operator lets a node join with a token. A node that is not in the roster is added.
+        case invite(ConfiguredNode, JoinToken)
+        /// The operator removes a node, and its key never counts again.
+        case revoke(NodeID)
     }
 
     public let action: Action

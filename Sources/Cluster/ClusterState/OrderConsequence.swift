@@ -42,9 +42,13 @@ extension ReplicatedState {
             "\(node): may vote; it does once it has the log. \(Self.watchMembers)"
         case .seat(let node, mayVote: false):
             "\(node): is a learner from now on. \(Self.watchMembers)"
+        case .invite(let node, let token):
+            "\(node.node): may join once with this token, until \(token.expires). Write the token into "
+                + "its secret file, and start its agent. A new node also needs `join: true` in its file"
+        case .revoke(let node):
+            "\(node): revoked and removed; its engines are not stopped. \(Self.watchMembers)"
         case .plan, .launch, .adopt, .end, .settle, .elected, .joined, .lost, .serves, .amend,
-            .enrol,
-            .recoverAlone:
+            .enrol, .recoverAlone, .identify:
             nil
         }
     }

@@ -12,6 +12,10 @@ extension ReplicatedState {
     /// - Returns: nil if the command took effect; otherwise the reason why it did not.
     @discardableResult
     public mutating func apply(_ command: Command) -> String? {
+        if let flaw = command.action.flaw {
+            skip(because: flaw)
+            return flaw
+        }
         switch command.action {
         case .deploy(let deployment):
             return deploy(command, deployment, isOrdered: false, atOnce: false)
@@ -56,7 +60,19 @@ extension ReplicatedState {
         case .recoverAlone(let node): return recoverAlone(command, node)
         case .cordon(let node, let kind): return cordon(command, node, kind)
         case .uncordon(let node): return uncordon(command, node)
+        case .identify(let nodes): return identify(command, nodes)
+        case .invite(let node, let token): return invite(command, node, token)
+        case .revoke(let node): return revoke(command, node)
         }
+    }
+
+    /// Records a committed entry that cannot be applied. Its own time may be wrong too, so the event has the time of the
+    /// previous one.
+    public mutating func skip(because flaw: String) {
+        let time = ledger.last?.time ?? WallTime(millisecondsSinceEpoch: 0)
+        note(
+            Command(.joined([]), at: time), .skipped, node: restartLedger.leader,
+            text: "an entry of the log was skipped: \(flaw)")
     }
 
     /// Allows failed groups to launch again, after a new deployment or an order by the operator.

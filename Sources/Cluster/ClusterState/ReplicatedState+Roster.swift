@@ -14,10 +14,15 @@ extension ReplicatedState {
         return nil
     }
 
-    mutating func admit(_ command: Command, _ new: ConfiguredNode) -> String? {
-        if let refusal = reasonNotToAdmit(new) { return refusal }
+    mutating func admit(_ command: Command, _ new: ConfiguredNode, hasToken: Bool = false)
+        -> String?
+    {
+        if let refusal = reasonNotToAdmit(new, hasToken: hasToken) { return refusal }
+        var entry = Roster.Entry(new)
+        // A removed node may come back with another key, so only a revoked key is kept.
+        if let old = roster.credentials[new.node], old.isRevoked { entry.credential = old }
         roster.serial += 1
-        roster.entries.append(Roster.Entry(new))
+        roster.entries.append(entry)
         roster.departures.removeAll { $0.node.node == new.node }
         note(
             command, .added, node: new.node,
@@ -26,8 +31,13 @@ extension ReplicatedState {
     }
 
     /// Why a node cannot be added; nil if it can.
-    public func reasonNotToAdmit(_ new: ConfiguredNode) -> String? {
+    public func reasonNotToAdmit(_ new: ConfiguredNode, hasToken: Bool = false) -> String? {
         guard roster.isAgreed else { return Self.noRoster }
+        if hasToken, roster.nodes.contains(new) { return nil }
+        if !hasToken, roster.credentials[new.node]?.isRevoked == true {
+            return "\(new.node) is revoked. It can come back only with a new key and a token: "
+                + "glm-agent join-token \(new.node)"
+        }
         if let known = roster.entry(of: new.node)?.node {
             let pod =
                 known.superPod == new.superPod
@@ -69,6 +79,56 @@ extension ReplicatedState {
         return nil
     }
 
+    // MARK: - Keys
+
+    mutating func identify(_ command: Command, _ nodes: [KeyedNode]) -> String? {
+        let keys = Dictionary(nodes.map { ($0.node, $0.key) }) { first, _ in first }
+        let before = roster.entries
+        for (index, entry) in before.enumerated() {
+            let node = entry.node.node
+            guard let key = keys[node], entry.credential.awaits(key) else { continue }
+            var token = entry.credential.token
+            token?.isUsed = true
+            roster.entries[index].credential = Credential(key: key, token: token)
+            guard token != nil else { continue }
+            note(
+                command, .identified, node: node, text: "\(node) joined with a token and key \(key)"
+            )
+        }
+        guard roster.entries != before else { return "these keys are known" }
+        roster.serial += 1
+        return nil
+    }
+
+    mutating func invite(_ command: Command, _ node: ConfiguredNode, _ token: JoinToken) -> String?
+    {
+        if !roster.nodes.contains(node), let refusal = admit(command, node, hasToken: true) {
+            return refusal
+        }
+        for index in roster.entries.indices where roster.entries[index].node == node {
+            roster.entries[index].credential.token = token
+        }
+        roster.serial += 1
+        note(command, .invited, node: node.node, text: "the operator gave \(node.node) \(token)")
+        return nil
+    }
+
+    mutating func revoke(_ command: Command, _ node: NodeID) -> String? {
+        if roster.contains(node), let refusal = dismiss(command, node) { return refusal }
+        guard let index = roster.departures.firstIndex(where: { $0.node.node == node }) else {
+            return notInRoster(node)
+        }
+        roster.departures[index].credential.isRevoked = true
+        roster.departures[index].credential.token = nil
+        // The node knows the tokens of all other nodes. The unused ones end now.
+        for index in roster.entries.indices { roster.entries[index].credential.token?.expire() }
+        roster.serial += 1
+        note(command, .revoked, node: node, text: "the operator revoked the key of \(node)")
+        return nil
+    }
+
+    // MARK: - Recovery
+
     /// The number of serials to skip. The lost nodes may have committed some changes that this node does not know.
     private static let skippedChanges: UInt64 = 1 << 20
 
@@ -76,7 +136,9 @@ extension ReplicatedState {
     mutating func recoverAlone(_ command: Command, _ own: ConfiguredNode) -> String? {
         roster.serial += Self.skippedChanges
         for other in roster.nodes where other.node != own.node { depart(other) }
-        roster.entries = [Roster.Entry(own)]
+        var entry = Roster.Entry(own)
+        entry.credential = roster.credentials[own.node] ?? Credential()
+        roster.entries = [entry]
         roster.departures.removeAll { $0.node.node == own.node }
         note(
             command, .recovered, node: own.node,
@@ -86,9 +148,11 @@ extension ReplicatedState {
     }
 
     private mutating func depart(_ node: ConfiguredNode) {
+        var departure = Roster.Departure(node, serial: roster.serial)
+        departure.credential = roster.entry(of: node.node)?.credential ?? Credential()
         roster.entries.removeAll { $0.node.node == node.node }
         roster.departures.removeAll { $0.node.node == node.node }
-        roster.departures.append(Roster.Departure(node, serial: roster.serial))
+        roster.departures.append(departure)
         let surplus = roster.departures.count - Roster.departureLimit
         if surplus > 0 { roster.departures.removeFirst(surplus) }
         present.removeAll { $0 == node.node }

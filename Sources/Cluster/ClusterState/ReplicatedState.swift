@@ -140,9 +140,13 @@ public struct LedgerEvent: JSONInlined, Hashable, Sendable {
         case added, removed, promoted, demoted
         /// A majority was lost for good, and one node continued alone.
         case recovered
+        /// The operator made a join token, a node joined with it, or the operator revoked the key of a node.
+        case invited, identified, revoked
+        /// A committed entry could not be applied.
+        case skipped
 
         /// Whether events of this kind may repeat often without an operator's action.
-        var isChatter: Bool { self == .elected || self == .joined || self == .lost }
+        var isChatter: Bool { [.elected, .joined, .lost, .skipped].contains(self) }
     }
 
     public let sequence: UInt64

@@ -35,6 +35,7 @@ public struct Roster: Hashable, Sendable {
         public let node: ConfiguredNode
         /// False if the operator wants the node to learn only.
         public var mayVote: Bool
+        public var credential = Credential()
 
         public init(_ node: ConfiguredNode, mayVote: Bool = true) {
             self.node = node
@@ -47,6 +48,7 @@ public struct Roster: Hashable, Sendable {
         public let node: ConfiguredNode
         /// The serial of its removal.
         public let serial: UInt64
+        public var credential = Credential()
 
         public init(_ node: ConfiguredNode, serial: UInt64) {
             self.node = node
@@ -80,6 +82,14 @@ extension Roster {
     /// A current or removed node with that name.
     public func knownNode(_ node: NodeID) -> ConfiguredNode? {
         entry(of: node)?.node ?? departures.last { $0.node.node == node }?.node
+    }
+
+    /// The credentials of the current and the removed nodes. Those that say nothing yet are left out.
+    public var credentials: [NodeID: Credential] {
+        let all =
+            entries.map { ($0.node.node, $0.credential) }
+            + departures.map { ($0.node.node, $0.credential) }
+        return Dictionary(all.filter { $0.1 != Credential() }) { first, _ in first }
     }
 
     /// The first node of the planned group that is not in the roster.

@@ -99,12 +99,19 @@ extension Raft {
 }
 
 extension RaftMessage.Kind {
+    /// Whether only a leader sends this message.
+    public var isFromLeader: Bool {
+        switch self {
+        case .append, .installSnapshot, .snapshotPiece, .timeoutNow: true
+        default: false
+        }
+    }
+
     /// Whether only a candidate or a leader sends this message.
     var isRequest: Bool {
         switch self {
-        case .preVoteRequest, .voteRequest, .append, .installSnapshot, .snapshotPiece, .timeoutNow:
-            true
-        case .preVoteReply, .voteReply, .appendReply, .snapshotReply, .snapshotPieceReply: false
+        case .preVoteRequest, .voteRequest: true
+        default: isFromLeader
         }
     }
 }

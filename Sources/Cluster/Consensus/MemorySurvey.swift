@@ -38,6 +38,13 @@ public struct MemorySurvey: Sendable {
         clusters.keys.contains { $0 != cluster }
     }
 
+    /// Whether only one node remembers that other cluster, while this node reaches a majority of its own cluster. That
+    /// node may lie.
+    public func isAlone(_ other: Memory, against own: Memory) -> Bool {
+        let fellows = own.cluster.flatMap { clusters[$0] } ?? 0
+        return other.cluster.flatMap { clusters[$0] } == 1 && fellows >= max(1, own.voterCount / 2)
+    }
+
     /// Whether all these nodes have sent their memory.
     public func isComplete(of nodes: [NodeID]) -> Bool {
         nodes.count <= told.count && nodes.allSatisfy { told[$0] != nil }

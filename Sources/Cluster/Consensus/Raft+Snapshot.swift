@@ -147,6 +147,7 @@ extension Raft {
         if known == snapshot.term {
             commitIndex = max(commitIndex, snapshot.index)
         } else if snapshot.index > commitIndex {
+            guard isUsable(snapshot.state) else { return reject(.unusableState, from: leader) }
             log = RaftLog(snapshot: snapshot, entries: [])
             commitIndex = snapshot.index
             restoreApplication(from: snapshot)

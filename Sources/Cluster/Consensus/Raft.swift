@@ -43,6 +43,8 @@ public struct Raft: Sendable {
     var incoming: IncomingSnapshot?
     /// How this node's memory compares with the others' while it has no leader; nil if memories are not compared.
     public var memoryRank: MemoryRank?
+    /// Whether the application can continue from the state in a leader's snapshot.
+    public var isUsable: @Sendable ([UInt8]) -> Bool = { _ in true }
     /// Whether a new cluster may draw its number. Until it has one, it yields to any node that remembers a cluster.
     public var mayForm = true
     /// This candidate continues the cluster although too few voters remember it. It remembers more than every other

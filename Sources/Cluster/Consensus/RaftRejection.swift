@@ -23,6 +23,8 @@ public enum RaftRejection: Hashable, Sendable {
     case notFromLeader
     /// The snapshot is larger than the limit.
     case tooLong(bytes: UInt64)
+    /// The application cannot continue from the state in the snapshot.
+    case unusableState
 }
 
 extension RaftRejection: CustomStringConvertible {
@@ -39,6 +41,7 @@ extension RaftRejection: CustomStringConvertible {
         case .answersNothing: "it answers a message that was never sent"
         case .notFromLeader: "only the leader may send it"
         case .tooLong(let bytes): "its snapshot has \(bytes) bytes, which is above the limit"
+        case .unusableState: "its snapshot is invalid, or is of a newer version"
         }
     }
 }

@@ -45,11 +45,19 @@ extension Swim {
 
     // MARK: Reports from other members
 
-    mutating func apply(_ update: MemberUpdate, by channel: UpdateChannel) {
+    /// No member reaches this incarnation by itself. From here on, only a member's own messages count. So no other node
+    /// can make a claim that is too high to refute.
+    private static let hearsayLimit = Incarnation(1 << 62)
+
+    mutating func apply(_ update: MemberUpdate, from sender: NodeID, by channel: UpdateChannel) {
+        let isHearsay = update.node != sender
+        if isHearsay, update.incarnation >= Self.hearsayLimit { return }
         if update.node == local.node { return answerRumour(update) }
         guard let position = positions[update.node] else { return }
         let peer = peers[position]
-        let isNewer = update.incarnation > peer.member.incarnation
+        let isNewer =
+            update.incarnation > peer.member.incarnation
+            || !isHearsay && peer.member.incarnation >= Self.hearsayLimit
         guard isNewer || update.incarnation == peer.member.incarnation else { return }
         // Only the member raises its incarnation. So metadata with a newer incarnation is the member's latest, even if
         // this node does not believe the reported state yet.
@@ -65,6 +73,9 @@ extension Swim {
             guard isNewer || !peer.isGone, update.source != local.node else { return }
             suspect(position, incarnation: update.incarnation, by: update.source)
         case .dead: hearDeath(update, of: position, by: channel)
+        // A member that leaves says so itself when it is probed.
+        case .left where isHearsay && !peer.isGone && checksHearsay(about: peer):
+            if peer.probe == nil { startProbe(position, isUrgent: true) }
         case .left:
             guard peer.member.state != .left else { return }
             settle(position)

@@ -27,7 +27,7 @@ extension Swim {
         peers[sender].lastHeard = now
         let channel = channel(of: message)
         for update in message.updates.prefix(updateLimit(of: message.kind)) {
-            apply(update, by: channel)
+            apply(update, from: node, by: channel)
         }
         switch message.kind {
         case .ping(let sequence):

@@ -13,6 +13,8 @@ public struct RosterNews: Hashable, Sendable {
     public let nodes: [ConfiguredNode]
     /// The generations that have ended. A removed node needs this, because it does not receive the log.
     public let fences: [Fence]
+    /// The keys of the nodes, and which are revoked. Tokens are left out.
+    public var credentials: [NodeID: Credential] = [:]
 
     /// All generations of the group up to this one have ended.
     public struct Fence: Hashable, Sendable {
@@ -41,6 +43,8 @@ public enum MembersOrder: Hashable, Sendable {
     case demote(NodeID)
     /// The node must become the leader.
     case lead(NodeID)
+    case invite(ConfiguredNode, JoinToken)
+    case revoke(NodeID)
 }
 
 extension MembersOrder: CBORRecord {
@@ -51,6 +55,8 @@ extension MembersOrder: CBORRecord {
         case .promote(let node): output.record(3, node)
         case .demote(let node): output.record(4, node)
         case .lead(let node): output.record(5, node)
+        case .invite(let node, let token): output.record(6, node, token)
+        case .revoke(let node): output.record(7, node)
         }
     }
 
@@ -61,16 +67,24 @@ extension MembersOrder: CBORRecord {
         case 3: self = try .promote(fields.next())
         case 4: self = try .demote(fields.next())
         case 5: self = try .lead(fields.next())
+        case 6: self = try .invite(fields.next(), fields.next())
+        case 7: self = try .revoke(fields.next())
         default: throw fields.invalid(Self.self)
         }
     }
 }
 
 extension RosterNews: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(serial, nodes, fences) }
+    public func write(to output: inout CBORWriter) {
+        let names = credentials.keys.sorted()
+        output.record(serial, nodes, fences, names, names.compactMap { credentials[$0] })
+    }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(serial: fields.next(), nodes: fields.next(), fences: fields.next())
+        guard !fields.isAtEnd else { return }
+        let pairs = try zip(fields.next() as [NodeID], fields.next() as [Credential])
+        credentials = Dictionary(pairs) { first, _ in first }
     }
 }
 

@@ -34,6 +34,8 @@ public enum WireMessage: Hashable, Sendable {
     /// sender knows all changes up to the mark; nil: it knows no report.
     case reportsWanted(after: ReportMark?)
     case reports(ReportChanges)
+    /// From the node on which an operator revokes that node, to all others.
+    case shutOut(NodeID)
 }
 
 /// The number of a request. Each node numbers its own requests.
@@ -295,6 +297,7 @@ extension WireMessage: CBORRecord {
         case .memory(let memory): output.record(Self.version, 10, memory)
         case .reportsWanted(let mark): output.record(Self.version, 11, mark)
         case .reports(let changes): output.record(Self.version, 12, changes)
+        case .shutOut(let node): output.record(Self.version, 13, node)
         }
     }
 
@@ -316,6 +319,7 @@ extension WireMessage: CBORRecord {
         case 10: self = try .memory(fields.next())
         case 11: self = try .reportsWanted(after: fields.next())
         case 12: self = try .reports(fields.next())
+        case 13: self = try .shutOut(fields.next())
         default: throw fields.invalid(Self.self)
         }
     }

@@ -9,6 +9,8 @@ struct CommandFailure: Error, Hashable, CustomStringConvertible {
     let exitCode: ExitCode
     /// Nil unless a request to the agent has failed.
     let request: RequestOutcome?
+    /// Whether the cluster could not decide now, for example because it has no leader.
+    var isUnavailable = false
 
     enum RequestOutcome {
         case unanswered, refused

@@ -68,9 +68,9 @@ extension LaunchSpec {
             values["group_index"] = String(group.index)
             values["devices"] = schedulers?.dies.map(String.init).joined(separator: ",")
             values["http_port"] = String(group.http.port)
-            values["dist_init"] = group.distInit?.description
-            values["bootstrap_port"] = group.bootstrap?.port.description
-            values["store"] = group.store?.description
+            values["dist_init"] = group.distInit?.description ?? ""
+            values["bootstrap_port"] = group.bootstrap?.port.description ?? ""
+            values["store"] = group.store?.description ?? ""
             environment = words.environment.map {
                 NamedValue($0.name, Template($0.value).expanded(values))
             }
@@ -122,8 +122,17 @@ extension Profile {
         return values
     }
 
+    /// Whether this profile has a command for the group. The group may be from the plan of another profile.
+    public func hasCommand(for group: PlannedGroup) -> Bool {
+        switch group.role {
+        case .router: router != nil
+        case .store: store?.process == .standalone
+        case .mixed, .prefill, .decode: group.index < role(group.role)?.groups ?? 0
+        }
+    }
+
     /// The placeholders that all commands have.
-    fileprivate func directories(_ modelPath: String) -> [String: String] {
+    func directories(_ modelPath: String) -> [String: String] {
         paths.reduce(into: ["model": modelPath]) { $0[$1.name] = $1.value }
     }
 }
@@ -140,7 +149,7 @@ extension RouterProfile {
             return workers.filter { $0.role == role }.map { worker in
                 var own = common
                 own["\(role.rawValue)_url"] = "http://\(worker.http)"
-                own["bootstrap_port"] = worker.bootstrapPort?.description
+                own["bootstrap_port"] = worker.bootstrapPort?.description ?? ""
                 return own
             }
         }

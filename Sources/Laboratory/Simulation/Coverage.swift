@@ -31,7 +31,9 @@ public struct Coverage: Sendable {
         }
         states += [MemberState.alive, .suspect, .dead, .left].map { "member \($0.rawValue)" }
         // `recovered` is excluded, because simulated operators never recover a cluster by hand.
-        states += LedgerEvent.Kind.allCases.filter { $0 != .recovered }.map {
+        // Simulated nodes have no keys, and none of them lies.
+        let unreached: [LedgerEvent.Kind] = [.recovered, .invited, .identified, .revoked, .skipped]
+        states += LedgerEvent.Kind.allCases.filter { !unreached.contains($0) }.map {
             "ledger \($0.rawValue)"
         }
         return states + ["node with a snapshot", "node without a quorum", "node on probation"]

@@ -17,7 +17,7 @@ import WireProtocol
 struct Controller: NodePart, Sendable {
     /// The subject of a proposal. Each subject has at most one proposal under way.
     enum Subject: Hashable, Sendable {
-        case deployment, plan, election, members, roster, participants, succession
+        case deployment, plan, election, members, roster, keys, participants, succession
         case group(GroupName)
     }
 
@@ -119,6 +119,7 @@ struct Controller: NodePart, Sendable {
             reconcileUnreachable()
             noteMembers()
             reconcileParticipants()
+            reconcileKeys()
             reconcileDeployment()
             reconcilePlan()
             reconcileGroups()
@@ -158,6 +159,7 @@ struct Controller: NodePart, Sendable {
         let isCaughtUp: Bool
         let contacts: Contacts
         let memberships: [NodeID: Member]
+        let keys: [NodeID: NodeKey]
         let relevantReports: [NodeID: NodeReport]
         let findings: [NodeID: NodeLogFindings]
         let machines: [GroupName: GroupMachine]
@@ -171,6 +173,7 @@ struct Controller: NodePart, Sendable {
             isCaughtUp = view.agreed.isCaughtUp
             contacts = view.contacts
             memberships = view.nodes.memberships
+            keys = view.nodes.keys
             relevantReports = controller.relevantReports
             findings = controller.findings
             machines = controller.machines
@@ -186,17 +189,17 @@ struct Controller: NodePart, Sendable {
     mutating func hear(_ message: WireMessage, from sender: NodeID, at now: Instant) {
         switch message {
         case .report(let report):
-            guard report.node == sender, view.contacts.contains(sender) else { return }
+            guard view.contacts.contains(sender) else { return }
             // An unchanged table shares its storage with the basis, so the two are compared at once.
             let relevant = view.relevantPart(of: report)
             if relevantReports[sender] != relevant { relevantReports[sender] = relevant }
             reports[sender] = report
             reportTimes.heardAt[sender] = now
         case .findings(let told):
-            guard told.node == sender, findings[sender] != told else { return }
+            guard findings[sender] != told else { return }
             findings[sender] = told
             understood[sender] = told.newestCommand
-        case .inventory(let told): if told.node == sender { inventories[sender] = told }
+        case .inventory(let told): inventories[sender] = told
         default: break
         }
     }

@@ -20,6 +20,11 @@ extension Controller {
         case .add(let node):
             if state.repetition(of: .admit(node)) != nil { return nil }
             return state.reasonNotToAdmit(node).map { .refused(.unsafe, $0) }
+        case .invite(let node, _):
+            return state.reasonNotToAdmit(node, hasToken: true).map { .refused(.unsafe, $0) }
+        case .revoke(let node):
+            guard state.roster.knownNode(node) == nil else { return nil }
+            return unknown(node, among: known)
         case .remove(let node, let isForced):
             if state.repetition(of: .dismiss(node)) != nil { return nil }
             if let refusal = unknown(node, among: known) { return refusal }

@@ -23,23 +23,17 @@ extension Controller {
     /// Why this leader cannot propose an order. Nil if it can.
     func refusal(of action: Command.Action) -> PeerAnswer? {
         if let refusal = notUnderstood(action) { return refusal }
+        if let flaw = action.flaw { return .refused(.unsafe, flaw) }
         return switch action {
         case .cordon(let node, let kind):
             unknown(node, among: members) ?? (kind == .drain ? noSpare(for: node) : nil)
         case .uncordon(let node): unknown(node, among: members)
-        case .apply(let deployment, _): unreadable(deployment)
+        case .apply(let deployment, _), .deploy(let deployment):
+            configuration.allowance.objection(to: deployment, on: local).map {
+                .refused(.unsafe, $0)
+            }
         case .restart(let group), .stop(let group?), .start(let group?): unknown(group)
         default: nil
-        }
-    }
-
-    private func unreadable(_ deployment: Deployment) -> PeerAnswer? {
-        do {
-            _ = try Profile.parse(
-                deployment.profileYAML, file: deployment.profileName, suspicions: DiagnosticLog())
-            return nil
-        } catch {
-            return .refused(.unavailable, "\(deployment.profileName): \(error)")
         }
     }
 
@@ -65,7 +59,7 @@ extension Controller {
     /// Whether each of these members has contacted this leader.
     var hasHeardLiveMembers: Bool { liveMembers.allSatisfy { findings[$0] != nil } }
 
-    /// Refuses a command that some agent cannot read, because that agent would exit. An absent agent must have this
+    /// Refuses a command that some agent cannot read, because that agent would skip it. An absent agent must have this
     /// version when it returns.
     func notUnderstood(_ action: Command.Action) -> PeerAnswer? {
         let number = action.number
@@ -119,8 +113,8 @@ extension Controller {
 
     // MARK: - Warnings about accepted orders
 
-    /// A warning about absent agents whose last known version cannot read this order. Such an agent would exit when it
-    /// returns. Empty if there is none.
+    /// A warning about absent agents whose last known version cannot read this order. Such an agent would skip it when
+    /// it returns. Empty if there is none.
     func caution(with action: Command.Action) -> String {
         let old = view.contacts.names.filter { node in
             absentSince(node) != nil

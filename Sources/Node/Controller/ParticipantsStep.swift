@@ -43,6 +43,18 @@ extension Controller {
         propose(.enrol(configuration.nodes), about: .roster)
     }
 
+    /// Records the keys of the nodes that have joined.
+    mutating func reconcileKeys() {
+        guard !view.nodes.keys.isEmpty else { return }
+        let joined = state.roster.entries.compactMap { entry -> KeyedNode? in
+            guard let key = view.nodes.keys[entry.node.node], entry.credential.awaits(key) else {
+                return nil
+            }
+            return KeyedNode(entry.node.node, key: key)
+        }
+        if !joined.isEmpty { propose(.identify(joined), about: .keys) }
+    }
+
     // MARK: - Voters and removed nodes
 
     /// The nodes that may have a vote. A voter loses its vote after an absence of `voterGrace`. A new voter must have

@@ -17,6 +17,7 @@ struct Contacts: Equatable, Sendable {
     /// The nodes whose removal is complete. This node accepts their streams to tell them so, but does not connect to
     /// them.
     var departed: [ConfiguredNode]
+    var credentials: [NodeID: Credential]
     private let memberNames: Set<NodeID>
     private let allNames: Set<NodeID>
 
@@ -25,6 +26,12 @@ struct Contacts: Equatable, Sendable {
         let isNewsNewer = news.map { $0.serial > roster.serial } ?? false
         members =
             isNewsNewer ? news?.nodes ?? [] : roster.isAgreed ? roster.nodes : file
+        credentials = roster.credentials
+        if isNewsNewer, let news {
+            credentials.merge(news.credentials) { own, newer in
+                own.key == newer.key && !newer.isRevoked ? own : newer
+            }
+        }
         memberNames = Set(members.map(\.node))
         var known = members
         var names = memberNames
@@ -60,7 +67,8 @@ extension Roster {
                 let command = try? Command(decoding: bytes)
             else { continue }
             switch command.action {
-            case .enrol, .admit, .dismiss, .seat, .recoverAlone: state.apply(command)
+            case .enrol, .admit, .dismiss, .seat, .recoverAlone, .identify, .invite, .revoke:
+                state.apply(command)
             default: break
             }
         }

@@ -17,6 +17,8 @@ struct KnownNodes: Equatable, Sendable {
     var memberships: [NodeID: Member] = [:]
     /// When the host of each node last reported that its agent is gone, or when that agent last connected.
     var agentGoneReports: [NodeID: Instant] = [:]
+    /// The keys with which the nodes are connected now, and this node's own key.
+    var keys: [NodeID: NodeKey] = [:]
 
     /// Whether other nodes reported that this node was removed. It then starts nothing. It still asks for votes while
     /// it is a voter in its own log.
@@ -30,6 +32,8 @@ struct Directory: NodePart, Sendable {
         case membership(SwimInput)
         case roster(RosterNews, from: NodeID)
         case memory(Memory, from: NodeID)
+        case key(NodeKey?, of: NodeID)
+        case shutOut(NodeID, by: NodeID)
     }
 
     /// The new and the previous SWIM state of a node.
@@ -53,6 +57,8 @@ struct Directory: NodePart, Sendable {
 
     /// The data from which the contacts were last computed.
     var sources: Sources?
+    /// The revocations that are not in the log yet, by the node that began each.
+    var shutOuts: [NodeID: ShutOut] = [:]
 
     /// How the deployment in this node's file differs from the agreed one. Nil if they are the same.
     var deploymentDifference: String?
@@ -102,6 +108,8 @@ struct Directory: NodePart, Sendable {
         case .membership(let input): handle(input)
         case .roster(let news, let sender): heard(news, from: sender)
         case .memory(let memory, let sender): heard(memory, from: sender)
+        case .key(let key, let node): nodes.keys[node] = key
+        case .shutOut(let node, let asker): shutOut(node, by: asker)
         case nil: break
         }
         compareMemories()
@@ -129,7 +137,7 @@ struct Directory: NodePart, Sendable {
     }
 
     /// Whether the passing of time changes nothing outside of SWIM.
-    var isIdle: Bool { view.leader != nil && supersededSince == nil }
+    var isIdle: Bool { view.leader != nil && supersededSince == nil && shutOuts.isEmpty }
 
     var nextDeadline: Instant? {
         earlier(nodes.isDismissed ? nil : membership.nextDeadline, memoryDeadline)

@@ -76,7 +76,8 @@ extension Directory {
     private func rival(of own: Memory) -> (node: NodeID, patience: Duration)? {
         guard let cluster = own.cluster, memories.knowsAnother(than: cluster) else { return nil }
         let waits = memories.told.compactMap { node, memory in
-            own.patience(beside: memory).map { (node: node, patience: $0) }
+            memories.isAlone(memory, against: own)
+                ? nil : own.patience(beside: memory).map { (node: node, patience: $0) }
         }.filter { nodes.contacts.contains($0.node) }
         return waits.min { ($0.patience, $0.node) < ($1.patience, $1.node) }
     }

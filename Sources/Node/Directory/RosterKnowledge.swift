@@ -35,6 +35,7 @@ extension Directory {
         let news: RosterNews?
         /// The term in which this node leads. Nil if another node leads.
         let leads: Term?
+        let shutOut: Set<NodeID>
     }
 
     /// The newest roster in this node's own log.
@@ -49,11 +50,13 @@ extension Directory {
     mutating func refreshContacts() {
         if view.agreed.isCaughtUp { nodes.roster.onDisk = nil }
         forgetOldNews()
+        forgetOldShutOuts()
         let current = Sources(
             serial: state.roster.serial, serialOnDisk: nodes.roster.onDisk?.serial,
             participants: view.participants, agreedParticipants: view.agreedParticipants,
             news: nodes.roster.news,
-            leads: view.leader.flatMap { $0.node == local ? $0.term : nil })
+            leads: view.leader.flatMap { $0.node == local ? $0.term : nil },
+            shutOut: Set(shutOuts.values.map(\.node)))
         guard current != sources else { return }
         let isFirst = sources == nil
         sources = current
@@ -61,6 +64,9 @@ extension Directory {
         nodes.contacts = Contacts(
             file: configuration.nodes, roster: ownRoster, news: nodes.roster.news,
             participants: [current.participants, current.agreedParticipants])
+        for node in current.shutOut {
+            nodes.contacts.credentials[node] = Credential(isRevoked: true)
+        }
         if nodes.contacts != before || isFirst {
             otherNames = others.map(\.node)
             drive(.configure(otherNames))
@@ -102,8 +108,12 @@ extension Directory {
                     generation: Generation(record.generation.value - (isRunning ? 1 : 0)))
             }
         }
-        return RosterNews(
+        var news = RosterNews(
             serial: state.roster.serial, nodes: nodes.contacts.everyone, fences: fences)
+        news.credentials = state.roster.credentials.mapValues {
+            Credential(key: $0.key, isRevoked: $0.isRevoked)
+        }
+        return news
     }
 
     /// A removed node that still sends SWIM messages does not know of its removal yet.

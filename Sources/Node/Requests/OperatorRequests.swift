@@ -22,6 +22,8 @@ extension Requests {
             }
             forLeader = .propose(Command(.deploy(wanted), at: view.wall))
         case .propose(let action): forLeader = .propose(Command(action, at: view.wall))
+        case .members(.revoke(let node)) where node == view.leader?.node:
+            return [.act(.answer(id, .refused(.unavailable, "no other node leads yet")))]
         case .members(let order): forLeader = .members(order)
         case .confirm: forLeader = .confirm
         case .inventory(let node): forLeader = .inventory(node)

@@ -29,8 +29,14 @@ struct ReportReader: Sendable {
     /// Starts a query to these nodes. Answers to an earlier query no longer count.
     mutating func asks(_ nodes: [NodeID]) { silent = Set(nodes) }
 
-    mutating func take(_ changes: ReportChanges, from node: NodeID) {
+    /// Only the leader may pass on the reports of other nodes.
+    mutating func take(_ changes: ReportChanges, from node: NodeID, isLeader: Bool = true) {
         guard silent.remove(node) != nil else { return }
+        guard isLeader else {
+            if let own = changes.reports.first(where: { $0.node == node }) { reports[node] = own }
+            mark = nil
+            return
+        }
         if changes.isWhole {
             reports = [:]
         } else if changes.mark != nil, changes.mark?.term != mark?.term {

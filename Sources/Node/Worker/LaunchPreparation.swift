@@ -32,7 +32,7 @@ extension Worker {
     /// The ports that this shard will bind on its own address. If the profile cannot be read, the launch reports the
     /// error.
     mutating func ports(of shard: ShardID, _ group: PlannedGroup) -> [Endpoint] {
-        guard let deployment = state.deployment, let profile = try? profiles.of(deployment) else {
+        guard let deployment, let profile = try? profiles.of(deployment) else {
             return []
         }
         return PortMap(
@@ -84,7 +84,8 @@ extension Worker {
         _ shard: ShardID,
         _ next: (inout Worker, PlannedGroup, Profile, Deployment) throws -> Void
     ) {
-        guard let group = launchedGroup(of: shard), let deployment = state.deployment else {
+        if let objection = checked?.objection { return drive(shard, .failed(objection)) }
+        guard let group = launchedGroup(of: shard), let deployment else {
             return drive(shard, .failed("its generation was over before it could start"))
         }
         guard state.record(of: shard.group).launchedSerial == state.deploymentSerial else {
@@ -92,6 +93,9 @@ extension Worker {
         }
         do {
             let profile = try profiles.of(deployment)
+            guard profile.hasCommand(for: group) else {
+                return drive(shard, .failed("its profile has no command for \(group.name)"))
+            }
             try next(
                 &self, group.launched(in: shard.generation, of: profile), profile, deployment)
         } catch let refusal as DialectRefusal {
@@ -141,7 +145,7 @@ extension Worker {
     mutating func routerFound(_ shard: ShardID, _ finding: RouterFinding) {
         guard case .router(let spec) = launchQuestions[shard] else { return }
         launchQuestions[shard] = nil
-        let engine = state.deployment?.engine ?? .sglang
+        let engine = deployment?.engine ?? .sglang
         switch finding {
         case .installed(let command): launchRouter(shard, command, isBuiltIn: false)
         case .missing:

@@ -37,11 +37,13 @@ extension Worker {
     /// The shards by group, in the plan's order. Empty before the first plan. The commands are translated for the given
     /// SGLang version. Without a version they are as the profile has them.
     mutating func shardsOfPlan(sglang: Version? = nil) -> [ShardOfPlan] {
-        guard let deployment = state.deployment, let profile = try? profiles.of(deployment) else {
+        guard let deployment, let profile = try? profiles.of(deployment) else {
             return []
         }
         return (state.plan?.groups ?? []).compactMap { planned in
-            guard let rank = planned.rank(of: local) else { return nil }
+            guard let rank = planned.rank(of: local), profile.hasCommand(for: planned) else {
+                return nil
+            }
             let shard = nextShard(of: planned, rank)
             let group = planned.launched(in: shard.generation, of: profile)
             var spec = LaunchSpec.make(

@@ -127,6 +127,9 @@ extension Worker {
     /// The notes about this node for operators.
     var notes: [NodeNote] {
         var notes = (agentNotes + unwatchedNotes + formerClusterNotes).map { NodeNote.text($0) }
+        if let objection = checked?.objection {
+            notes.append(.text("no engine can start: \(objection)"))
+        }
         notes += (router?.notes ?? []).map { .text($0) }
         if let shard = builtInRouter, shards[shard]?.isGone == false,
             state.deployment?.engine.isSGLang == true,

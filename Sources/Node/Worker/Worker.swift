@@ -22,6 +22,8 @@ struct Worker: NodePart, Sendable {
     /// The version of the installed SGLang when it was last checked.
     var sglang: Version?
     var profiles = ParsedProfiles()
+    /// The agreed deployment, and why this node's file does not allow it.
+    private(set) var checked: (deployment: Deployment, objection: String?)?
     /// Until when each outdated shard waits for the end of rank 0.
     var stopLimits: [ShardID: Instant] = [:]
     /// Nil while there is contact with a majority, or if no limit is configured.
@@ -64,6 +66,7 @@ struct Worker: NodePart, Sendable {
         _ input: NodeInput, seeing view: NodeView, into actions: inout [NodeAction]
     ) -> [WireMessage] {
         self.view = view
+        if state.deployment != checked?.deployment { checkDeployment() }
         handle(input)
         watchQuorum()
         let current = Basis(self)
@@ -76,6 +79,16 @@ struct Worker: NodePart, Sendable {
         actions += self.actions
         self.actions.removeAll(keepingCapacity: true)
         return messages
+    }
+
+    /// The agreed deployment. Nil if there is none, or if this node's file does not allow it. Everything that this
+    /// node starts comes from this value.
+    var deployment: Deployment? { checked?.objection == nil ? checked?.deployment : nil }
+
+    private mutating func checkDeployment() {
+        checked = state.deployment.map {
+            ($0, configuration.allowance.objection(to: $0, on: local))
+        }
     }
 
     private mutating func handle(_ input: NodeInput) {

@@ -2,6 +2,8 @@
 #define COPENSSL_SHIM_H
 
 #include <openssl/err.h>
+#include <openssl/hmac.h>
+#include <openssl/pem.h>
 #include <openssl/sha.h>
 #include <openssl/ssl.h>
 
@@ -18,6 +20,10 @@ static inline void copenssl_disable_session_cache(SSL_CTX *context) {
 
 static inline void copenssl_release_idle_buffers(SSL_CTX *context) {
     SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
+}
+
+static inline EVP_PKEY *copenssl_new_ed25519(void) {
+    return EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
 }
 
 #endif

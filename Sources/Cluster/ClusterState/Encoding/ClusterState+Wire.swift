@@ -162,17 +162,19 @@ extension Roster: CBORRecord {
 }
 
 extension Roster.Entry: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(node, mayVote) }
+    public func write(to output: inout CBORWriter) { output.record(node, mayVote, credential) }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(fields.next(), mayVote: fields.next())
+        if !fields.isAtEnd { credential = try fields.next() }
     }
 }
 
 extension Roster.Departure: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(node, serial) }
+    public func write(to output: inout CBORWriter) { output.record(node, serial, credential) }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(fields.next(), serial: fields.next())
+        if !fields.isAtEnd { credential = try fields.next() }
     }
 }

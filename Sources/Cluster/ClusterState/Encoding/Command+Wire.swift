@@ -10,7 +10,7 @@ extension Command {
     /// The highest number of a command that every released version reads. It never changes.
     public static let newestOfVersion1 = 22
     /// The highest number of a command that this version reads.
-    public static let newest = 22
+    public static let newest = 25
 }
 
 extension Command: CBORRecord {
@@ -59,6 +59,9 @@ extension Command.Action: CBORRecord {
         case .cordon(let node, let kind): output.record(20, node, kind)
         case .uncordon(let node): output.record(21, node)
         case .apply(let deployment, let atOnce): output.record(22, deployment, atOnce)
+        case .identify(let nodes): output.record(23, nodes)
+        case .invite(let node, let token): output.record(24, node, token)
+        case .revoke(let node): output.record(25, node)
         }
     }
 
@@ -91,6 +94,9 @@ extension Command.Action: CBORRecord {
         case 20: self = try .cordon(fields.next(), fields.next())
         case 21: self = try .uncordon(fields.next())
         case 22: self = try .apply(fields.next(), atOnce: fields.next())
+        case 23: self = try .identify(fields.next())
+        case 24: self = try .invite(fields.next(), fields.next())
+        case 25: self = try .revoke(fields.next())
         default: throw fields.invalid(Self.self)
         }
     }

@@ -5,7 +5,8 @@ extension ArgumentParser {
     static let glmAgent = ArgumentParser(
         commands: [
             .run, .check, .status, .top, .members, .membersAdd, .membersRemove, .membersPromote,
-            .membersDemote, .membersLead, .recover, .plan, .why, .explain, .profiles, .profilesList,
+            .membersDemote, .membersLead, .joinToken, .node, .nodeRevoke, .recover, .plan, .why,
+            .explain, .profiles, .profilesList,
             .profilesShow, .profilesValidate, .profilesImport, .render, .rehearse, .bench, .logs,
             .events, .restart, .stop, .start, .apply, .wait, .drill, .drain, .cordon, .uncordon,
             .install, .upgrade, .configuration, .configurationShow, .configurationDiff,

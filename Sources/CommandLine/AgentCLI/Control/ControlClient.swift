@@ -150,10 +150,12 @@ struct ControlClient {
         let status = try result.get().status
         if status.isSuccess { return }
         let answer = try reading { try RefusalAnswer(json: JSONValue(parsing: refusal ?? [])) }
-        throw CommandFailure(
+        var failure = CommandFailure(
             answer.error, whatToDo: answer.whatToDo,
             exitCode: status == .badRequest || answer.unknownName ? .usage : .failure,
             request: .refused)
+        failure.isUnavailable = status == .serviceUnavailable
+        throw failure
     }
 
     private func silence(_ waited: Duration) -> CommandFailure {

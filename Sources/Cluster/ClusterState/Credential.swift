@@ -1,0 +1,141 @@
+// How the cluster recognises a node. Each node makes its own key. The roster records the key when the node first
+// connects, and from then on only that key counts. The secret or a join token is needed only for this first connection.
+
+public import Base
+public import CBOR
+
+/// The public key of a node: Ed25519, as 64 hexadecimal digits.
+public struct NodeKey: Hashable, Sendable, CustomStringConvertible {
+    public let digits: String
+
+    public init(_ digits: String) {
+        self.digits = digits
+    }
+
+    /// The short form, for people.
+    public var description: String { String(digits.prefix(16)) }
+}
+
+/// A secret with which one node can join once.
+public struct JoinToken: Hashable, Sendable, CustomStringConvertible {
+    /// The beginning of every token. It tells a token from the secret of a cluster.
+    public static let prefix = "glm-join-"
+
+    /// The content of the node's secret file.
+    public let text: String
+    public private(set) var expires: WallTime
+    /// A used token admits nobody. The other nodes still prove themselves with it if its node loses the roster.
+    public internal(set) var isUsed = false
+
+    /// - Parameters:
+    ///   - generator: must be unpredictable, except in tests.
+    ///   - expires: when the token stops admitting its node.
+    public init(using generator: inout some RandomNumberGenerator, expires: WallTime) {
+        text = Self.prefix + hexadecimal((0..<32).map { _ in generator.next() })
+        self.expires = expires
+    }
+
+    mutating func expire() { expires = WallTime(millisecondsSinceEpoch: 0) }
+
+    /// Never the text.
+    public var description: String { "a join token that expires at \(expires)" }
+}
+
+/// What the roster knows about the identity of one node.
+public struct Credential: Hashable, Sendable {
+    /// Nil until the node has joined.
+    public var key: NodeKey?
+    public var token: JoinToken?
+    /// The operator has revoked the key. Only a token lets the node join again, with another key.
+    public var isRevoked: Bool
+
+    public init(key: NodeKey? = nil, token: JoinToken? = nil, isRevoked: Bool = false) {
+        self.key = key
+        self.token = token
+        self.isRevoked = isRevoked
+    }
+
+    /// Why an agent may not speak as a node.
+    public enum Objection: Hashable, Sendable {
+        case revoked, otherKey, expiredToken, unknownToken, unknownSecret
+    }
+
+    /// Why an agent with that key may not speak as this node. Nil if it may.
+    ///
+    /// `key` is nil for an agent of a version without keys. The two flags say what the agent has proved.
+    public func objection(
+        to key: NodeKey?, knowsSecret: Bool, knowsToken: Bool, at now: WallTime
+    ) -> Objection? {
+        if key != nil, key == self.key { return isRevoked ? .revoked : nil }
+        if let token, !token.isUsed {
+            return !knowsToken ? .unknownToken : now < token.expires ? nil : .expiredToken
+        }
+        if isRevoked { return .revoked }
+        if self.key != nil { return .otherKey }
+        return knowsSecret ? nil : .unknownSecret
+    }
+
+    /// Whether the roster may record this key.
+    public func awaits(_ key: NodeKey) -> Bool {
+        key != self.key && (token?.isUsed == false || self.key == nil && !isRevoked)
+    }
+}
+
+extension Credential.Objection {
+    /// The reason and the remedy, for the operator.
+    public func text(about node: NodeID) -> String {
+        let remedy = "`glm-agent join-token \(node)`"
+        return switch self {
+        case .revoked: "\(node) is revoked"
+        case .otherKey:
+            "\(node) has another key than the cluster knows. If you have reinstalled it, run \(remedy)"
+        case .expiredToken: "the join token of \(node) has expired. Make a new one with \(remedy)"
+        case .unknownToken: "\(node) does not have its join token in its secret file"
+        case .unknownSecret: "\(node) has another secret, or belongs to another cluster"
+        }
+    }
+}
+
+/// A node with its key.
+public struct KeyedNode: Hashable, Sendable {
+    public let node: NodeID
+    public let key: NodeKey
+
+    public init(_ node: NodeID, key: NodeKey) {
+        self.node = node
+        self.key = key
+    }
+}
+
+// MARK: - Encoding
+
+extension NodeKey: CBORWrapper {
+    public var wrapped: String { digits }
+    public init(wrapped: String) { self.init(wrapped) }
+}
+
+extension JoinToken: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(text, expires, isUsed) }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        text = try fields.next()
+        expires = try fields.next()
+        isUsed = try fields.next()
+    }
+}
+
+extension Credential: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(key, token, isRevoked) }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(key: fields.next(), token: fields.next(), isRevoked: fields.next())
+    }
+}
+
+extension KeyedNode: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(node, key) }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(fields.next(), key: fields.next())
+    }
+}

@@ -1,0 +1,72 @@
+// `glm-agent join-token` and `glm-agent node revoke`: which keys the cluster accepts.
+
+import Base
+import ControlAPI
+import Glibc
+import YAML
+
+private func makeJoinToken(_ invocation: Invocation) throws -> ExitCode {
+    let lifetime = try invocation.value(.lifetime, "a duration such as 10m or 24h") {
+        Duration(shortForm: $0[...])
+    }
+    var body = MembersBody(
+        order: .invite, node: invocation.subject, address: invocation.arguments.positional(1),
+        superPod: invocation.arguments[.superPod], force: nil)
+    body.lifetimeSeconds = lifetime.map { $0.components.seconds }
+    let answer: OrderAnswer = try invocation.control.post("/v1/members", body)
+    if !invocation.isJSON { invocation.console.complain(answer.text) }
+    return invocation.show(answer) { _ in (answer.token ?? "") + "\n" }
+}
+
+private func revokeNode(_ invocation: Invocation) throws -> ExitCode {
+    let body = MembersBody(
+        order: .revoke, node: invocation.subject, address: nil, superPod: nil, force: nil)
+    // The first attempt shuts the node out. If it was the leader, the others need some seconds to elect a new one.
+    for _ in 0..<120 {
+        do {
+            return try invocation.give("/v1/members", body)
+        } catch let failure as CommandFailure where failure.isUnavailable {
+            usleep(250_000)
+        }
+    }
+    return try invocation.give("/v1/members", body)
+}
+
+extension OptionSpec {
+    fileprivate static let lifetime = OptionSpec(
+        "lifetime", value: "DURATION", "how long the token is valid, such as 10m (default: 1h)")
+}
+
+extension CommandSpec {
+    static let joinToken = CommandSpec(
+        name: "join-token", run: makeJoinToken,
+        summary: "make a token with which one node can join once",
+        discussion: """
+            This command adds the node to the cluster, and prints its token. Write the token into the secret
+            file of that node, and start its agent. The node then does not need the secret of the cluster. A
+            node that was reinstalled or revoked has a new key, and can come back only with a token.
+            """,
+        options: [.socket, .lifetime, .superPod, .json],
+        positionals: [
+            PositionalSpec("NAME", completion: .node, "the name of the node in its own file"),
+            PositionalSpec("ADDRESS", optional: true, "its address, if the node is new"),
+        ],
+        examples: [
+            "glm-agent join-token node-5 10.0.0.5": "add node-5",
+            "glm-agent join-token node-3": "after node-3 was reinstalled",
+        ])
+
+    static let node = CommandSpec(
+        name: "node", run: showMembers, summary: "show the nodes (same as `members`)",
+        options: [.socket, .json, .confirmed], examples: ["glm-agent node": "list the nodes"])
+
+    static let nodeRevoke = CommandSpec(
+        name: "node revoke", run: revokeNode, summary: "shut out a node that was taken over",
+        discussion: """
+            All agents close their connections to the node at once, and never accept its key again. The node is
+            removed from the cluster. A group with a rank on it ends, and restarts when another node can take
+            the rank. The engines on the node itself are not stopped. Run this command on a node that you trust.
+            """,
+        options: [.socket, .json], positionals: [.member],
+        examples: ["glm-agent node revoke node-4": "shut out node-4"])
+}

@@ -1,0 +1,149 @@
+// A deployment decides which programs run on every node, as root. So each node limits it with its own configuration
+// file. Without any setting, a deployment may use what the file's own deployment and the published profiles use.
+
+import Ascend
+import Base
+import Profiles
+import YAML
+
+/// What a deployment may use on one node.
+public struct Allowance: Sendable {
+    /// The lists of the field `allow` in the configuration file.
+    public enum Kind: String, CaseIterable, Hashable, Sendable {
+        case programs, directories, images, settings
+    }
+
+    /// One thing that a deployment uses.
+    fileprivate struct Use: Hashable {
+        let kind: Kind
+        let text: String
+    }
+
+    /// The deployment in the node's file.
+    private let own: Deployment
+    private let lists: [Kind: [String]]
+
+    public init(own: Deployment, lists: [Kind: [String]] = [:]) {
+        self.own = own
+        self.lists = lists
+    }
+
+    /// Why the file of that node does not allow the deployment, and the remedy. Nil if it allows it.
+    public func objection(to deployment: Deployment, on node: NodeID) -> String? {
+        guard deployment != own else { return nil }
+        let profile: Profile
+        do {
+            profile = try deployment.parsed()
+        } catch {
+            return "the profile \(deployment.profileName) cannot be read: \(error)"
+        }
+        let known = knownUses
+        let uses = deployment.engine.uses + profile.uses(modelPath: deployment.modelPath)
+        guard let use = uses.first(where: { !known.contains($0) && !isListed($0) }) else {
+            return nil
+        }
+        return "the file of \(node) does not allow `\(use.shownText)`. Add it to "
+            + "`allow.\(use.kind.rawValue)` in the files of all nodes, with `glm-agent config push`"
+    }
+
+    private var knownUses: Set<Use> {
+        let profiles = ProfileCatalog.published + [try? own.parsed()].compactMap { $0 }
+        let commands = SGLang.known.routers.map(\.command) + [StoreProfile.standardCommand]
+        return Set(
+            profiles.flatMap { $0.uses(modelPath: own.modelPath) } + own.engine.uses
+                + commands.map(Use.program) + [.dockerOptions(own.engine.image?.dockerOptions)])
+    }
+
+    private func isListed(_ use: Use) -> Bool {
+        let list = lists[use.kind] ?? []
+        switch use.kind {
+        case .programs: return list.contains { "\(use.text) ".hasPrefix("\($0) ") }
+        case .images: return list.contains(use.text)
+        case .settings: return list.contains(use.shownText)
+        case .directories:
+            let parts = use.text.split(separator: "/")
+            // Other weights usually lie beside the present ones.
+            let model = own.modelPath.split(separator: "/")
+            let beside = model.count > 1 ? Array(model.dropLast()) : model
+            return use.text.hasPrefix("/") && !parts.contains("..")
+                && (list.map { $0.split(separator: "/") } + [beside]).contains {
+                    parts.starts(with: $0)
+                }
+        }
+    }
+}
+
+extension Allowance.Use {
+    fileprivate static func program(_ words: [String]) -> Self {
+        Self(kind: .programs, text: words.joined(separator: " "))
+    }
+
+    fileprivate static func dockerOptions(_ options: [String]?) -> Self {
+        Self(kind: .settings, text: "docker_options=\(options as Any)")
+    }
+
+    /// The paths in a value. A value may be a list of paths, or JSON.
+    fileprivate static func paths(in value: String) -> [Self] {
+        value.split { ":,;= \"'".contains($0) }.filter { $0.contains("/") }.map {
+            Self(kind: .directories, text: String($0))
+        }
+    }
+
+    /// A setting is shown without its value, which may be a secret.
+    fileprivate var shownText: String {
+        kind == .settings ? String(text.prefix { $0 != "=" }) : text
+    }
+}
+
+extension Deployment {
+    fileprivate func parsed() throws -> Profile {
+        try Profile.parse(profileYAML, file: profileName, suspicions: DiagnosticLog())
+    }
+}
+
+extension EngineKind {
+    fileprivate var uses: [Allowance.Use] {
+        switch self {
+        case .sglang, .rehearsal: return []
+        case .command(let words): return [.program(words)]
+        case .container(let image):
+            // Another tag of the same repository is an ordinary upgrade.
+            var parts = image.name.split(separator: "/", omittingEmptySubsequences: false)
+            parts[parts.count - 1] = parts[parts.count - 1].prefix { $0 != ":" && $0 != "@" }
+            return [
+                .init(kind: .images, text: parts.joined(separator: "/")),
+                .dockerOptions(image.dockerOptions),
+            ] + image.mounts.map { .init(kind: .directories, text: $0) }
+        }
+    }
+}
+
+extension Profile {
+    /// The beginnings of the names of variables that make a shell, Python, a compiler or the dynamic loader run code.
+    private static let loaderVariables = [
+        "LD_", "PYTHON", "PATH", "BASH", "ENV=", "SHELL", "PS4", "IFS", "HOME", "GCONV_", "GLIBC_",
+        "OPENSSL_", "PERL", "CC=", "CXX", "BROWSER", "DOCKER_", "CONTAINER",
+    ]
+
+    fileprivate func uses(modelPath: String) -> [Allowance.Use] {
+        let commands = [command, router?.command, store?.command].compactMap { $0 }
+        let variables = roles.flatMap(environment(of:))
+        let arguments = (roles.flatMap(arguments(of:)) + (router?.arguments ?? []))
+            .filter { $0.flag != "--served-model-name" }
+        let loaders = variables.map { "\($0.name)=\($0.value)" }.filter { text in
+            Self.loaderVariables.contains { text.hasPrefix($0) }
+        }
+        let directories = directories(modelPath)
+        // All other placeholders stand for addresses and numbers.
+        let values = (variables.map(\.value) + arguments.flatMap { [$0.flag] + $0.values })
+            .map(Template.init).map { template in
+                template.expanded(
+                    directories.merging(template.placeholders.map { ($0, "0") }) { path, _ in path }
+                )
+            }
+        var uses = (commands + source.map { [$0] }).map(Allowance.Use.program)
+        uses += (loaders + sysctl.map(\.name)).map { .init(kind: .settings, text: $0) }
+        uses += ([modelPath] + paths.map(\.value)).map { .init(kind: .directories, text: $0) }
+        return uses + values.flatMap(Allowance.Use.paths)
+    }
+}

@@ -1,0 +1,53 @@
+// The first half of a revocation. The node that must go may be the leader, or may prevent elections. So the operator's
+// node first asks all others directly to shut it out. Then a leader without it writes the revocation into the log.
+
+import Base
+import ClusterState
+import Consensus
+import WireProtocol
+
+/// A node that is refused for a short time, without an entry in the log.
+struct ShutOut: Equatable, Sendable {
+    /// Enough for an election and a commit.
+    static let duration = Duration.seconds(20)
+
+    let node: NodeID
+    let until: Instant
+}
+
+extension Directory {
+    /// Each node can have only one other node shut out. So a node that was taken over cannot cut all connections.
+    mutating func shutOut(_ node: NodeID, by asker: NodeID) {
+        guard node != local, nodes.contacts.contains(node) else { return }
+        if shutOuts[asker]?.node != node {
+            log(.warning, "\(asker) revokes \(node): this node refuses it from now on")
+        }
+        shutOuts[asker] = ShutOut(node: node, until: now + ShutOut.duration)
+        if asker == local { send(.shutOut(node), to: otherNames.filter { $0 != node }) }
+    }
+
+    /// Once the roster has the revocation, only the roster counts.
+    mutating func forgetOldShutOuts() {
+        shutOuts = shutOuts.filter { [now, view] in
+            now < $0.value.until
+                && view.agreed.state.roster.credentials[$0.value.node]?.isRevoked != true
+        }
+    }
+}
+
+extension NodeView {
+    /// Why this node does not begin to revoke a node. Nil if it does.
+    func refusal(toRevoke node: NodeID) -> PeerAnswer? {
+        guard node != configuration.local else {
+            return .refused(.unsafe, "a node cannot revoke itself. Run this on another node")
+        }
+        let voters = participants.quorum
+        let others = voters.voters.count { $0 != node && (isLive($0) || $0 == configuration.local) }
+        guard others < voters.size else { return nil }
+        return .refused(
+            .unsafe,
+            "without \(node), \(others) of the voters answer, and \(voters.size) are needed. "
+                + "Nothing was changed",
+            advice: "bring the missing voters back, or see `glm-agent recover --help`")
+    }
+}

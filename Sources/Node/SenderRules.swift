@@ -1,0 +1,112 @@
+// Who may send which message. The transport proves which node sent a frame. These rules decide whether that node may
+// say what the frame says. Protocols/security.md explains what they prevent, and what they cannot prevent.
+
+import Base
+import ClusterState
+import Consensus
+import WireProtocol
+
+/// Judges the messages of other nodes.
+struct SenderRules: Sendable {
+    enum Verdict: Equatable, Sendable {
+        case accept
+        /// The message may be right, but nothing confirms it yet.
+        case hold
+        case drop(String)
+    }
+
+    /// A message that waits for its confirmation.
+    struct Held: Sendable {
+        let message: WireMessage
+        let sender: NodeID
+        let since: Instant
+    }
+
+    /// After this time without a leader, a node believes any of its contacts. Otherwise it could not follow a leader
+    /// that is the only node it reaches, or one that joined during its absence. An election takes less time.
+    static let patience = Duration.seconds(3)
+    private static let heldLimit = 16
+
+    private let startedAt: Instant
+    /// When this node last had a leader. Nil if it has had none since its start.
+    var hadLeaderAt: Instant?
+    private(set) var held: [Held] = []
+
+    init(at now: Instant) {
+        startedAt = now
+    }
+
+    func verdict(
+        on message: WireMessage, from sender: NodeID, _ consensus: Raft, _ directory: Directory,
+        at now: Instant
+    ) -> Verdict {
+        switch message {
+        case .raft(let raft) where raft.kind.isFromLeader && sender != consensus.leader:
+            let isHarmless = raft.term < consensus.term || consensus.participants.cluster == nil
+            return isHarmless || isElected(sender, in: raft.term, consensus, directory.memories)
+                || isLongWithoutLeader(consensus, at: now) ? .accept : .hold
+        case .roster(let news) where news.serial > directory.state.roster.serial:
+            return sender == consensus.leader || hadLeaderAt == nil
+                || isLongWithoutLeader(consensus, at: now) ? .accept : .hold
+        case .report(let report): return speaks(sender, of: report.node)
+        case .findings(let findings): return speaks(sender, of: findings.node)
+        case .inventory(let inventory): return speaks(sender, of: inventory.node)
+        case .request(_, .propose(let command)) where !command.action.isOrder:
+            return .drop("it asks for a command that only the leader decides on")
+        case .shutOut where !directory.nodes.contacts.isMember(sender):
+            return .drop("it gives an order, but is not a node of the cluster")
+        default: return .accept
+        }
+    }
+
+    private func speaks(_ sender: NodeID, of node: NodeID) -> Verdict {
+        sender == node ? .accept : .drop("it reports for another node")
+    }
+
+    /// Whether something other than its own word shows that the node leads: this node's vote, or another voter that
+    /// follows it.
+    private func isElected(
+        _ node: NodeID, in term: Term, _ consensus: Raft, _ memories: MemorySurvey
+    ) -> Bool {
+        let voters = consensus.quorum.voters
+        return consensus.term == term && consensus.vote == node || voters == [node]
+            || voters.contains { $0 != node && memories.told[$0]?.leader == node }
+    }
+
+    private func isLongWithoutLeader(_ consensus: Raft, at now: Instant) -> Bool {
+        consensus.leader == nil && now - (hadLeaderAt ?? startedAt) >= Self.patience
+    }
+
+    // MARK: - Messages that wait
+
+    /// Keeps the newest message of each kind from each sender. It has waited as long as the first one.
+    mutating func hold(_ message: WireMessage, from sender: NodeID, at now: Instant) {
+        let place = held.firstIndex { $0.sender == sender && $0.message.isRaft == message.isRaft }
+        let since = place.map { held.remove(at: $0).since } ?? now
+        held =
+            held.suffix(Self.heldLimit - 1) + [Held(message: message, sender: sender, since: since)]
+    }
+
+    /// Removes and returns the messages that are confirmed now, and those that waited in vain while another node led.
+    mutating func release(
+        _ consensus: Raft, _ directory: Directory, at now: Instant
+    ) -> (confirmed: [Held], refuted: [Held]) {
+        var (confirmed, refuted, waiting): ([Held], [Held], [Held]) = ([], [], [])
+        for item in held {
+            if verdict(on: item.message, from: item.sender, consensus, directory, at: now) != .hold
+            {
+                confirmed.append(item)
+            } else if consensus.leader != nil, now - item.since >= Self.patience {
+                refuted.append(item)
+            } else {
+                waiting.append(item)
+            }
+        }
+        held = waiting
+        return (confirmed, refuted)
+    }
+}
+
+extension WireMessage {
+    var isRaft: Bool { if case .raft = self { true } else { false } }
+}
