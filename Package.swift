@@ -195,6 +195,7 @@ let tests: [Target] = [
         name: "EndToEndTests",
         dependencies: [
             "Base", "EventLoop", "HTTP", "Host", "RehearsalEngine", "PretendNode", "glm-agent",
+            "CBOR", "ClusterState", "Consensus", "Planning", "Transport", "WireProtocol",
         ], swiftSettings: oneBatch),
     .testTarget(name: "TidyTests", dependencies: ["Base"], swiftSettings: strict),
     // The simulator, which no node needs.

@@ -6,7 +6,7 @@ import Transport
 extension TransportTests {
     @Suite struct Admission {
         @Test
-        func `an agent with another key or cluster name is refused, and one log line says so`()
+        func `an agent with another secret or cluster name is refused, and one log line says so`()
             throws
         {
             for (secret, cluster) in [(UInt8(2), "test"), (1, "other")] {
@@ -115,11 +115,31 @@ extension TransportTests {
             silent = []
         }
 
+        @Test func `unknown hosts can begin only few handshakes, and cannot keep a peer out`()
+            throws
+        {
+            let loop = try Loop()
+            let pair = try agents(2, on: loop)
+            let (a, b) = (pair[0], pair[1])
+            try a.start(loop, peers: []) { $0.handshakeRateLimit = 5 }
+            try a.transport?.setPeers([:], accepting: [b.node: b.endpoint])
+            var closed = 0
+            let flood = try (0..<40).map { _ in
+                try StreamConnection.connect(loop, to: .tcp(a.endpoint), within: patience) {
+                    if case .closed = $0 { closed += 1 }
+                }
+            }
+            try b.start(loop, peers: [a])
+            #expect(loop.run(within: .seconds(4)) { closed >= 30 && b.isConnected(to: a) })
+            #expect(b.failed.isEmpty)
+            withExtendedLifetime(flood) {}
+        }
+
         @Test func `a peer from another host than configured is refused`() throws {
             let loop = try Loop()
             let three = try agents(3, on: loop)
             let (a, b, elsewhere) = (three[0], three[1], three[2])
-            let impostor = Agent(b.node, at: elsewhere.endpoint)
+            let impostor = try Agent(b.node, at: elsewhere.endpoint)
             try a.start(loop, peers: [b])
             try impostor.start(loop, peers: [a])
             #expect(loop.run(within: patience) { impostor.failed.count >= 2 })
@@ -131,7 +151,7 @@ extension TransportTests {
             let loop = try Loop()
             let three = try agents(3, on: loop)
             let (a, b) = (three[0], three[1])
-            let misnamed = Agent(NodeID("x"), at: b.endpoint)
+            let misnamed = try Agent(NodeID("x"), at: b.endpoint)
             try a.start(loop, peers: [b])
             try misnamed.start(loop, peers: [a])
             #expect(

@@ -49,7 +49,7 @@ extension TransportTests {
             let pair = try agents(2, on: loop)
             let (a, b) = (pair[0], pair[1])
             let relay = try Relay(loop, to: b.endpoint)
-            let detour = Agent(b.node, at: try #require(relay.endpoint))
+            let detour = try Agent(b.node, at: try #require(relay.endpoint))
             // b's next attempt to connect comes too late to interfere.
             try b.start(loop, peers: [a]) {
                 $0.redial = Backoff(initial: .milliseconds(400), limit: .milliseconds(400))

@@ -146,7 +146,7 @@ extension TransportTests {
             let (a, b) = try connectedPair(loop)
             b.transport = nil
             #expect(loop.run(within: patience) { a.failed.count >= 3 })
-            let again = Agent(b.node, at: b.endpoint)
+            let again = try Agent(b.node, at: b.endpoint)
             try again.start(loop, peers: [a])
             #expect(loop.run(within: patience) { again.isConnected(to: a) && a.opened.count == 2 })
             #expect(a.transport?.send([7], to: again.node) == true)
@@ -161,7 +161,7 @@ extension TransportTests {
             // The old instance is still connected, as after a power loss. Only the new instance
             // shows that it is gone.
             let port = try agents(2, on: loop)[1].endpoint
-            let again = Agent(b.node, at: port)
+            let again = try Agent(b.node, at: port)
             try again.start(loop, peers: [a])
             #expect(loop.run(within: patience) { again.isConnected(to: a) && a.opened.count >= 2 })
             #expect(a.closed.first?.reason == .agentGone(because: "the agent was restarted"))

@@ -56,49 +56,8 @@ extension TransportTests {
 
         @Test func `the fields of a hello message match the documentation`() throws {
             let expected =
-                #"[1, "glm-5.1", "node-ä", "b", 18446744073709551615, 2, 3, 4, 5, "no", true]"#
+                #"[1, "glm-5.1", "node-ä", "b", 18446744073709551615, 2, 3, 4, 5, "no", true, []]"#
             #expect(try CBORValue(decoding: Self.hello.encoded).description == expected)
-        }
-
-        /// Exchanges encrypted bytes between two sessions until neither has more to send.
-        private func pump(_ one: TLSSession, _ other: TLSSession) throws -> [UInt8] {
-            var received: [UInt8] = []
-            while true {
-                let forth = one.takeOutput()
-                if !forth.isEmpty { received += try other.open(forth) }
-                let back = other.takeOutput()
-                if !back.isEmpty { received += try one.open(back) }
-                if forth.isEmpty && back.isEmpty { return received }
-            }
-        }
-
-        @Test func `two sessions with the same key exchange data, and a changed byte ends them`()
-            throws
-        {
-            let context = try TLSContext(cluster: "c", key: try key(5))
-            let client = try TLSSession(context, .client)
-            let server = try TLSSession(context, .server)
-            try client.handshake()
-            _ = try pump(client, server)
-            #expect(client.isOpen && server.isOpen)
-            try client.seal(Array("secret".utf8))
-            #expect(try pump(client, server) == Array("secret".utf8))
-            client.sayGoodbye()
-            _ = try pump(client, server)
-            #expect(server.peerSaidGoodbye && !client.peerSaidGoodbye)
-            try server.seal(Array("rest".utf8))
-            var record = server.takeOutput()
-            record[record.count - 1] ^= 1
-            #expect(throws: PlainError.self) { try client.open(record) }
-        }
-
-        @Test func `a session refuses an unknown key`() throws {
-            let context = try TLSContext(cluster: "c", key: try key(5))
-            let stranger = try TLSSession(TLSContext(cluster: "c", key: key(7)), .client)
-            try stranger.handshake()
-            let refusing = try TLSSession(context, .server)
-            #expect(throws: PlainError.self) { try refusing.open(stranger.takeOutput()) }
-            #expect(!refusing.isOpen && !stranger.isOpen)
         }
     }
 }

@@ -2,6 +2,7 @@
 // share ports.
 
 import Base
+import ClusterState
 import EventLoop
 import Testing
 import Transport
@@ -19,6 +20,7 @@ func key(_ byte: UInt8) throws -> ClusterKey {
 final class Agent {
     let node: NodeID
     let endpoint: Endpoint
+    let identity: NodeIdentity
     var opened: [NodeID] = []
     var closed: [(node: NodeID, reason: PeerCloseReason)] = []
     var failed: [(node: NodeID, reason: PeerCloseReason)] = []
@@ -29,19 +31,25 @@ final class Agent {
     /// Called during the event.
     var onOpened: (NodeID) -> Void = { _ in }
 
-    init(_ node: NodeID, at endpoint: Endpoint) {
+    init(_ node: NodeID, at endpoint: Endpoint) throws {
+        identity = try NodeIdentity()
         self.node = node
         self.endpoint = endpoint
     }
+
+    /// What the roster says about this agent once it has joined.
+    var credential: [NodeID: Credential] { [node: Credential(key: identity.key)] }
 
     func start(
         _ loop: Loop, peers: [Agent], cluster: String = "test", secret: UInt8 = 1,
         adjust: (inout TransportConfiguration) -> Void = { _ in }
     ) throws {
         var configuration = TransportConfiguration(
-            node: node, cluster: cluster, key: try key(secret), listen: endpoint,
+            node: node, cluster: cluster, key: try key(secret), identity: identity,
+            listen: endpoint,
             peers: Dictionary(uniqueKeysWithValues: peers.map { ($0.node, $0.endpoint) }))
         configuration.redial = Backoff(initial: .milliseconds(20), limit: .milliseconds(100))
+        configuration.handshakeRateLimit = .max
         adjust(&configuration)
         transport = try PeerTransport(loop, configuration) { [weak self] in self?.record($0) }
     }
@@ -89,6 +97,6 @@ func agents(_ count: Int, on loop: Loop) throws -> [Agent] {
         let probe = try StreamListener(loop, on: Endpoint(host: host, port: 0)) { _ in }
         let endpoint = try #require(probe.endpoint)
         let name = String(UnicodeScalar(UInt8(ascii: "a") + UInt8(index)))
-        return Agent(NodeID(name), at: endpoint)
+        return try Agent(NodeID(name), at: endpoint)
     }
 }

@@ -21,7 +21,7 @@ extension TransportTests {
             let loop = try Loop()
             let three = try agents(3, on: loop)
             let (a, b) = (three[0], three[1])
-            let twin = Agent(
+            let twin = try Agent(
                 b.node, at: Endpoint(host: b.endpoint.host, port: three[2].endpoint.port))
             try a.start(loop, peers: [b])
             try b.start(loop, peers: [a]) {
@@ -85,7 +85,7 @@ extension TransportTests {
         @Test func `an agent with the right key learns why it is refused`() throws {
             let loop = try Loop()
             let pair = try agents(2, on: loop)
-            let stranger = Agent(NodeID("x"), at: pair[1].endpoint)
+            let stranger = try Agent(NodeID("x"), at: pair[1].endpoint)
             try pair[0].start(loop, peers: [])
             try stranger.start(loop, peers: [pair[0]])
             #expect(loop.run(within: patience) { !stranger.failed.isEmpty })

@@ -10,6 +10,31 @@ extension Sample {
     private static let second = ConfiguredNode(
         node: NodeID("节点-2"), address: "fd00::2", superPod: "super-pod-1")
 
+    private static let key = NodeKey(String(repeating: "0f", count: 32))
+    private static let token = {
+        var generator = SeededGenerator(seed: 1)
+        return JoinToken(using: &generator, expires: time)
+    }()
+
+    private static let withKeys = {
+        var news = RosterNews(serial: 2, nodes: [first], fences: [])
+        news.credentials = [
+            first.node: Credential(key: key), second.node: Credential(isRevoked: true),
+        ]
+        return news
+    }()
+
+    private static let withToken = {
+        var state = ReplicatedState()
+        let actions: [Command.Action] = [
+            .enrol([first]), .invite(first, token), .identify([KeyedNode(first.node, key: key)]),
+            .admit(ConfiguredNode(node: NodeID("node-3"), address: "10.0.0.3")),
+            .revoke(NodeID("node-3")), .admit(second),
+        ]
+        for action in actions { state.apply(Command(action, at: time)) }
+        return state
+    }()
+
     static let memory: [Sample] = [
         Sample(
             "memory of a cluster",
@@ -61,6 +86,15 @@ extension Sample {
         Sample("let a node learn only", .seat(first.node, mayVote: false)),
         Sample("recover alone", .recoverAlone(first)),
         Sample("state with a roster", withRoster),
+        Sample("roster with keys", .roster(withKeys)),
+        Sample("shut a node out", .shutOut(first.node)),
+        Sample(
+            "request to invite a node", .request(RequestID(1), .members(.invite(second, token)))),
+        Sample("request to revoke a node", .request(RequestID(1), .members(.revoke(first.node)))),
+        Sample("identify a node", .identify([KeyedNode(first.node, key: key)])),
+        Sample("invite a node", .invite(second, token)),
+        Sample("revoke a key", Command.Action.revoke(first.node)),
+        Sample("state with keys and a token", withToken),
     ]
 
     private static let withRoster: ReplicatedState = {

@@ -11,7 +11,7 @@ import ClusterState
 /// The common state of all sessions of an agent.
 final class TLSContext {
     fileprivate let configuration: TransportConfiguration
-    fileprivate let raw: OpaquePointer
+    let raw: OpaquePointer
     private var issuedAt: WallTime?
 
     /// - Throws: an error if OpenSSL does not support TLS 1.3 with this cipher.

@@ -2,7 +2,7 @@
 // file. Without any setting, a deployment may use what the file's own deployment and the published profiles use.
 
 import Ascend
-import Base
+public import Base
 import Profiles
 import YAML
 

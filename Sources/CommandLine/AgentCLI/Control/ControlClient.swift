@@ -150,12 +150,12 @@ struct ControlClient {
         let status = try result.get().status
         if status.isSuccess { return }
         let answer = try reading { try RefusalAnswer(json: JSONValue(parsing: refusal ?? [])) }
-        var failure = CommandFailure(
+        var error = CommandFailure(
             answer.error, whatToDo: answer.whatToDo,
             exitCode: status == .badRequest || answer.unknownName ? .usage : .failure,
             request: .refused)
-        failure.isUnavailable = status == .serviceUnavailable
-        throw failure
+        error.isUnavailable = status == .serviceUnavailable
+        throw error
     }
 
     private func silence(_ waited: Duration) -> CommandFailure {

@@ -1,0 +1,173 @@
+// Attacks on a cluster of real agents, with a stolen secret and with the key of a node.
+
+import Base
+import CBOR
+import ClusterState
+import Consensus
+import EventLoop
+import Glibc
+import Host
+import Planning
+import Testing
+import Transport
+import WireProtocol
+
+/// Takes the place of a stopped agent, and sends what a test tells it to.
+private final class Intruder {
+    private(set) var transport: PeerTransport?
+    private(set) var messages: [WireMessage] = []
+
+    /// `hasKey`: the intruder has the key of the node. Otherwise it has only the secret.
+    init(as node: TestNode, in cluster: TestCluster, hasKey: Bool) throws {
+        let peers = cluster.nodes.filter { $0 != node }.map {
+            (NodeID($0.name), Endpoint(host: $0.address, port: 7600))
+        }
+        let configuration = try TransportConfiguration(
+            node: NodeID(node.name), cluster: "end-to-end",
+            key: ClusterKey(Files.read("\(node.directory)/secret")),
+            identity: NodeIdentity(pem: hasKey ? Files.read(node.keyFile) : nil),
+            listen: Endpoint(host: node.address, port: 7600),
+            peers: Dictionary(uniqueKeysWithValues: peers))
+        transport = try PeerTransport(cluster.loop, configuration) { [weak self] event in
+            guard case .frame(let bytes, _) = event else { return }
+            self?.messages += [try? WireMessage(frame: bytes)].compactMap { $0 }
+        }
+    }
+
+    var connected: [NodeID] { transport?.connected ?? [] }
+
+    func send(_ message: WireMessage) {
+        for node in connected { transport?.send(message.frame, to: node) }
+    }
+
+    /// The last heartbeat of the leader.
+    var heartbeat: (message: RaftMessage, index: LogIndex)? {
+        for case .raft(let message) in messages.reversed() {
+            if case .append(_, _, _, let commit, _) = message.kind { return (message, commit) }
+        }
+        return nil
+    }
+}
+
+extension TestNode {
+    fileprivate var keyFile: String { "\(directory)/\(name).key" }
+}
+
+extension EndToEnd {
+    @Suite struct SecurityTests {
+        private let settings = ClusterSettings(topology: .mixed, spares: 2)
+
+        @Test func `a stolen secret gets nothing, and a stolen key starts and writes nothing`()
+            throws
+        {
+            try TestCluster.run(settings) { cluster in
+                let before = try cluster.waitUntilReady()
+                let (first, taken) = (cluster.nodes[0], cluster.nodes[3])
+                try cluster.end(taken, signal: SIGTERM)
+                try cluster.wait(for: "a leader") { $0.isReady && $0.leader != taken.name }
+
+                let thief = try Intruder(as: taken, in: cluster, hasKey: false)
+                try cluster.wait(for: "the note") {
+                    $0.notes.contains { $0.contains("node-4 has another key") }
+                }
+                #expect(thief.connected.isEmpty && thief.messages.isEmpty)
+                thief.transport?.close()
+
+                let intruder = try Intruder(as: taken, in: cluster, hasKey: true)
+                try cluster.wait(for: "its streams") {
+                    intruder.connected.count == 3 && intruder.heartbeat != nil
+                }
+                let mark = "\(cluster.directory)/mark"
+                try attack(cluster, by: intruder, touching: mark)
+                #expect(!Files.exists(mark))
+                let after = try cluster.status(first)
+                #expect(after.isReady && after.launches == before.launches)
+
+                let revoke = try cluster.begin([
+                    "node", "revoke", taken.name, "--socket", first.socket,
+                ])
+                #expect(cluster.loop.run(within: .seconds(1)) { intruder.connected.isEmpty })
+                #expect(try revoke.exitCode() == 0, "\(revoke.errorOutput)")
+                for node in cluster.nodes.prefix(3) {
+                    try cluster.wait(for: "the revocation", on: node) {
+                        $0.members[taken.name] == nil
+                    }
+                }
+                try cluster.end(first, signal: SIGKILL)
+                try cluster.start(first)
+                #expect(try cluster.waitUntilReady(on: first).launches == before.launches)
+                #expect(
+                    !cluster.loop.run(within: .milliseconds(1500)) { !intruder.connected.isEmpty })
+            }
+        }
+
+        /// Asks for a deployment with another program, and then writes that into the log as a leader would.
+        private func attack(_ cluster: TestCluster, by intruder: Intruder, touching mark: String)
+            throws
+        {
+            let profile = try cluster.begin(["profiles", "show", Topology.mixed.rawValue])
+            #expect(try profile.exitCode() == 0)
+            let deployment = Deployment(
+                profileName: "foreign", profileYAML: profile.output,
+                modelPath: ClusterSettings.modelPath,
+                engine: .command(["sh", "-c", "touch \(mark)"]))
+            let command = Command(.apply(deployment, atOnce: true), at: cluster.loop.wallTime)
+            intruder.send(.request(RequestID(1), .propose(command)))
+            try cluster.wait(for: "the refusal") {
+                intruder.messages.contains { "\($0)".contains("does not allow `sh -c touch") }
+            }
+            let (heartbeat, index) = try #require(intruder.heartbeat)
+            let term = heartbeat.term.next
+            let entry = LogEntry(index: index.next, term: term, payload: .command(command.encoded))
+            let append = RaftMessage.Kind.append(
+                previousIndex: index, previousTerm: heartbeat.term, entries: [entry],
+                commit: entry.index)
+            intruder.send(.raft(RaftMessage(term: term, append, cluster: heartbeat.cluster)))
+            try cluster.wait(for: "all agents to drop it") {
+                cluster.nodes.prefix(3).allSatisfy {
+                    cluster.agentLog($0).contains("it claims to lead, but no voter follows it")
+                }
+            }
+        }
+
+        @Test func `a revoked leader is replaced, and comes back with a new key and a token`()
+            throws
+        {
+            try TestCluster.run(settings) { cluster in
+                let before = try cluster.waitUntilReady()
+                let (first, taken) = (cluster.nodes[0], cluster.nodes[3])
+                try cluster.wait(for: "node-4 to lead") {
+                    try cluster.ask(first, ["members", "lead", taken.name]).code == 0
+                }
+                try cluster.wait(for: "the leader") { $0.leader == taken.name }
+                let revoke = try cluster.ask(first, ["node", "revoke", taken.name])
+                #expect(revoke.code == 0, "\(revoke.output)")
+                try cluster.wait(for: "node-4 to know", on: taken) {
+                    $0.notes.contains("node-4 is revoked")
+                }
+                #expect(
+                    try cluster.ask(first, ["members", "add", taken.name, taken.address]).code == 1)
+
+                try cluster.end(taken, signal: SIGTERM)
+                try cluster.removeState(of: taken)
+                try Files.remove(taken.keyFile)
+                let token = try cluster.ask(first, ["join-token", taken.name, "--lifetime", "1m"])
+                #expect(token.code == 0 && token.output.hasPrefix("glm-join-"), "\(token.output)")
+                try cluster.setSecret(of: taken, to: token.output)
+                for _ in 0..<2 {
+                    try cluster.start(taken)
+                    #expect(try cluster.waitUntilReady(on: taken).launches == before.launches)
+                    try cluster.wait(for: "its key") {
+                        try cluster.events(first).contains { $0.text("kind") == "identified" }
+                    }
+                    // A node that joined with a token can lose its log too.
+                    try cluster.end(taken, signal: SIGTERM)
+                    try cluster.removeState(of: taken)
+                }
+                let shown = try cluster.nodes.map(cluster.agentLog) + ["\(cluster.events(first))"]
+                #expect(!shown.contains { $0.contains("glm-join-") })
+                #expect(FileStatus(taken.keyFile)?.permissions == 0o600)
+            }
+        }
+    }
+}

@@ -1,0 +1,158 @@
+// One node of a simulated cluster lies. The others must not believe it.
+
+import Base
+import CBOR
+import ClusterState
+import Consensus
+import Membership
+import Planning
+import Testing
+import WireProtocol
+
+@testable import Node
+@testable import Simulation
+
+@Suite struct SenderRulesTests {
+    private var cluster: Cluster
+    private let leader: Int
+    private let liar: NodeID
+    /// A follower that is not the liar.
+    private let victim: Int
+    private let before: Set<Cluster.Process>
+
+    init() throws {
+        var cluster = try Cluster(.onePrefill, nodes: 5)
+        cluster.settle()
+        cluster.pass(.seconds(5))
+        let leader = try #require(cluster.leader)
+        let followers = cluster.indices.filter { $0 != leader }
+        (victim, liar) = (followers[0], NodeID(cluster.name(followers[3])))
+        (self.cluster, self.leader, before) = (cluster, leader, cluster.processes)
+    }
+
+    /// Sends the message once a second for half a minute.
+    private mutating func lie(_ message: WireMessage, to receivers: [Int]) {
+        for _ in 0..<30 {
+            for index in receivers {
+                cluster.simulation.give(.frame(message.frame, from: liar), to: index)
+            }
+            cluster.pass(.seconds(1))
+        }
+        #expect(cluster.processes == before, "\(cluster.story)")
+    }
+
+    /// An entry of the next term that is committed at once.
+    private func append(_ command: [UInt8], to machine: NodeMachine, term: Term) -> WireMessage {
+        let raft = machine.consensus
+        let entry = LogEntry(index: raft.lastIndex.next, term: term, payload: .command(command))
+        return .raft(
+            RaftMessage(
+                term: term,
+                .append(
+                    previousIndex: raft.lastIndex, previousTerm: raft.term, entries: [entry],
+                    commit: entry.index), cluster: raft.participants.cluster))
+    }
+
+    private let time = WallTime(millisecondsSinceEpoch: 0)
+
+    @Test mutating func `a node that was not elected cannot write into the log`() throws {
+        let machine = try cluster.machine(victim)
+        let stop = Command(.stop(nil), at: time).encoded
+        lie(append(stop, to: machine, term: machine.consensus.term.next), to: [victim, leader])
+        for index in [victim, leader] {
+            let after = try cluster.machine(index)
+            #expect(after.state.isWanted && after.consensus.term == machine.consensus.term)
+            #expect(after.rejectedMessages[liar] != nil)
+        }
+    }
+
+    @Test mutating func `a node cannot ask for a command that only the leader decides on`() throws {
+        let end = Command.Action.dismiss(NodeID(cluster.name(victim)))
+        lie(.request(RequestID(1), .propose(Command(end, at: time))), to: [leader])
+        #expect(try cluster.machine(leader).members.count == 5)
+    }
+
+    @Test mutating func `a node cannot report for another node`() throws {
+        var report = try cluster.machine(victim).ownReport
+        report.shards = []
+        lie(.report(report), to: [leader])
+        #expect(try cluster.machine(leader).rejectedMessages[liar] == 30)
+    }
+
+    @Test mutating func `a follower cannot tell another node that it was removed`() throws {
+        let fences = ["prefill-0", "decode-0"].map {
+            RosterNews.Fence(group: GroupName($0), generation: Generation(9))
+        }
+        lie(.roster(RosterNews(serial: 99, nodes: [], fences: fences)), to: [victim, leader])
+        #expect(try !cluster.machine(victim).isDismissed)
+    }
+
+    @Test mutating func `one node cannot make the others give up their log`() throws {
+        let number = try cluster.machine(victim).consensus.participants.cluster
+        let larger = Memory(
+            cluster: ClusterNumber(7), lastTerm: Term(9), lastIndex: LogIndex(9), disk: nil,
+            voterCount: 99, leader: liar)
+        lie(.memory(larger), to: [victim, leader])
+        #expect(!cluster.simulation.transcript.contains { $0.contains("another cluster") })
+        #expect(try cluster.machine(victim).consensus.participants.cluster == number)
+    }
+
+    @Test(arguments: [MemberState.left, .dead, .suspect], [(1 << 62) - 1, UInt64(Int64.max)])
+    mutating func `gossip cannot declare a healthy node gone`(
+        state: MemberState, incarnation: UInt64
+    ) throws {
+        let node = NodeID(cluster.name(victim))
+        let update = MemberUpdate(
+            node: node, state: state, incarnation: Incarnation(incarnation), source: node)
+        lie(.swim(SwimMessage(.gossip, updates: [update])), to: [victim, leader])
+        #expect(try cluster.machine(leader).membership.state(of: node) == .alive)
+    }
+
+    @Test func `every node skips an entry that is no command, and has the same state`() throws {
+        let states = try cluster.indices.filter { $0 != leader }.map { index in
+            var machine = try cluster.machine(index)
+            let message = append([0xFF], to: machine, term: machine.consensus.term)
+            var actions: [NodeAction] = []
+            machine.step(
+                .frame(message.frame, from: NodeID(cluster.name(leader))),
+                at: cluster.simulation.now, wall: time, into: &actions)
+            return machine.state
+        }
+        #expect(Set(states).count == 1 && states[0].ledger.last?.kind == .skipped)
+    }
+
+    @Test func `a node refuses a snapshot that is no state`() throws {
+        var machine = try cluster.machine(victim)
+        let raft = machine.consensus
+        let snapshot = Snapshot(index: LogIndex(9999), term: raft.term, state: [0xFF])
+        let message = RaftMessage(
+            term: raft.term, .installSnapshot(snapshot), cluster: raft.participants.cluster)
+        var actions: [NodeAction] = []
+        let sender = NodeID(cluster.name(leader))
+        machine.step(
+            .frame(WireMessage.raft(message).frame, from: sender), at: cluster.simulation.now,
+            wall: time, into: &actions)
+        #expect(machine.consensus.lastIndex == raft.lastIndex)
+        #expect(machine.rejectedMessages[sender] == 1)
+    }
+
+    @Test func `a node starts nothing of an agreed deployment that its file does not allow`() throws
+    {
+        var log = try AgreedLog()
+        let allowed = log.configuration.deployment
+        var foreign = allowed
+        foreign.engine = .command(["sh", "-c", "id"])
+        let group = try log.plan().groups[0]
+        log.agree(.apply(foreign, atOnce: true))
+        log.agree(.launch(group, Generation(1), why: ""))
+        var worker = Worker(log.view)
+        var actions: [NodeAction] = []
+        let shard = ShardID(group: group.name, generation: Generation(1), rank: .master)
+        for input in [NodeInput.tick, .shard(shard, .portsChecked(conflict: nil))] {
+            _ = worker.step(input, seeing: log.view, into: &actions)
+        }
+        #expect(!actions.contains { if case .launch = $0 { true } else { false } })
+        #expect(worker.currentReport[shard]?.why.contains("does not allow `sh -c id`") == true)
+        #expect(worker.shardsOfPlan().isEmpty && worker.deployment == nil)
+    }
+}

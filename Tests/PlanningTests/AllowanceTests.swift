@@ -1,0 +1,85 @@
+// What the configuration file of a node allows a deployment to use.
+
+import Ascend
+import Base
+import Planning
+import Profiles
+import Testing
+
+@Suite struct AllowanceTests {
+    private static func deployment(
+        _ engine: EngineKind = .sglang, model: String = "/data/glm",
+        _ change: (inout Profile) -> Void = { _ in }
+    ) -> Deployment {
+        var profile = ProfileCatalog.published[0]
+        change(&profile)
+        return Deployment(
+            profileName: profile.name, profileYAML: profile.yaml, modelPath: model, engine: engine)
+    }
+
+    private static func variable(_ name: String, _ value: String) -> Deployment {
+        deployment { $0.environment.append(NamedValue(name, value)) }
+    }
+
+    private static func image(_ name: String, options: [String]? = nil, mounts: [String] = [])
+        -> Deployment
+    {
+        deployment(.container(ContainerImage(name: name, dockerOptions: options, mounts: mounts)))
+    }
+
+    private func objection(to deployment: Deployment, _ lists: [Allowance.Kind: [String]] = [:])
+        -> String?
+    {
+        Allowance(own: Self.image("hub:5000/sglang:1"), lists: lists)
+            .objection(to: deployment, on: NodeID("node-1"))
+    }
+
+    @Test func `every published profile, other weights and another tag need no setting`() {
+        let published = ProfileCatalog.published.map { profile in Self.deployment { $0 = profile } }
+        let changed = [
+            Self.deployment(model: "/data/glm-2"), Self.image("hub:5000/sglang:2"),
+            Self.variable("HCCL_BUFFSIZE", "900"),
+        ]
+        for deployment in published + changed { #expect(objection(to: deployment) == nil) }
+    }
+
+    private static let refused: [(Deployment, Allowance.Kind, String)] = [
+        (deployment(.command(["sh", "-c", "id"])), .programs, "sh"),
+        (deployment { $0.command = ["python3", "-c", "pass"] }, .programs, "python3 -c"),
+        (deployment { $0.router?.command = ["nc", "-l"] }, .programs, "nc"),
+        (deployment { $0.source = ["/data/run.sh"] }, .programs, "/data/run.sh"),
+        (deployment(model: "/tmp/code"), .directories, "/tmp"),
+        (deployment(model: "/database"), .directories, "/database"),
+        (
+            deployment { $0.arguments.append(Argument("--tokenizer-path", ["/tmp/t"])) },
+            .directories, "/tmp"
+        ),
+        (variable("ASCEND_CUSTOM_OPP_PATH", "/data/a:/tmp/b"), .directories, "/tmp/b"),
+        (variable("LD_PRELOAD", "x.so"), .settings, "LD_PRELOAD"),
+        (variable("PYTHONPATH", "{model}"), .settings, "PYTHONPATH"),
+        (
+            deployment { $0.sysctl = [NamedValue("kernel.core_pattern", "x")] }, .settings,
+            "kernel.core_pattern"
+        ),
+        (image("hub:5000/other:1"), .images, "hub:5000/other"),
+        (image("hub:5000/sglang:1", options: ["--pid=host"]), .settings, "docker_options"),
+        (image("hub:5000/sglang:1", mounts: ["/etc"]), .directories, "/etc"),
+    ]
+
+    @Test(arguments: refused.indices)
+    func `another program, directory, image or setting needs an entry in the file`(case index: Int)
+    {
+        let (deployment, kind, entry) = Self.refused[index]
+        let text = objection(to: deployment)
+        #expect(text?.contains("allow.\(kind.rawValue)") == true, "\(entry): \(text ?? "allowed")")
+        #expect(objection(to: deployment, [kind: [entry]]) == nil)
+    }
+
+    @Test(arguments: ["{model}/../../etc", "someone/remote-code", "http://host/code"])
+    func `a path cannot leave the allowed directories`(path: String) {
+        let deployment = Self.deployment {
+            $0.arguments.append(Argument("--tokenizer-path", [path]))
+        }
+        #expect(objection(to: deployment)?.contains("allow.directories") == true)
+    }
+}
