@@ -111,7 +111,8 @@ extension EndToEnd {
                 profileName: "foreign", profileYAML: profile.output,
                 modelPath: ClusterSettings.modelPath,
                 engine: .command(["sh", "-c", "touch \(mark)"]))
-            let command = Command(.apply(deployment, atOnce: true), at: cluster.loop.wallTime)
+            let command = ClusterState.Command(
+                .apply(deployment, atOnce: true), at: cluster.loop.wallTime)
             intruder.send(.request(RequestID(1), .propose(command)))
             try cluster.wait(for: "the refusal") {
                 intruder.messages.contains { "\($0)".contains("does not allow `sh -c touch") }

@@ -6,6 +6,7 @@ import ClusterState
 import Consensus
 import Membership
 import Planning
+import Supervision
 import Testing
 import WireProtocol
 
@@ -97,7 +98,7 @@ import WireProtocol
         #expect(try cluster.machine(victim).consensus.participants.cluster == number)
     }
 
-    @Test(arguments: [MemberState.left, .dead, .suspect], [(1 << 62) - 1, UInt64(Int64.max)])
+    @Test(arguments: [MemberState.left, .dead, .suspect], [UInt64.max / 4, UInt64.max / 2])
     mutating func `gossip cannot declare a healthy node gone`(
         state: MemberState, incarnation: UInt64
     ) throws {

@@ -106,6 +106,8 @@ extension MembersOrder {
         case .remove(let node, _): .dismiss(node)
         case .promote(let node): .seat(node, mayVote: true)
         case .demote(let node): .seat(node, mayVote: false)
+        case .invite(let node, let token): .invite(node, token)
+        case .revoke(let node): .revoke(node)
         case .lead: nil
         }
     }
