@@ -158,7 +158,7 @@ extension TransportTests {
                 loop.run(within: patience) { a.failed.count >= 2 && misnamed.failed.count >= 2 })
             #expect(a.opened.isEmpty && misnamed.opened.isEmpty)
             #expect(a.lines.contains { $0.contains("node x is not in the node list") })
-            #expect(misnamed.lines.contains { $0.contains("expects node b at this address") })
+            #expect(a.lines.contains { $0.contains("has the certificate of x, not of b") })
         }
 
         @Test(arguments: [0, 16, 31, 257])

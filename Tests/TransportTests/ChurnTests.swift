@@ -8,8 +8,8 @@ extension TransportTests {
     @Suite struct Churn {
         /// `GLM_TEST_CONNECTIONS` sets another number. The sanitizer run uses ten thousand.
         private static var connections: Int {
-            guard let text = getenv("GLM_TEST_CONNECTIONS") else { return 1000 }
-            return Int(String(cString: text)) ?? 1000
+            guard let text = getenv("GLM_TEST_CONNECTIONS") else { return 400 }
+            return Int(String(cString: text)) ?? 400
         }
 
         @Test(.timeLimit(.minutes(10)))

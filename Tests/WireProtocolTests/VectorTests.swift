@@ -4,6 +4,7 @@
 import Base
 import CBOR
 import ClusterState
+import ClusterState
 import Testing
 import WireProtocol
 
@@ -108,7 +109,9 @@ import WireProtocol
                 return .array(copy)
             }
         }
-        return [.array(elements.dropLast())] + inner
+        // A roster from before node keys has no credentials.
+        let isOptional = elements.last.flatMap { try? Credential(decoding: $0.encoded) } != nil
+        return isOptional ? inner : [.array(elements.dropLast())] + inner
     }
 
     private func mutated(_ bytes: [UInt8], using generator: inout SeededGenerator) -> [UInt8] {

@@ -57,7 +57,7 @@ final class TLSContext {
 }
 
 /// The session object through which OpenSSL receives a pre-shared key. The caller owns it.
-private func pskSession(_ ssl: OpaquePointer?, key: ClusterKey) -> OpaquePointer? {
+func pskSession(_ ssl: OpaquePointer?, key: ClusterKey) -> OpaquePointer? {
     let suite: [UInt8] = [0x13, 0x02]  // TLS_AES_256_GCM_SHA384
     guard let cipher = SSL_CIPHER_find(ssl, suite), let session = SSL_SESSION_new() else {
         return nil

@@ -83,8 +83,9 @@ extension RosterNews: CBORRecord {
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(serial: fields.next(), nodes: fields.next(), fences: fields.next())
         guard !fields.isAtEnd else { return }
-        let pairs = try zip(fields.next() as [NodeID], fields.next() as [Credential])
-        credentials = Dictionary(pairs) { first, _ in first }
+        let (names, values): ([NodeID], [Credential]) = try (fields.next(), fields.next())
+        guard names.count == values.count else { throw fields.invalid(Self.self) }
+        credentials = Dictionary(zip(names, values)) { first, _ in first }
     }
 }
 
