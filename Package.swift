@@ -190,11 +190,11 @@ let commandLine = join(
 
 // Tests of the program and of the repository, and the programs that tests need.
 let tests: [Target] = [
+    // These tests run the built glm-agent. They do not depend on its target, so that they compile beside it.
     .testTarget(
         name: "EndToEndTests",
-        dependencies: [
-            "Base", "EventLoop", "HTTP", "Host", "RehearsalEngine", "PretendNode", "glm-agent",
-        ], swiftSettings: oneBatch),
+        dependencies: ["Base", "EventLoop", "HTTP", "Host", "RehearsalEngine", "PretendNode"],
+        swiftSettings: oneBatch),
     .testTarget(name: "TidyTests", dependencies: ["Base"], swiftSettings: strict),
     // The simulator, which no node needs.
     .executableTarget(

@@ -570,10 +570,10 @@ components:
     KnownInventory:
       description: The last inventory that a node has sent to the leader.
       type: object
-      required: [node, told, inventory]
+      required: [node, reported_at, inventory]
       properties:
         node: {type: string}
-        told: {$ref: "status.schema.json#/$defs/time"}
+        reported_at: {$ref: "status.schema.json#/$defs/time"}
         inventory: {type: object, description: "inventory.md specifies it."}
     GroupOrder:
       type: object
@@ -663,12 +663,12 @@ components:
         seconds: {type: integer, default: 10, maximum: 60, description: "How long an agent is frozen."}
     DrillResult:
       type: object
-      required: [what, target, node, struck_at, processes]
+      required: [what, target, node, injected_at, processes]
       properties:
         what: {type: string}
         target: {type: string}
         node: {type: string}
-        struck_at: {$ref: "status.schema.json#/$defs/time"}
+        injected_at: {$ref: "status.schema.json#/$defs/time"}
         processes: {type: array, items: {type: integer}, description: "The processes that received the signal."}
     ScrapeTarget:
       type: object

@@ -18,14 +18,17 @@ import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-# These suites only compute. They have a low priority, so that they do not delay the suites that measure times.
+# These suites only compute. They run only when a core is idle, so that they do not delay the suites that measure times.
 COMPUTING = re.compile(
     "(Base|CBOR|YAML|Ascend|Diagnosis|Profiles|Planning|Doctor|Supervision|Membership|Consensus|ClusterState"
     "|WireProtocol|Node|Simulation|Tidy)Tests")
 # These suites use fixed ports, or the first free addresses as `glm-agent rehearse` does.
 FIXED_PORTS = re.compile("(AgentCLI|AgentRuntime)Tests|.*Rehears.*")
 # How many suites of each kind run at once. All other suites mostly wait, and have addresses of their own.
-LANES = {"waiting": 6, "fixed ports": 1, "computing": 4}
+LANES = {"waiting": 6, "fixed ports": 1, "computing": 3}
+# The longest suites begin first, so that all lanes end at about the same time. These take longer than the number of
+# their tests suggests.
+LONG = re.compile("SimulationTests|.*/(Canary|HungDisk|RealRouter|Bench|LostDisks|Drill|TwoClusters|Loading)Tests")
 
 
 def suite_of(test):
@@ -43,7 +46,7 @@ def run(program, suite, pattern, lane):
     """Runs one suite. Returns its exit code, which is negative after a crash."""
     command = [*program, "--no-parallel", "--filter", rf"^(?=.*(?:{pattern})){re.escape(suite)}[./]"]
     if kind_of(suite) == "computing":
-        command = ["nice", "-n", "19", *command]
+        command = ["chrt", "--idle", "0", *command]
     started = time.monotonic()
     with tempfile.TemporaryFile("w+", errors="replace") as output:
         process = subprocess.Popen(
@@ -67,8 +70,7 @@ def main(directory, pattern="."):
     if not tests:
         sys.exit(f"no test matches {pattern}")
     waiting = {kind: queue.SimpleQueue() for kind in LANES}
-    # The longest suites begin first, so that all lanes end at about the same time.
-    for suite in sorted(set(tests), key=lambda suite: (suite != "SimulationTests", -tests.count(suite), suite)):
+    for suite in sorted(set(tests), key=lambda suite: (not LONG.fullmatch(suite), -tests.count(suite), suite)):
         waiting[kind_of(suite)].put(suite)
     lanes = [kind for kind, count in LANES.items() for _ in range(count)]
     for kind in lanes:

@@ -96,7 +96,7 @@ public enum SGLangFinding: Hashable, Sendable {
 
 extension SGLangFinding {
     /// Reads the answer of the engine's Python.
-    public init(told text: String) {
+    public init(answer text: String) {
         self = Version(text).map { .version($0) } ?? .unreadable(text)
     }
 

@@ -19,10 +19,10 @@ import Testing
     private func result(_ seen: [(seconds: Int, status: ClusterStatus)]) -> DrillReport? {
         let order = DrillOrder(
             what: .freezeShard, target: "decode-0/1", seconds: 10, limit: .seconds(60))
-        let struck = DrillAnswer(
-            what: order.what, target: order.target, node: "node-4", struckAt: StatusSamples.start,
+        let injection = DrillAnswer(
+            what: order.what, target: order.target, node: "node-4", injectedAt: StatusSamples.start,
             processes: [7])
-        var watch = DrillWatch(order: order, before: status(""), lastEvent: 0, struck: struck)
+        var watch = DrillWatch(order: order, before: status(""), lastEvent: 0, injection: injection)
         for look in seen {
             watch.sees(
                 look.status, [], events: [], at: Instant.zero + .seconds(look.seconds))

@@ -16,7 +16,7 @@ import Testing
 
     /// The pending items. A mark shows whether an obstacle is lasting (`!`) or temporary (`?`).
     private func pending(_ goal: any Goal, _ status: ClusterStatus) -> [String] {
-        goal.look(at: status).pending.map { pending in
+        goal.progress(at: status).pending.map { pending in
             let mark =
                 switch pending.obstacle {
                 case .lasting: "!"
@@ -53,9 +53,9 @@ import Testing
 
     @Test func `a group that has failed too often does not serve again by itself`() {
         let status = status(state: "failed", why: "4 failures")
-        let look = ServingGoal().look(at: status)
+        let progress = ServingGoal().progress(at: status)
         #expect(
-            look.pending.first?.obstacle
+            progress.pending.first?.obstacle
                 == .lasting(
                     "decode-0 has failed too often and does not start again by itself: 4 failures\n"
                         + "  `glm-agent why decode-0` shows the cause. Remove it, then run: "
@@ -63,8 +63,8 @@ import Testing
     }
 
     @Test func `control characters from a log do not reach the terminal`() throws {
-        let look = ServingGoal().look(at: status(state: "failed", why: "\u{1B}[2Jgone"))
-        let pending = try #require(look.pending.first)
+        let progress = ServingGoal().progress(at: status(state: "failed", why: "\u{1B}[2Jgone"))
+        let pending = try #require(progress.pending.first)
         let texts = [pending.state, pending.obstacle?.text ?? ""]
         #expect(texts.allSatisfy { $0.contains("gone") && !$0.contains("\u{1B}") })
     }
@@ -95,9 +95,10 @@ import Testing
 
     @Test func `an engine without an agent cannot be stopped`() {
         let gone = status(pid: nil, agent: "dead")
-        let look = StoppedGoal(group: "decode-0").look(at: gone)
-        #expect(look.pending.map(\.subject) == ["decode-0/0 on n1"])
-        #expect(look.pending.first?.obstacle?.text.contains("systemctl start glm-agent") == true)
+        let progress = StoppedGoal(group: "decode-0").progress(at: gone)
+        #expect(progress.pending.map(\.subject) == ["decode-0/0 on n1"])
+        #expect(
+            progress.pending.first?.obstacle?.text.contains("systemctl start glm-agent") == true)
     }
 
     @Test func `the wait for a stop ends if another person starts the group again`() {

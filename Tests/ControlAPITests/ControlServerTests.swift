@@ -120,10 +120,10 @@ import WireProtocol
                 since: WallTime(millisecondsSinceEpoch: 0))
         ]
         bench.agent.answer = .document(
-            #"{"struck_at": "2026-11-24T19:05:28.120Z", "processes": [1]}"#)
+            #"{"injected_at": "2026-11-24T19:05:28.120Z", "processes": [1]}"#)
         let body = #"{"what": "kill-agent", "target": "a"}"#
         let response = try bench.send(.post, "/v1/drill", body: body)
-        #expect(try JSONValue(parsing: response.body)["struck_at"]?.stringValue == time)
+        #expect(try JSONValue(parsing: response.body)["injected_at"]?.stringValue == time)
     }
 
     @Test func `the metrics contain the mean time to repair and the last restart of each group`()

@@ -278,9 +278,9 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
     @Test func `settings that were already compared with the profile are not checked again`() throws
     {
         let cluster = try Healthy.cluster("inventory.kernel.parameters.1.value", "60")
-        let nodes = try cluster.told.map { told in
+        let nodes = try cluster.answered.map { told in
             let json = told.found.json.setting(["untuned"], to: [])
-            return ExaminedNode(told.node, .told(try NodeExamination(json: json)))
+            return ExaminedNode(told.node, .examined(try NodeExamination(json: json)))
         }
         #expect(Diagnosis(of: ClusterExamination(nodes: nodes)).worst(of: .settings) == .ok)
     }
@@ -398,7 +398,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         // are silent.
         let decode = try Healthy.node(1).json.setting(
             "shards.0.role".split(separator: ".")[...], to: "decode")
-        let told = ExaminedNode(NodeID("node-4"), .told(try NodeExamination(json: decode)))
+        let told = ExaminedNode(NodeID("node-4"), .examined(try NodeExamination(json: decode)))
         #expect(store([silent, told] + others).map(\.severity) == [.error])
     }
 
@@ -409,10 +409,10 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         engine: String, severity: Severity
     ) throws {
         let packages = "inventory.software.python".split(separator: ".")[...]
-        let nodes = try Healthy.cluster().told.map { told in
+        let nodes = try Healthy.cluster().answered.map { told in
             let json = told.found.json.setting(["engine"], to: .string(engine))
                 .setting(packages, to: [["name": "torch", "version": "1.0"]])
-            return ExaminedNode(told.node, .told(try NodeExamination(json: json)))
+            return ExaminedNode(told.node, .examined(try NodeExamination(json: json)))
         }
         let found = Diagnosis(of: ClusterExamination(nodes: nodes)).findings.filter {
             $0.check == .versions && $0.evidence.contains("found on any node")
@@ -465,7 +465,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
     }
 
     private func diagnosis(_ node: JSONValue) throws -> Diagnosis {
-        let examined = ExaminedNode(NodeID("node-1"), .told(try NodeExamination(json: node)))
+        let examined = ExaminedNode(NodeID("node-1"), .examined(try NodeExamination(json: node)))
         return Diagnosis(of: ClusterExamination(nodes: [examined]))
     }
 

@@ -134,7 +134,7 @@ enum Healthy {
                 json = json.setting(path.split(separator: ".")[...], to: value)
             }
             return ExaminedNode(
-                NodeID("node-\(number)"), .told(try NodeExamination(json: json)),
+                NodeID("node-\(number)"), .examined(try NodeExamination(json: json)),
                 clockAhead: number == 3 ? clockAhead : .zero)
         }
         return ClusterExamination(

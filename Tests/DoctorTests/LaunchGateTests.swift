@@ -15,7 +15,7 @@ import Testing
         let node = [5, 6].reduce(try Healthy.node(1).json) { json, die in
             json.setting(["inventory", "dies", "\(die)", "health"], to: "Alarm")
         }
-        let examined = ExaminedNode(NodeID("node-1"), .told(try NodeExamination(json: node)))
+        let examined = ExaminedNode(NodeID("node-1"), .examined(try NodeExamination(json: node)))
         return Diagnosis(of: ClusterExamination(nodes: [examined]))
     }
 

@@ -90,7 +90,7 @@ extension EndToEnd {
                 }
                 #expect(told?.text("node") == "node-2" && told?.number("rank") == 1)
                 #expect(told?.number("world_rank") == 17 && told?.number("die") == 1)
-                #expect(told?.number("said_by_rank") == 0, "\(told?.compact ?? "")")
+                #expect(told?.number("reported_by_rank") == 0, "\(told?.compact ?? "")")
                 #expect(!status.groups.isEmpty)
                 let why = try cluster.ask(cluster.nodes[0], ["why", "mixed-0"]).output
                 #expect(why.contains("rank 1 on node-2, die 1 (rank 17 of the world)"), "\(why)")
@@ -140,7 +140,7 @@ extension EndToEnd {
                 let told = try why(group.name, of: cluster)["last_failure"]?["diagnosis"]
                 #expect(told?.text("kind") == "heartbeat-lost", "\(told?.compact ?? "")")
                 #expect(told?.text("node") == "node-1" && told?.number("rank") == 0)
-                #expect(told?.number("said_by_rank") == 1)
+                #expect(told?.number("reported_by_rank") == 1)
             }
         }
     }

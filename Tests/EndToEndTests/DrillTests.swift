@@ -27,7 +27,7 @@ extension EndToEnd {
                     let seconds = restart?["seconds"]?[part]?.numberValue ?? -1
                     #expect((0...20).contains(seconds), "\(part): \(drill.compact)")
                 }
-                #expect(drill["strike_to_detect_seconds"]?.numberValue ?? 0 > 1)
+                #expect(drill["injection_to_detect_seconds"]?.numberValue ?? 0 > 1)
                 let after = try cluster.waitUntilReady()
                 #expect(after.group("prefill-0") == before.group("prefill-0"))
                 let known = try KnownAnswers(cluster, on: cluster.nodes[0])

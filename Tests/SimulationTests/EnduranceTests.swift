@@ -42,37 +42,37 @@ import Testing
     }
 
     @Test func `a collection that grows with time is reported with its path`() {
-        var watch = GrowthWatch(looks: 24, bounds: [:])
+        var watch = GrowthWatch(samples: 24, bounds: [:])
         var machine = Machine()
         for hour in 1..<24 {
             machine.open[hour] = hour
             machine.known?.names = ["one", "two"]
-            #expect(watch.look(at: machine.sizes) == nil, "hour \(hour)")
+            #expect(watch.sample(machine.sizes) == nil, "hour \(hour)")
         }
-        let sentence = watch.look(at: machine.sizes)
+        let sentence = watch.sample(machine.sizes)
         #expect(sentence?.hasPrefix("open has grown from 2 to 23") == true, "\(sentence ?? "")")
     }
 
     @Test func `a text that grows inside a list is reported too`() {
-        var watch = GrowthWatch(looks: 24, bounds: [:])
+        var watch = GrowthWatch(samples: 24, bounds: [:])
         var machine = Machine()
         var sentence: String?
         for hour in 1...24 {
             machine.known?.names = ["short", String(repeating: "and so on ", count: hour * 4)]
-            sentence = watch.look(at: machine.sizes)
+            sentence = watch.sample(machine.sizes)
         }
         #expect(sentence?.hasPrefix("known.names[] has grown") == true, "\(sentence ?? "")")
     }
 
     @Test func `no growth is reported for temporary data or below a known limit`() {
-        var watch = GrowthWatch(looks: 24, bounds: ["open": 24])
+        var watch = GrowthWatch(samples: 24, bounds: ["open": 24])
         var machine = Machine()
         var sentence: String?
         for hour in 1...24 {
             machine.open[hour] = hour
             machine.known?.names = Array(repeating: "name", count: hour % 3 * 20)
             machine.bytes = Array(repeating: 7, count: hour * 100)
-            sentence = watch.look(at: machine.sizes)
+            sentence = watch.sample(machine.sizes)
         }
         #expect(sentence == nil)
     }

@@ -22,9 +22,11 @@ import Testing
         throws
     {
         var generator = SeededGenerator(seed: 11)
-        let confirmed = try expectAll(afterLives: 1...200) { directory, _ in
-            let pause = generator.duration(in: .milliseconds(2)...(.milliseconds(60)))
-            return try killedLife(["write", directory], after: pause)
+        let confirmed = try expectAll(afterLives: 1...200) { directory, life in
+            // Every second life confirms three writes first, however slow the machine is. The others may be killed
+            // while they open the store.
+            let pause = generator.duration(in: .milliseconds(1)...(.milliseconds(30)))
+            return try killedLife(["write", directory], writes: life % 2 * 3, after: pause)
         }
         #expect(confirmed > 200, "the program hardly wrote")
     }
@@ -59,8 +61,11 @@ import Testing
         return confirmedWrites
     }
 
+    /// Waits for that many confirmed writes, then for the pause, and kills the program.
     /// - Returns: the last write that the program confirmed.
-    private func killedLife(_ arguments: [String], after pause: Duration) throws -> UInt64 {
+    private func killedLife(
+        _ arguments: [String], writes: Int = 0, after pause: Duration
+    ) throws -> UInt64 {
         var ends: [Int32] = [0, 0]
         try #require(pipe(&ends) == 0)
         for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
@@ -77,15 +82,24 @@ import Testing
                     descriptors: [.null, .inherit(ends[1]), .inherit(2)])
             ) { end = $0 }
         }
+        // The first number is the count of the earlier lives.
+        var confirmed: UInt64 = 0
+        for _ in 0..<(writes > 0 ? writes + 1 : 0) {
+            confirmed = nextNumber(from: ends[0]) ?? confirmed
+        }
         _ = loop.run(within: pause) { end != nil }
         if end == nil { try child.kill(SIGKILL) }
         try #require(loop.run(within: .seconds(10)) { end != nil })
         try #require(end == .signalled(SIGKILL), "\(String(describing: end))")
-        var bytes = [UInt8](repeating: 0, count: 1 << 16)
-        let count = read(ends[0], &bytes, bytes.count)
-        guard count >= 8 else { return 0 }
-        let last = count / 8 * 8 - 8
-        return bytes[last..<last + 8].reversed().reduce(0) { $0 << 8 | UInt64($1) }
+        while let number = nextNumber(from: ends[0]) { confirmed = number }
+        return confirmed
+    }
+
+    /// The next number that the program printed. Nil if it has ended, or is silent for ten seconds.
+    private func nextNumber(from pipe: Int32) -> UInt64? {
+        var readable = pollfd(fd: pipe, events: Int16(POLLIN), revents: 0)
+        var number: UInt64 = 0
+        return poll(&readable, 1, 10_000) == 1 && read(pipe, &number, 8) == 8 ? number : nil
     }
 
     @Test func `a process whose disk hangs still ends, with its own exit code`() throws {

@@ -48,9 +48,9 @@ import Testing
             do {
                 let bench = try StoreBench(directory)
                 _ = try bench.persist(steps.map(\.request))
-                #expect(try look(bench) == .sound)
+                #expect(try check(bench) == .sound)
                 try Files.removeTree(directory + part)
-                #expect(try look(bench) == .sound)
+                #expect(try check(bench) == .sound)
             }
             #expect(try StoreBench(directory).opened.state == steps.last?.after)
         }
@@ -79,7 +79,7 @@ import Testing
                         passed.next() <= limit ? .passes : .fails(EIO)
                     }
                     defer { DiskGate.setGuard(of: directory, nil) }
-                    isComplete = try look(bench) == .sound
+                    isComplete = try check(bench) == .sound
                 }
                 do {
                     let next = try StoreBench(directory).opened
@@ -100,7 +100,7 @@ import Testing
             _ = try bench.persist(steps.map(\.request))
             #expect(rename(directory, "\(directory).old") == 0)
             try Files.makeDirectories(directory)
-            #expect(try look(bench) == .sound)
+            #expect(try check(bench) == .sound)
             // The store holds the lock of the new directory.
             #expect(throws: StorageError.inUse(directory: directory, holder: "\(getpid())")) {
                 try StoreBench(directory)
@@ -117,7 +117,7 @@ import Testing
             try Files.removeTree(directory)
             #expect(rename(other, directory) == 0)
             let replaced = StorageError.replaced(directory: directory)
-            #expect(try look(bench) == .failed(replaced))
+            #expect(try check(bench) == .failed(replaced))
             #expect(replaced.description.contains(directory))
             #expect(try bench.persist([steps[0].request]).first?.isSuccess == false)
             bench.loop.close()
@@ -125,9 +125,9 @@ import Testing
         }
     }
 
-    private func look(_ bench: StoreBench) throws -> DirectoryFinding {
+    private func check(_ bench: StoreBench) throws -> DirectoryFinding {
         var found: DirectoryFinding?
-        bench.opened.store.look { found = $0 }
+        bench.opened.store.checkDirectory { found = $0 }
         _ = bench.loop.run(within: .seconds(10)) { found != nil }
         return try #require(found)
     }

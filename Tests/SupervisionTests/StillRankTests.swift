@@ -78,13 +78,13 @@ import Testing
             StillProcess(name: name, processID: Int32(index), isStopped: true)
         }
         let hangs = StillProcess(name: "TP9", processID: 9, isStopped: false)
-        let told = try #require((some + [hangs]).told)
+        let told = try #require((some + [hangs]).finding)
         #expect(told.kind == .stopped)
         #expect(
             told.line == "TP0 (process 0), TP1 (process 1), TP2 (process 2) and 1 more are stopped "
                 + "(state T)")
-        #expect([hangs].told?.kind == .inKernel)
-        #expect([StillProcess]().told == nil)
+        #expect([hangs].finding?.kind == .inKernel)
+        #expect([StillProcess]().finding == nil)
     }
 }
 

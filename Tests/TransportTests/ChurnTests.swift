@@ -8,8 +8,8 @@ extension TransportTests {
     @Suite struct Churn {
         /// `GLM_TEST_CONNECTIONS` sets another number. The sanitizer run uses ten thousand.
         private static var connections: Int {
-            guard let text = getenv("GLM_TEST_CONNECTIONS") else { return 1000 }
-            return Int(String(cString: text)) ?? 1000
+            getenv("GLM_TEST_CONNECTIONS").flatMap { Int(String(cString: $0)) }
+                ?? (getenv("GLM_TEST_NIGHTLY") == nil ? 300 : 1000)
         }
 
         @Test(.timeLimit(.minutes(10)))

@@ -49,7 +49,7 @@ extension Agent {
     func keepFiles() {
         guard loop.now >= keepDue else { return }
         keepDue = loop.now + Self.keepInterval
-        store.look { [weak self] finding in
+        store.checkDirectory { [weak self] finding in
             switch finding {
             case .sound: self?.note(.directory, nil)
             case .refusesWrites(let error):

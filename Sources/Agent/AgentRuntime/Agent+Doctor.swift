@@ -15,9 +15,9 @@ extension Agent {
     /// Answers a question of a doctor on this or another node.
     func examine(_ question: NodeQuestion, completion: @escaping (PeerAnswer) -> Void) {
         switch question {
-        case .facts(let group): tellFacts(launchOf: group, completion: completion)
+        case .facts(let group): answerFacts(launchOf: group, completion: completion)
         case .inject(let fault): self.inject(fault, completion: completion)
-        case .preflight(let group): tellPreflight(launchOf: group, completion: completion)
+        case .preflight(let group): answerPreflight(launchOf: group, completion: completion)
         case .speed:
             examiner.measureSpeed { completion(.document(of: $0)) }
         case .reach(let dials, let pings):
@@ -28,7 +28,7 @@ extension Agent {
     /// Answers the doctor's question about this node. Before a launch the answer covers only the group's own shard, and
     /// includes the findings that this node's configuration accepts. If the launch gate is off, the answer has no
     /// examination.
-    private func tellFacts(
+    private func answerFacts(
         launchOf group: GroupName?, completion: @escaping (PeerAnswer) -> Void
     ) {
         var accepted: [AcceptedFinding] = []

@@ -59,7 +59,7 @@ extension Agent {
             python: spec.argv.first ?? "python3", source: source, within: Self.sglangLimit
         ) { answer in
             switch answer {
-            case .success(let text): completion(SGLangFinding(told: text))
+            case .success(let text): completion(SGLangFinding(answer: text))
             case .failure(let failure): completion(.unknown("\(failure)"))
             }
         }
@@ -188,7 +188,7 @@ extension Agent {
 
     // MARK: - Logs
 
-    func logTold(_ shard: ShardID, _ account: LogAccount) {
+    func logChanged(_ shard: ShardID, _ account: LogAccount) {
         give(.logFound(shard, account.findings))
         if let progress = account.progress { give(.shard(shard, .progressed(progress))) }
     }

@@ -21,18 +21,18 @@ extension Agent {
     private static let pollInterval = Duration.seconds(60)
     private static let abandonedInterval = Duration.seconds(2)
     /// The whole inventory is collected again after this many checks.
-    private static let looksInBetween = 60
+    private static let pollsPerInventory = 60
 
     /// Collects the inventory now and then regularly.
     func watchInventory() {
         takeDigest()
         noteKeptMemories()
-        var looks = 0
+        var polls = 0
         inventoryTimer = loop.every(Self.pollInterval) { [weak self] in
             guard let self else { return }
-            looks += 1
+            polls += 1
             self.noteKeptMemories()
-            if looks % Self.looksInBetween == 0 { return self.takeDigest() }
+            if polls % Self.pollsPerInventory == 0 { return self.takeDigest() }
             // A change of the dies is sent to all nodes at once. The leader gets the whole inventory when it is
             // complete.
             self.examiner.updateDigest { [weak self] digest, isNew in

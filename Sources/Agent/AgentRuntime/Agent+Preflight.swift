@@ -17,7 +17,7 @@ extension Agent {
     private static let preflightLimit = Duration.seconds(120)
 
     /// Checks the planned commands of this node, or of one group, with the installed SGLang.
-    func tellPreflight(
+    func answerPreflight(
         launchOf group: GroupName?, completion: @escaping (PeerAnswer) -> Void
     ) {
         let engines = { (shards: [ShardOfPlan]) in

@@ -196,7 +196,7 @@ public final class Agent: ControlSource {
             self.shards = shards
             logs = LogWatch(
                 loop, stateDirectory: configuration.stateDirectory,
-                onNews: { [weak self] in self?.logTold($0, $1) },
+                onNews: { [weak self] in self?.logChanged($0, $1) },
                 onTrouble: { [weak self] in self?.noteLogs(of: $0, $1) })
             let adopted = try shards.adoptAll()
             for text in shards.unreadable { log(.warning, text) }

@@ -190,12 +190,12 @@ public struct DrillBody: Codable, Sendable {
 }
 
 /// The answer of a node that has injected a fault. The time is from the node's own clock.
-public struct StruckAnswer: Codable, Sendable {
-    public let struckAt: WallTime
+public struct InjectionAnswer: Codable, Sendable {
+    public let injectedAt: WallTime
     public let processes: [Int32]
 
-    public init(struckAt: WallTime, processes: [Int32]) {
-        self.struckAt = struckAt
+    public init(injectedAt: WallTime, processes: [Int32]) {
+        self.injectedAt = injectedAt
         self.processes = processes
     }
 }
@@ -206,7 +206,7 @@ public struct DrillAnswer: Codable, Sendable {
     public let target: String
     public let node: String
     /// By the leader's clock if the clocks were compared, otherwise by the clock of the node.
-    public let struckAt: WallTime
+    public let injectedAt: WallTime
     public let processes: [Int32]
 }
 

@@ -93,11 +93,12 @@ extension ControlServer {
             guard case .document(let text) = answer else {
                 throw Rejection(answer, isNameKnown: true)
             }
-            let outcome = try StruckAnswer(json: JSONValue(parsing: text))
+            let outcome = try InjectionAnswer(json: JSONValue(parsing: text))
             exchange.answer(
                 DrillAnswer(
                     what: body.what, target: body.target, node: node.name,
-                    struckAt: leaderTime(of: outcome.struckAt, node), processes: outcome.processes))
+                    injectedAt: leaderTime(of: outcome.injectedAt, node),
+                    processes: outcome.processes))
         }
     }
 

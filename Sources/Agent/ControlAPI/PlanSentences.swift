@@ -14,9 +14,9 @@ extension PlanExplanation {
 extension PlanExplanation.Rank {
     fileprivate var sentences: [String] {
         let what = role.isEngine ? "\(group) rank \(rank)" : "\(group)"
-        let told = "\(what): \(why)"
-        guard isWaitedFor else { return [told] }
-        return [told, "\(what) waits for \(node), which is gone, or for a spare"]
+        let sentence = "\(what): \(why)"
+        guard isWaitedFor else { return [sentence] }
+        return [sentence, "\(what) waits for \(node), which is gone, or for a spare"]
     }
 
     private var why: String {

@@ -75,7 +75,7 @@ extension WhyAnswer {
         of failure: ClusterStatus.Failure, emphasized: (String) -> String = { $0 }
     ) -> (what: String, why: String, remedy: String) {
         let wait = state == "failed" ? " The group waits for `glm-agent restart \(group)`." : ""
-        guard let told = failure.diagnosis else {
+        guard let diagnosis = failure.diagnosis else {
             return (
                 "What failed first: \(failure.why.printable)", "Why: no log names a cause.",
                 "What to do: run `glm-agent doctor`, and read the logs (`glm-agent logs`).\(wait)"
@@ -83,16 +83,17 @@ extension WhyAnswer {
         }
         // If the table has no cause for a line, the line itself is the best information.
         let needsLine =
-            [.unknown, .wrapper].contains(told.role) || FailureKind.seenByAgents.contains(told.kind)
-            || told.kind == FailureKind.notStarted.id
-        var place = "rank \(told.rank) on \(told.node)"
-        if let die = told.die { place += ", die \(die)" }
-        if let rank = told.worldRank { place += " (rank \(rank) of the world)" }
-        for rival in told.rivals { place += " or rank \(rival)" }
+            [.unknown, .wrapper].contains(diagnosis.role)
+            || FailureKind.seenByAgents.contains(diagnosis.kind)
+            || diagnosis.kind == FailureKind.notStarted.id
+        var place = "rank \(diagnosis.rank) on \(diagnosis.node)"
+        if let die = diagnosis.die { place += ", die \(die)" }
+        if let rank = diagnosis.worldRank { place += " (rank \(rank) of the world)" }
+        for rival in diagnosis.rivals { place += " or rank \(rival)" }
         return (
-            "What failed first: \(place): \(emphasized(told.title)) (\(told.kind))",
-            "Why: \(told.meaning)." + (needsLine ? " Seen: \(told.line.printable)" : ""),
-            "What to do: \(told.remedy).\(wait)"
+            "What failed first: \(place): \(emphasized(diagnosis.title)) (\(diagnosis.kind))",
+            "Why: \(diagnosis.meaning)." + (needsLine ? " Seen: \(diagnosis.line.printable)" : ""),
+            "What to do: \(diagnosis.remedy).\(wait)"
         )
     }
 }

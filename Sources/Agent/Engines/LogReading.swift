@@ -27,7 +27,7 @@ struct LogReading: Sendable {
     private var failures = 0
     private var failure: String?
     /// When the last read began. All lines from before that time were read already.
-    private var lookedAt: Int64 = 0
+    private var checkedAt: Int64 = 0
 
     /// - Parameters:
     ///   - directory: the shard's directory. Its launch record gives the sizes of the engine's world.
@@ -51,26 +51,26 @@ struct LogReading: Sendable {
     }
 
     /// The number of consecutive failures after which an error is reported. A read may fail once during a rotation.
-    private static let failuresToTell = 3
+    private static let failuresUntilReport = 3
 
     /// What cannot be read, for the operator; nil if everything can.
     var trouble: String? {
-        failures >= Self.failuresToTell ? failure : plogAccount.failure
+        failures >= Self.failuresUntilReport ? failure : plogAccount.failure
     }
 
     /// The reading continued with all new lines. If the log cannot be read, the next call tries again.
     func continued() -> LogReading {
         var next = self
-        next.lookedAt = Self.now
+        next.checkedAt = Self.now
         let zone = Loop.zoneSeconds
         do throws(UVError) {
             try next.cursor.readOn { bytes in
                 next.reader.read(
-                    bytes, within: TimeSpan(earliest: lookedAt, latest: Self.now), zone: zone)
+                    bytes, within: TimeSpan(earliest: checkedAt, latest: Self.now), zone: zone)
             }
             next.failures = 0
         } catch {
-            next.failures = min(failures + 1, Self.failuresToTell)
+            next.failures = min(failures + 1, Self.failuresUntilReport)
             next.failure = error.description
         }
         if next.account != account { next.plog?.noteProcesses() }

@@ -24,7 +24,7 @@ final class SchedulerWatch {
     private var schedule = PollSchedule()
     private var isFollowedByKernel = true
     private var firstEnd: EndTime?
-    private var told: SchedulerReport?
+    private var lastReport: SchedulerReport?
     private var stillness = Stillness()
 
     /// `engine` is the main process, a child of the shim. `onReport` is called after every change.
@@ -102,8 +102,8 @@ final class SchedulerWatch {
         let report = SchedulerReport(
             expected: layout.count, running: schedulers.count - ended.count, ended: ended.map(name),
             endedAt: ended.isEmpty ? nil : firstEnd, still: still(of: observation))
-        if report != told {
-            told = report
+        if report != lastReport {
+            lastReport = report
             onReport(report)
         }
     }

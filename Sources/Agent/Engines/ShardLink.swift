@@ -48,8 +48,8 @@ final class ShardLink {
     private var seenShim: ProcessIdentity?
     private var wantedGrace: Duration?
     private var lastStatus: ShimStatus?
-    private var hasToldStart = false
-    private var hasToldLingering = false
+    private var hasReportedStart = false
+    private var hasReportedLingering = false
     private var schedulers: SchedulerWatch?
     private(set) var hasEnded = false
 
@@ -139,13 +139,13 @@ final class ShardLink {
             seenShim = shim
             leftovers = []
             lingerTimer?.cancel()
-            if isAdopted { tellStart((engine ?? shim).processID) }
+            if isAdopted { reportStart((engine ?? shim).processID) }
             connect()
         case .ended(let status, let logTail):
             end(status, wasStopped: status.isStopRequested, logTail: logTail)
         case .unclaimed: unclaimed()
         case .orphaned(let killed, _, _) where !killed.isEmpty:
-            if leftovers.isEmpty, !hasToldLingering, lingerTimer?.isArmed == false {
+            if leftovers.isEmpty, !hasReportedLingering, lingerTimer?.isArmed == false {
                 lingerTimer?.arm(after: lingerLimit)
             }
             leftovers = killed
@@ -187,9 +187,9 @@ final class ShardLink {
     /// the examination or a disk. The shard is not over, as the remaining processes hold dies and ports.
     private func lingers() {
         guard !hasEnded, connection == nil else { return }
-        if isAdopted || !leftovers.isEmpty { tellStart(leftovers.first) }
+        if isAdopted || !leftovers.isEmpty { reportStart(leftovers.first) }
         guard !leftovers.isEmpty else { return }
-        hasToldLingering = true
+        hasReportedLingering = true
         onEvent(.lingers(processIDs: leftovers))
     }
 
@@ -219,7 +219,7 @@ final class ShardLink {
         case .received(let bytes):
             for line in lines.append(bytes) {
                 if let record = try? Record<ShimStatus>(json: JSONValue(parsing: line)) {
-                    told(record.value)
+                    received(record.value)
                 }
             }
         case .closed:
@@ -229,13 +229,13 @@ final class ShardLink {
         }
     }
 
-    private func told(_ status: ShimStatus) {
+    private func received(_ status: ShimStatus) {
         lastStatus = status
         if isEnding { acknowledgeTimer?.cancel() }
         guard status.phase == .running, let engine = status.engine else {
             return stopWatching()
         }
-        tellStart(engine.processID)
+        reportStart(engine.processID)
         watchSchedulers(of: engine)
     }
 
@@ -253,9 +253,9 @@ final class ShardLink {
         schedulers = nil
     }
 
-    private func tellStart(_ processID: Int32?) {
-        guard !hasToldStart else { return }
-        hasToldStart = true
+    private func reportStart(_ processID: Int32?) {
+        guard !hasReportedStart else { return }
+        hasReportedStart = true
         if isAdopted {
             onEvent(.adopted(processID: processID))
         } else if let processID {

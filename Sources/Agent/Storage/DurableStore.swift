@@ -232,7 +232,7 @@ public final class DurableStore {
 extension DurableStore {
     /// Checks the directory without a write, and writes missing files again from memory. Does nothing while a write is
     /// in progress, as each write checks this too.
-    public func look(completion: @escaping (DirectoryFinding) -> Void) {
+    public func checkDirectory(completion: @escaping (DirectoryFinding) -> Void) {
         guard !isWriting, !hasFailed else { return }
         isWriting = true
         let (log, directory) = (self.log, self.directory)

@@ -58,12 +58,12 @@ public enum Diagnoser {
         }
     }
 
-    private static func explains(_ said: RankFinding, _ end: RankFinding) -> Bool {
-        guard !said.isEnd || said.finding.kind == FailureKind.schedulerLost.id,
-            said.finding.kind != end.finding.kind
+    private static func explains(_ logged: RankFinding, _ end: RankFinding) -> Bool {
+        guard !logged.isEnd || logged.finding.kind == FailureKind.schedulerLost.id,
+            logged.finding.kind != end.finding.kind
         else { return false }
-        return said.time.earliest <= end.time.latest
-            && said.time.latest >= end.time.earliest.subtractingClamped(lethalWithin)
+        return logged.time.earliest <= end.time.latest
+            && logged.time.latest >= end.time.earliest.subtractingClamped(lethalWithin)
     }
 
     /// The earliest finding. If other findings may be equally early, the one with the most informative role wins. An
@@ -157,10 +157,10 @@ public enum Diagnoser {
     private static func echoes(
         of first: RankFinding, among relevant: [RankFinding]
     ) -> [FailureDiagnosis.Echo] {
-        var told: [NodeRank: Int] = [:]
+        var counts: [NodeRank: Int] = [:]
         let others = relevant.filter { seen in
-            guard seen.rank != first.rank, told[seen.rank, default: 0] < 2 else { return false }
-            told[seen.rank, default: 0] += 1
+            guard seen.rank != first.rank, counts[seen.rank, default: 0] < 2 else { return false }
+            counts[seen.rank, default: 0] += 1
             return true
         }
         return others.prefix(FailureDiagnosis.echoLimit).map {

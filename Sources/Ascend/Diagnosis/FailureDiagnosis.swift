@@ -107,9 +107,9 @@ public struct FailureDiagnosis: Hashable, Sendable {
     public var summary: String {
         let known = FailureKind.named(kind, saying: line)
         guard !FailureKind.seenByAgents.contains(kind) else { return "" }
-        let said = accuser.map { "rank \($0) says: " } ?? ""
+        let source = accuser.map { "rank \($0) says: " } ?? ""
         let code = known.id == known.id.uppercased() ? " (\(known.id))" : ""
-        return "\(place): \(known.title)\(code): \(said)\(line)\(doubt)"
+        return "\(place): \(known.title)\(code): \(source)\(line)\(doubt)"
     }
 
     /// A note about the other ranks that may have failed first. It is empty if there are none.

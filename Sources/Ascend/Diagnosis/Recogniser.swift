@@ -129,11 +129,11 @@ public struct Recogniser: Hashable, Sendable {
         if kind.role == .consequence { consequences += 1 }
         let accused = accused(by: line.text)
         let worldRank = worldRank(prefix)
-        let isTold = findings.contains {
+        let isKnown = findings.contains {
             $0.kind == kind.id && $0.worldRank == worldRank && ($0.accused != nil || accused == nil)
                 && time.earliest.subtractingClamped($0.time.earliest) < 60_000_000
         }
-        guard !isTold else { return }
+        guard !isKnown else { return }
         var text = line.readable
         let start = text.shortened(to: LogFinding.lineLimit - 80)
         let missing = kind.variants.map(\.number).uniqued.filter { $0.value(in: start) == nil }

@@ -115,7 +115,7 @@ extension ReplicatedState {
         _ node: NodeID, _ kind: Cordon.Kind, unmoved: [GroupName]?
     ) -> String {
         if let before = cordon(of: node), isCordoned(node, asMuchAs: kind) {
-            return "\(node) is \(before.kind.told); nothing changes"
+            return "\(node) is \(before.kind.summary); nothing changes"
         }
         let held = heldText(node)
         switch kind {
@@ -181,7 +181,7 @@ extension Cordon.Kind: Comparable {
 
     private var order: Int { Self.allCases.firstIndex(of: self) ?? 0 }
 
-    var told: String {
+    var summary: String {
         switch self {
         case .cordon: "cordoned already"
         case .drain: "drained already, or being drained"

@@ -168,7 +168,7 @@ extension ReplicatedState {
         note(
             command, isTerminal ? .failed : .ended, node: cause.node, group: group,
             generation: generation,
-            text: cause.told, logTail: cause.quotedLog)
+            text: cause.summary, logTail: cause.quotedLog)
         return nil
     }
 

@@ -12,7 +12,7 @@ public struct MemorySurvey: Sendable {
     public static let longPatience = Duration.seconds(60)
 
     /// The latest memory of each reachable node.
-    public private(set) var told: [NodeID: Memory] = [:]
+    public private(set) var reported: [NodeID: Memory] = [:]
     /// How many of these nodes remember each cluster.
     private var clusters: [ClusterNumber: Int] = [:]
     /// Since when enough nodes are reachable to continue without the others; nil while there are too few.
@@ -22,13 +22,13 @@ public struct MemorySurvey: Sendable {
 
     public mutating func heard(_ memory: Memory, from node: NodeID) {
         lost(node)
-        told[node] = memory
+        reported[node] = memory
         if let cluster = memory.cluster { clusters[cluster, default: 0] += 1 }
     }
 
     /// The node is unreachable.
     public mutating func lost(_ node: NodeID) {
-        guard let cluster = told.removeValue(forKey: node)?.cluster else { return }
+        guard let cluster = reported.removeValue(forKey: node)?.cluster else { return }
         let left = (clusters[cluster] ?? 1) - 1
         clusters[cluster] = left > 0 ? left : nil
     }
@@ -40,11 +40,11 @@ public struct MemorySurvey: Sendable {
 
     /// Whether all these nodes have sent their memory.
     public func isComplete(of nodes: [NodeID]) -> Bool {
-        nodes.count <= told.count && nodes.allSatisfy { told[$0] != nil }
+        nodes.count <= reported.count && nodes.allSatisfy { reported[$0] != nil }
     }
 
     /// The nodes that have not sent their memory.
-    public func silent(of nodes: [NodeID]) -> [NodeID] { nodes.filter { told[$0] == nil } }
+    public func silent(of nodes: [NodeID]) -> [NodeID] { nodes.filter { reported[$0] == nil } }
 
     /// Ranks the memory of a node that has no leader among the memories of the other nodes.
     ///
@@ -56,14 +56,15 @@ public struct MemorySurvey: Sendable {
     ) -> MemoryRank {
         let voters = participants.voters
         let remembering = voters.count { voter in
-            let other = voter == local ? memory : told[voter]
+            let other = voter == local ? memory : reported[voter]
             return other?.cluster == memory.cluster && participants.remembers(voter, other?.disk)
         }
         // If enough voters remember, Raft's own rules suffice.
         if memory.cluster != nil, remembering >= participants.quorum.rememberingSize {
             return .undecided
         }
-        guard voters.count(where: { $0 == local || told[$0] != nil }) >= participants.quorum.size
+        guard
+            voters.count(where: { $0 == local || reported[$0] != nil }) >= participants.quorum.size
         else {
             enoughSince = nil
             return .undecided
@@ -72,7 +73,7 @@ public struct MemorySurvey: Sendable {
         enoughSince = since
         // If no node remembers a cluster, only voters come before this node.
         let isBehind = (clusters.isEmpty ? voters : others).contains { node in
-            guard node != local, let other = told[node] else { return false }
+            guard node != local, let other = reported[node] else { return false }
             // If two memories are equal, the voter's wins.
             let isPreferred = !voters.contains(local) && voters.contains(node)
             return other.cluster != nil && other.leader != nil || other.isLonger(than: memory)

@@ -9,7 +9,7 @@ struct Transfer: Sendable {
     let target: NodeID
     let proposal: ProposalID
     let deadline: Instant
-    var isToldToCampaign = false
+    var isCampaignRequested = false
 }
 
 extension Raft {
@@ -50,10 +50,10 @@ extension Raft {
 
     /// Tells the successor to campaign once it has the whole log.
     mutating func nudgeSuccessor() {
-        guard let transfer, !transfer.isToldToCampaign,
+        guard let transfer, !transfer.isCampaignRequested,
             progress[transfer.target]?.match == log.lastIndex
         else { return }
-        self.transfer?.isToldToCampaign = true
+        self.transfer?.isCampaignRequested = true
         reads.mayLease = false
         send(.timeoutNow, to: transfer.target)
     }

@@ -13,7 +13,7 @@ extension Diagnosis {
         let unknown = findings.filter {
             $0.severity == .unknown && [.holders, .dies].contains($0.check)
         }
-        unexamined = checker.told.filter { node, found in
+        unexamined = checker.answered.filter { node, found in
             !found.inventory.deviceFiles.isEmpty && unknown.contains { $0.node == node }
         }.map(\.node)
     }
@@ -23,13 +23,13 @@ extension Diagnosis {
 struct Checker {
     let cluster: ClusterExamination
     /// The nodes that answered.
-    let told: [(node: NodeID, found: NodeExamination)]
+    let answered: [(node: NodeID, found: NodeExamination)]
     private(set) var diagnosis = Diagnosis()
     private var check = Check.answers
 
     init(_ cluster: ClusterExamination) {
         self.cluster = cluster
-        told = cluster.told
+        answered = cluster.answered
     }
 
     /// Each check returns a summary. The summary is reported only if the check has no finding.
@@ -55,7 +55,7 @@ struct Checker {
             case .hostName: checkHostName()
             case .speed: checkSpeed()
             }
-        if told.isEmpty, check != .answers { report(.unknown, nil, "no node answered") }
+        if answered.isEmpty, check != .answers { report(.unknown, nil, "no node answered") }
         if diagnosis.findings.last?.check != check { report(.ok, nil, summary) }
     }
 
@@ -86,7 +86,7 @@ struct Checker {
 
     /// The value of each node that has one.
     func values<Value>(_ value: (NodeExamination) -> Value?) -> [(node: NodeID, value: Value)] {
-        told.compactMap { node, found in value(found).map { (node, $0) } }
+        answered.compactMap { node, found in value(found).map { (node, $0) } }
     }
 
     private mutating func checkAnswers() -> String {
@@ -96,7 +96,7 @@ struct Checker {
                 .error, examined.node, reason,
                 remedy: "check the host and its agent: systemctl status glm-agent")
         }
-        for (node, found) in told {
+        for (node, found) in answered {
             for trouble in found.troubles {
                 report(.error, node, trouble.evidence, remedy: trouble.remedy)
             }

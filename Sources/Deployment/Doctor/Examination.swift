@@ -166,7 +166,7 @@ public struct NodeFact<Value: Hashable & Sendable>: Hashable, Sendable {
 /// A node and its answer to the doctor.
 public struct ExaminedNode: Hashable, Sendable {
     public enum Answer: Hashable, Sendable {
-        case told(NodeExamination)
+        case examined(NodeExamination)
         /// The node did not answer, for this reason. The reason does not name the node, so nodes can share a finding.
         case silent(String)
     }
@@ -250,7 +250,7 @@ public struct ClusterExamination: Hashable, Sendable {
     }
 
     /// Whether one host was examined without an agent. Then the plan and the other nodes are unknown.
-    var isLocal: Bool { told.allSatisfy { $0.found.address == nil } }
+    var isLocal: Bool { answered.allSatisfy { $0.found.address == nil } }
 
     /// The nodes that did not answer.
     var silent: [NodeID] {
@@ -260,9 +260,9 @@ public struct ClusterExamination: Hashable, Sendable {
     }
 
     /// The nodes that answered.
-    public var told: [(node: NodeID, found: NodeExamination)] {
+    public var answered: [(node: NodeID, found: NodeExamination)] {
         nodes.compactMap { examined in
-            guard case .told(let found) = examined.answer else { return nil }
+            guard case .examined(let found) = examined.answer else { return nil }
             return (examined.node, found)
         }
     }

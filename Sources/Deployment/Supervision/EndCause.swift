@@ -60,7 +60,7 @@ public struct EndCause: Hashable, Sendable {
     }
 
     /// What happened, and the diagnosis in one line.
-    public var told: String {
+    public var summary: String {
         let summary = diagnosis?.summary ?? ""
         return summary.isEmpty ? why : "\(why); first: \(summary)"
     }

@@ -141,9 +141,9 @@ public struct GroupMachine: Hashable, Sendable {
         _ starting: GroupDecision, _ stuck: RankView, since moved: Instant, at now: Instant
     ) -> GroupDecision {
         let limit = moved + policy.loadStall
-        let worthTelling = moved + policy.loadStall / 2
-        guard worthTelling <= now else {
-            decideAgain(at: worthTelling)
+        let warnAt = moved + policy.loadStall / 2
+        guard warnAt <= now else {
+            decideAgain(at: warnAt)
             return starting
         }
         decideAgain(at: limit)

@@ -110,10 +110,10 @@ public struct RankView: Hashable, Sendable {
     /// When its process ended, by the leader's clock. If nobody observed the end, the time when its agent noticed it.
     var fellAt: EndTime {
         guard let report else { return EndTime(microsecondsSinceEpoch: .max) }
-        let told = report.endedAt ?? EndTime(report.since)
-        let (time, overflows) = told.microsecondsSinceEpoch.subtractingReportingOverflow(
+        let reported = report.endedAt ?? EndTime(report.since)
+        let (time, overflows) = reported.microsecondsSinceEpoch.subtractingReportingOverflow(
             clockAhead.nanoseconds / 1000)
-        return overflows ? told : EndTime(microsecondsSinceEpoch: time)
+        return overflows ? reported : EndTime(microsecondsSinceEpoch: time)
     }
 }
 

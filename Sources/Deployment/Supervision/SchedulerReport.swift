@@ -59,7 +59,7 @@ extension [StillProcess] {
 
     /// The finding about these processes. Nil if there are none. If some are stopped, only those are named, because the
     /// others wait for them.
-    public var told: (kind: FailureKind, line: String)? {
+    public var finding: (kind: FailureKind, line: String)? {
         let stopped = filter(\.isStopped)
         let worst = stopped.isEmpty ? self : stopped
         guard !worst.isEmpty else { return nil }

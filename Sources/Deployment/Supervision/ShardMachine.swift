@@ -77,7 +77,7 @@ public struct ShardMachine: Hashable, Sendable {
     private var loadingSince: Instant?
     /// When the agent first read in the log that the engine serves. After a restart of the agent this can be later than
     /// the event itself.
-    private var saidReadyAt: Instant?
+    private var loggedReadyAt: Instant?
     /// Whether the engine has answered that it is starting.
     private var isWarmingUp = false
     /// The failed probes since the last successful one.
@@ -122,7 +122,7 @@ public struct ShardMachine: Hashable, Sendable {
     /// The node was suspended for `pause`. This time does not count for any limit.
     public mutating func slept(for pause: Duration) {
         loadingSince = loadingSince.map { $0 + pause }
-        saidReadyAt = saidReadyAt.map { $0 + pause }
+        loggedReadyAt = loggedReadyAt.map { $0 + pause }
         if let since = failing?.since { failing?.since = since + pause }
         askedAt = askedAt + pause
     }
@@ -170,7 +170,7 @@ public struct ShardMachine: Hashable, Sendable {
             if !finding.ended.isEmpty { lose(finding.loss, at: finding.endedAt) }
         case .progressed(let progress):
             report.progress = isWarmingUp ? progress.inWarmup : progress
-            if progress.phase == .ready, saidReadyAt == nil { saidReadyAt = now }
+            if progress.phase == .ready, loggedReadyAt == nil { loggedReadyAt = now }
         case .end: end(into: &actions)
         case .endAlone(let why): end(because: why, into: &actions)
         case .tick: tick(at: now, into: &actions)
@@ -294,7 +294,7 @@ public struct ShardMachine: Hashable, Sendable {
             if let since = loadingSince, now - since >= policy.loadLimit {
                 report.state = .unresponsive
                 report.why = "does not serve \(policy.loadLimit) after its start: \(reason)"
-            } else if let since = saidReadyAt, now - since >= policy.unresponsiveAfter {
+            } else if let since = loggedReadyAt, now - since >= policy.unresponsiveAfter {
                 report.state = .unresponsive
                 report.why =
                     "its log says that it serves, but its probes have failed for "
@@ -335,7 +335,7 @@ public struct ShardMachine: Hashable, Sendable {
             report.why = "its deployment is not known yet"
             report.hasFailedProbe = false
             loadingSince = now
-            saidReadyAt = saidReadyAt.map { _ in now }
+            loggedReadyAt = loggedReadyAt.map { _ in now }
             nextDeadline = now + policy.readinessInterval
         case .ready, .unresponsive: nextDeadline = now + policy.livenessInterval
         case .waiting, .starting, .stopping, .exited, .stopped: break

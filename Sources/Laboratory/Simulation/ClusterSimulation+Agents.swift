@@ -59,7 +59,7 @@ extension ClusterSimulation {
         node.supervision.stopGrace = .seconds(3)
         node.planGrace = .seconds(8)
         node.isolation = configuration.isolation
-        node.newestCommand = told(by: index)
+        node.newestCommand = announced(by: index)
         node.newestCommonCommand = VersionWatch.alwaysKnown
         node.gatesCommands = configuration.gatesCommands
         node.consensus.appendBytesLimit = configuration.appendBytesLimit

@@ -30,13 +30,13 @@ extension ClusterSimulation {
     ) -> SimulationResult {
         var generator = SeededGenerator(seed: configuration.seed ^ 0xDA7)
         var growth = GrowthWatch(
-            looks: max(1, Int(length.nanoseconds / period.nanoseconds)), bounds: bounds)
+            samples: max(1, Int(length.nanoseconds / period.nanoseconds)), bounds: bounds)
         start()
         if keepsCoverage { sample() }
         advance(to: faultsBegin)
-        for _ in 0..<growth.looks {
+        for _ in 0..<growth.samples {
             simulatePeriod(period, using: &generator)
-            invariants.broken(growth.look(at: sizes))
+            invariants.broken(growth.sample(sizes))
             guard invariants.violation == nil else { break }
             tell(now - .zero)
         }

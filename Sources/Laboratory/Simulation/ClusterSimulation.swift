@@ -239,7 +239,7 @@ public struct ClusterSimulation {
         case .send(let bytes, let node):
             if let promise = PromiseWatch.promise(in: bytes) {
                 invariants.broken(
-                    invariants.promises.said(
+                    invariants.promises.sent(
                         promise, to: node, by: nodes[index].node, on: hosts[index]))
             }
             send(bytes, from: index, to: node)

@@ -61,7 +61,7 @@ struct Sizes {
 /// Compares the sizes at the end with those at the beginning.
 struct GrowthWatch {
     /// The total number of measurements.
-    let looks: Int
+    let samples: Int
     /// Collections that may grow up to a limit, by path. They reach it only after some time.
     let bounds: [String: Int]
     private var early = Sizes()
@@ -69,25 +69,25 @@ struct GrowthWatch {
     private var late: Sizes?
     private var done = 0
 
-    init(looks: Int, bounds: [String: Int]) {
-        self.looks = looks
+    init(samples: Int, bounds: [String: Int]) {
+        self.samples = samples
         self.bounds = bounds
     }
 
     /// The number of measurements at the beginning and at the end that are compared: a twelfth of all. For a day, these
     /// are two hours.
-    private var span: Int { max(2, looks / 12) }
+    private var span: Int { max(2, samples / 12) }
 
     /// The number of collections and texts that were found.
     var pathCount: Int { early.counts.count }
 
     /// Records a measurement.
     /// - Returns: after the last measurement, what has grown. Otherwise nil.
-    mutating func look(at sizes: Sizes) -> String? {
+    mutating func sample(_ sizes: Sizes) -> String? {
         done += 1
         if done <= span { early.formUnion(sizes) }
-        if done > looks - span { late = late?.smaller(of: sizes) ?? sizes }
-        return done == looks ? growth : nil
+        if done > samples - span { late = late?.smaller(of: sizes) ?? sizes }
+        return done == samples ? growth : nil
     }
 
     private var growth: String? {

@@ -16,7 +16,7 @@ struct PromiseWatch {
 
     /// Checks a sent promise.
     /// - Returns: the message if it breaks an invariant, else nil.
-    mutating func said(
+    mutating func sent(
         _ message: RaftMessage, to receiver: NodeID, by node: NodeID, on host: SimulatedHost
     ) -> String? {
         guard case .appendReply(_, let copied, _, _) = message.kind else {

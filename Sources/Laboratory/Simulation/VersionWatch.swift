@@ -55,7 +55,7 @@ extension ClusterSimulation {
     static let olderReaders = [VersionWatch.alwaysKnown, 21]
 
     /// What an agent reports as its newest kind.
-    func told(by index: Int) -> Int {
+    func announced(by index: Int) -> Int {
         configuration.plantedBug == .claimsToRead ? Command.newest : hosts[index].reads
     }
 

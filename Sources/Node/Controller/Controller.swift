@@ -192,11 +192,11 @@ struct Controller: NodePart, Sendable {
             if relevantReports[sender] != relevant { relevantReports[sender] = relevant }
             reports[sender] = report
             reportTimes.heardAt[sender] = now
-        case .findings(let told):
-            guard told.node == sender, findings[sender] != told else { return }
-            findings[sender] = told
-            understood[sender] = told.newestCommand
-        case .inventory(let told): if told.node == sender { inventories[sender] = told }
+        case .findings(let reported):
+            guard reported.node == sender, findings[sender] != reported else { return }
+            findings[sender] = reported
+            understood[sender] = reported.newestCommand
+        case .inventory(let reported): if reported.node == sender { inventories[sender] = reported }
         default: break
         }
     }

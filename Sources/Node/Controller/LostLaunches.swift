@@ -57,9 +57,9 @@ extension Controller {
 
     /// The groups for which nodes report newer generations than the agreed state, by name.
     var forgottenGroups: [GroupName] {
-        let told = reports.all.values.flatMap(\.shards).map(\.shard)
+        let reported = reports.all.values.flatMap(\.shards).map(\.shard)
         return Set(
-            told.filter { $0.generation > state.record(of: $0.group).generation }.map(\.group)
+            reported.filter { $0.generation > state.record(of: $0.group).generation }.map(\.group)
         )
         .sorted()
     }

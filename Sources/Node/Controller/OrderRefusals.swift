@@ -137,14 +137,14 @@ extension Controller {
     /// The last inventory that a node sent to the leader, even if the node is gone now.
     func sentInventory(of node: NodeID) -> PeerAnswer {
         if let refusal = unknown(node, among: view.contacts.everyone) { return refusal }
-        guard let told = inventories[node] else {
+        guard let reported = inventories[node] else {
             return .refused(
                 .unavailable,
                 "\(node) has not sent its inventory to the leader \(local)",
                 advice: Advice.missing)
         }
-        let inventory = (try? JSONValue(parsing: told.document)) ?? .null
-        let answer = InventoryAnswer(node: node, told: told.time, inventory: inventory)
+        let inventory = (try? JSONValue(parsing: reported.document)) ?? .null
+        let answer = InventoryAnswer(node: node, reportedAt: reported.time, inventory: inventory)
         return .document(answer.json.compact)
     }
 }
@@ -153,7 +153,7 @@ extension Controller {
 public struct InventoryAnswer: Codable, Hashable, Sendable {
     public let node: NodeID
     /// When the node sent it, by the clock of the node.
-    public let told: WallTime
+    public let reportedAt: WallTime
     /// A ``NodeInventory``, as the node wrote it.
     public let inventory: JSONValue
 }

@@ -193,8 +193,8 @@ struct Directory: NodePart, Sendable {
     private mutating func logChange(of member: Member, from before: MemberState) {
         guard member.state.isGone || before.isGone else { return }
         // A suspicion is not logged. But if the member was gone before, the suspicion shows that it is back.
-        let told: MemberState = member.state.isGone ? member.state : .alive
-        let word = told == .left ? "has left" : "is \(told.rawValue)"
+        let shown: MemberState = member.state.isGone ? member.state : .alive
+        let word = shown == .left ? "has left" : "is \(shown.rawValue)"
         log(.info, "\(member.node) \(word)")
     }
 

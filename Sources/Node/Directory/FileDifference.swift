@@ -8,7 +8,7 @@ import YAML
 
 extension Deployment {
     /// The maximum number of differences in the text. The others are only counted.
-    private static let toldDifferences = 4
+    private static let shownDifferences = 4
 
     /// `model_path: /new instead of /old`: the value in the file and the agreed value.
     func difference(from agreed: Deployment) -> String {
@@ -25,8 +25,8 @@ extension Deployment {
                 ? place : "\(place): \(new ?? "nothing") instead of \(old ?? "nothing")"
         }
         guard !differences.isEmpty else { return "the way in which the profile is written" }
-        let more = differences.count - Self.toldDifferences
-        return differences.prefix(Self.toldDifferences).joined(separator: ", ")
+        let more = differences.count - Self.shownDifferences
+        return differences.prefix(Self.shownDifferences).joined(separator: ", ")
             + (more > 0 ? ", and \(more) more" : "")
     }
 

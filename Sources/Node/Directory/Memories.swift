@@ -75,7 +75,7 @@ extension Directory {
     /// The node of another cluster to which this node must give way first. A removed node does not count.
     private func rival(of own: Memory) -> (node: NodeID, patience: Duration)? {
         guard let cluster = own.cluster, memories.knowsAnother(than: cluster) else { return nil }
-        let waits = memories.told.compactMap { node, memory in
+        let waits = memories.reported.compactMap { node, memory in
             own.patience(beside: memory).map { (node: node, patience: $0) }
         }.filter { nodes.contacts.contains($0.node) }
         return waits.min { ($0.patience, $0.node) < ($1.patience, $1.node) }
@@ -90,11 +90,11 @@ extension Directory {
 
 extension Memory {
     /// Whether the other nodes need this memory. The length of the log matters only while there is no leader.
-    fileprivate func differs(from told: Memory?) -> Bool {
-        guard let told else { return true }
+    fileprivate func differs(from reported: Memory?) -> Bool {
+        guard let reported else { return true }
         return leader == nil
-            ? self != told
+            ? self != reported
             : (cluster, leader, disk, voterCount)
-                != (told.cluster, told.leader, told.disk, told.voterCount)
+                != (reported.cluster, reported.leader, reported.disk, reported.voterCount)
     }
 }

@@ -18,7 +18,7 @@ extension ClusterStatus {
         /// The uncertainty of the time, in milliseconds in both directions.
         public let marginMs: Int64
         /// The rank that reported the failure, if the failed rank itself logged nothing.
-        public let saidByRank: NodeRank?
+        public let reportedByRank: NodeRank?
         /// Other ranks that may have failed first.
         public let rivals: [NodeRank]
         public let meaning: String
@@ -39,7 +39,7 @@ extension ClusterStatus {
             line = found.line
             time = WallTime(millisecondsSinceEpoch: found.time.middle / 1000)
             marginMs = found.marginMilliseconds
-            saidByRank = found.accuser
+            reportedByRank = found.accuser
             rivals = found.rivals
             meaning = known.meaning
             remedy = known.remedy

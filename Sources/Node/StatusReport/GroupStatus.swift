@@ -61,12 +61,12 @@ extension StatusReport {
     ) -> [ClusterStatus.Rank] {
         group.ranks.enumerated().map { index, planned in
             let shard = record.shard(NodeRank(index))
-            let told = self.report(of: planned.node)?[shard]
+            let reported = self.report(of: planned.node)?[shard]
             let why = whyUnknown(planned.node)
             // The rank may still run, because no report says that it has ended.
-            let hasEnded = told?.state.isOver == true
+            let hasEnded = reported?.state.isOver == true
             let isUnwatched = why != nil && record.phase == .running && !hasEnded
-            guard let report = told, !isUnwatched else {
+            guard let report = reported, !isUnwatched else {
                 return ClusterStatus.Rank(
                     rank: index, node: planned.node.name,
                     state: isUnwatched ? "unwatched" : "absent", pid: nil,
@@ -181,8 +181,8 @@ extension StatusReport {
         let engines = groups.filter { $0.role != Role.store.rawValue }
         guard !engines.isEmpty else {
             // After the loss of all disks, engines may serve that no plan contains yet.
-            let told = view.knownReports.flatMap(\.shards)
-            return told.contains { !$0.state.isOver } ? nil : false
+            let reported = view.knownReports.flatMap(\.shards)
+            return reported.contains { !$0.state.isOver } ? nil : false
         }
         let ofRoles = engines.map { group in
             engines.filter { $0.role == group.role }.map(\.standing.serving).anyHolds

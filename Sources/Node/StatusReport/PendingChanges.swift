@@ -84,11 +84,11 @@ extension StatusReport {
         {
             return old.difference(from: agreed)
         }
-        let told: [NodeNote] =
+        let reported: [NodeNote] =
             digest == configuration.deploymentDigest
             ? ownReport.notes
             : view.knownReports.filter { $0.deploymentDigest == digest }.flatMap(\.notes)
-        for case .deploymentDifference(let difference) in told { return difference }
+        for case .deploymentDifference(let difference) in reported { return difference }
         return "its agent has not reported the differences yet"
     }
 
@@ -131,9 +131,9 @@ extension StatusReport {
     var rolloutNote: String? {
         guard let rollout = rolloutStatus else { return nil }
         let names = rollout.pending.joined(separator: ", ")
-        let told = "\(rollout.profile) is rolled out group by group: \(names) still to come"
-        guard let why = rollout.waits else { return told }
-        guard rollout.isHalted else { return "\(told), \(why)" }
+        let sentence = "\(rollout.profile) is rolled out group by group: \(names) still to come"
+        guard let why = rollout.waits else { return sentence }
+        guard rollout.isHalted else { return "\(sentence), \(why)" }
         return "the roll-out of \(rollout.profile) has stopped, since \(why); \(names) "
             + "\(rollout.pending.count == 1 ? "is" : "are") left as before. Correct the file and "
             + "apply it again (glm-agent apply FILE), or apply the previous file"

@@ -101,7 +101,7 @@ extension StatusReport {
         }
         if let wait = waitForMemories { return "\(count), and \(wait)" }
         if consensus.memoryRank == .behind {
-            let remembering = memories.told.filter { $0.value.cluster != nil }.map(\.key)
+            let remembering = memories.reported.filter { $0.value.cluster != nil }.map(\.key)
                 .sorted()
             return
                 "\(count). \(local) remembers less of the cluster than others, and waits until one of them "

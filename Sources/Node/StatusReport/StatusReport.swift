@@ -122,19 +122,19 @@ struct StatusReport: NodePart {
     private func notes(of node: NodeID) -> [NodeNote] { report(of: node)?.notes ?? [] }
 
     private func fileDifferences(of node: NodeID) -> String? {
-        let told = notes(of: node).compactMap { note in
+        let reported = notes(of: node).compactMap { note in
             switch note {
             case .nodesDifference, .settingsDifference: note.text(on: node)
             default: nil
             }
         }
-        let differences = told + [deploymentDifference(of: node)].compactMap { $0 }
+        let differences = reported + [deploymentDifference(of: node)].compactMap { $0 }
         return differences.isEmpty ? nil : differences.joined(separator: "; ")
     }
 
     /// The notes of all nodes. A note that several nodes share appears once.
     private var nodeNotes: [String] {
-        let told = view.contacts.names.map { node in
+        let reported = view.contacts.names.map { node in
             let notes = notes(of: node).filter { note in
                 switch note {
                 // The reasons and the pending deployment already contain these notes.
@@ -144,8 +144,8 @@ struct StatusReport: NodePart {
             }
             return (node: node, texts: notes.map { $0.text(on: node) })
         }
-        return told.flatMap(\.texts).uniqued.map { text in
-            "\(told.filter { $0.texts.contains(text) }.map(\.node).names): \(text)"
+        return reported.flatMap(\.texts).uniqued.map { text in
+            "\(reported.filter { $0.texts.contains(text) }.map(\.node).names): \(text)"
         }
     }
 

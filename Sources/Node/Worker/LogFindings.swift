@@ -43,11 +43,11 @@ extension Worker {
                 kind: FailureKind.schedulerLost.id, line: report.why,
                 time: TimeSpan(earliest: ended, latest: ended))
         }
-        let told = seen.still.told
+        let finding = seen.still.finding
         let before = logFindings[shard]?.still
-        guard told?.line != before?.line || told?.kind.id != before?.kind else { return }
+        guard finding?.line != before?.line || finding?.kind.id != before?.kind else { return }
         let latest = EndTime(wall).microsecondsSinceEpoch
-        logFindings[shard, default: ShardFindings()].still = told.map {
+        logFindings[shard, default: ShardFindings()].still = finding.map {
             LogFinding(
                 kind: $0.kind.id, line: $0.line,
                 time: TimeSpan(earliest: latest - Self.stillFor, latest: latest))

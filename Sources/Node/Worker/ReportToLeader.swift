@@ -53,7 +53,7 @@ extension Worker {
             messages.append(.inventory(inventory))
             if !leads { inventoryDue = now + Self.inventoryPause }
         }
-        lookForUnwatched()
+        findUnwatched()
         let report = currentReport
         if sentReport.isNews(view.relevantPart(of: report), to: view.leader, at: now) {
             messages.append(.report(report))
@@ -161,7 +161,7 @@ extension Worker {
     static let watchDelay = Duration.seconds(10)
 
     /// Records since when a group serves although not all its schedulers on this node were found.
-    private mutating func lookForUnwatched() {
+    private mutating func findUnwatched() {
         let unwatched = shards.keys.filter { isUnwatched($0) }
         unwatchedSince = unwatchedSince.filter { unwatched.contains($0.key) }
         for shard in unwatched where unwatchedSince[shard] == nil { unwatchedSince[shard] = now }

@@ -28,7 +28,7 @@ final class DoctorRound {
     private var cluster: ClusterExamination
     /// The findings that the nodes' configurations accept.
     private var accepted: [AcceptedFinding] = []
-    private var answering: [NodeID] { cluster.told.map(\.node) }
+    private var answering: [NodeID] { cluster.answered.map(\.node) }
 
     init(
         _ survey: NodeSurvey, _ scope: Scope,
@@ -53,7 +53,7 @@ final class DoctorRound {
                     guard let found = facts.examination else { continue }
                     accepted += facts.accepted
                     cluster.nodes.append(
-                        ExaminedNode(node, .told(found), clockAhead: clockAhead(node)))
+                        ExaminedNode(node, .examined(found), clockAhead: clockAhead(node)))
                 }
             }
             // If no node takes part in the launch gate, there is nothing to report.
@@ -114,13 +114,13 @@ final class DoctorRound {
     }
 
     private func reachQuestion(for node: NodeID) -> NodeQuestion {
-        let others = cluster.told.filter { $0.node != node }
+        let others = cluster.answered.filter { $0.node != node }
         let dials = others.flatMap { other in
             other.found.ports.filter { $0.state != .taken }
                 .map { DialTarget(node: other.node, endpoint: $0.endpoint) }
         }
         // Only nodes of the same super pod can answer pings.
-        let own = cluster.told.first { $0.node == node }?.found.inventory
+        let own = cluster.answered.first { $0.node == node }?.found.inventory
         let pod = own?.place?.superPodID
         let peers = others.filter { pod != nil && $0.found.inventory.place?.superPodID == pod }
         let mesh = FabricMesh(

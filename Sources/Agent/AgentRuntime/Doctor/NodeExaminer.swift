@@ -77,7 +77,7 @@ public final class NodeExaminer {
             findOwnProcesses(stateDirectory) { [self] own in
                 found.ownProcesses = own.processes
                 found.abandoned = own.abandoned
-                lookAtPorts(shards, address, inventory) {
+                examinePorts(shards, address, inventory) {
                     found.ports = $0
                     completion(found)
                 }
@@ -116,9 +116,9 @@ public final class NodeExaminer {
         guard waiting.count == 1 else { return }
         collector.collect(request(weights, .whole)) { [self] in
             inventory = ($0, loop.now)
-            let told = waiting
+            let completions = waiting
             waiting = []
-            for completion in told { completion($0) }
+            for completion in completions { completion($0) }
         }
     }
 
@@ -169,7 +169,7 @@ public final class NodeExaminer {
     /// Checks the planned ports. Ports of a running shard are never bound, not even for a moment, as its engine needs
     /// them. The examiner connects to them instead. Ports of a shard that waits for them are bound only for a moment,
     /// as the shard does itself.
-    private func lookAtPorts(
+    private func examinePorts(
         _ shards: [ShardOfPlan], _ address: String, _ inventory: NodeInventory,
         completion: @escaping ([PlannedPort]) -> Void
     ) {

@@ -43,7 +43,7 @@ final class NodeSurvey {
         self.ask = ask
         self.onProgress = onProgress
         begin = loop.now
-        ticker = loop.every(.seconds(1)) { [weak self] in self?.tellProgress() }
+        ticker = loop.every(.seconds(1)) { [weak self] in self?.showProgress() }
     }
 
     /// Asks each of the nodes its question. The answers have the order of the nodes.
@@ -61,7 +61,7 @@ final class NodeSurvey {
             }, then: next)
     }
 
-    private func tellProgress() {
+    private func showProgress() {
         guard loop.now - begin >= .seconds(2), !waitsFor.isEmpty else { return }
         let names = nodes.filter { waitsFor.contains($0) }.map(\.name)
         onProgress(

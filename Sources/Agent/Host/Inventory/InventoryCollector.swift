@@ -132,7 +132,7 @@ public final class InventoryCollector {
             return completion(.unknown(Gap(.notInstalled, name, "not on PATH")))
         }
         let arguments = ["-c", PythonPackages.program] + PythonPackages.names
-        let subject = "versions told by \(name)"
+        let subject = "versions reported by \(name)"
         runner.run(python, arguments, as: subject, within: .seconds(20), environment: environment) {
             completion($0.map(\.text).parsed(subject, PythonPackages.parse))
         }

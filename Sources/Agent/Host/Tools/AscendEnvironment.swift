@@ -27,7 +27,7 @@ public final class AscendEnvironment {
     private let runner: CommandRunner
     private let limit: Duration
     private var known: (identity: [String], answer: Fact<EngineEnvironment>)?
-    private var waiting: [(sources: [String], told: (Fact<EngineEnvironment>) -> Void)] = []
+    private var waiting: [(sources: [String], completion: (Fact<EngineEnvironment>) -> Void)] = []
 
     /// The default scripts: CANN's, then NNAL's, which needs CANN's.
     public static let standardScripts = [
@@ -93,7 +93,7 @@ public final class AscendEnvironment {
     }
 
     private func answer(_ fact: Fact<EngineEnvironment>) {
-        waiting.removeFirst().told(fact)
+        waiting.removeFirst().completion(fact)
         if !waiting.isEmpty { runner.loop.soon { [weak self] in self?.next() } }
     }
 

@@ -149,10 +149,10 @@ public final class VendorTool {
         } else if asked == call {
             giveItTimeToEnd(line(question.arguments))
         }
-        var told = [question]
+        var answered = [question]
         // If one call hangs, the next would hang too. So all waiting questions fail at once.
-        if case .failure(let gap) = result, gap.kind == .timedOut { told += takeAll() }
-        for question in told { question.answer(result.map(\.text)) }
+        if case .failure(let gap) = result, gap.kind == .timedOut { answered += takeAll() }
+        for question in answered { question.answer(result.map(\.text)) }
     }
 
     /// Another program uses the tool, for example a monitor. Its call needs a moment to end.

@@ -43,7 +43,7 @@ extension CommandSpec {
         options: [.config, .json], canFail: false,
         examples: [
             "glm-agent check": "show every mistake with its line",
-            "glm-agent check --config ./agent.yaml --json": "the same for a script",
+            "glm-agent check --config ./agent.yaml --json": "print the result as JSON",
         ])
 
     static let status = CommandSpec(
@@ -69,7 +69,7 @@ extension CommandSpec {
               leaving   was removed, but has not left yet
             """,
         options: [.socket, .json, .confirmed],
-        examples: ["glm-agent members --json": "the same for a script"])
+        examples: ["glm-agent members --json": "print the result as JSON"])
 
     static let plan = CommandSpec(
         name: "plan", run: showPlan,

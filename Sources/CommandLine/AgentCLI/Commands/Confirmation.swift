@@ -57,13 +57,13 @@ struct Stakes: Equatable {
 
     /// A request is counted by both a prefill group and a decode group. So the largest role counts, not the sum.
     private var requestText: String {
-        let told = requests.values.map { $0.compactMap { $0 }.reduce(0, +) }.max() ?? 0
+        let inFlight = requests.values.map { $0.compactMap { $0 }.reduce(0, +) }.max() ?? 0
         let counts = requests.values.flatMap { $0 }
         guard counts.contains(where: { $0 != nil }) else {
             return "It is not known how many requests are in flight: no engine reports it"
         }
         let isWhole = !counts.contains(nil)
-        return "\(isWhole ? "" : "At least ")\(counted(told, "request")) in flight"
+        return "\(isWhole ? "" : "At least ")\(counted(inFlight, "request")) in flight"
     }
 
     private var loadText: String {

@@ -42,7 +42,8 @@ private func examineHost(_ invocation: Invocation, _ loop: Loop) throws -> Diagn
     defer { progress.cancel() }
     let examined: ClusterExamination = try loop.result { finish in
         examiner.examine(weights: invocation.arguments[.model]) { found in
-            let node = ExaminedNode(NodeID(found.inventory.hostName.or("this host")), .told(found))
+            let node = ExaminedNode(
+                NodeID(found.inventory.hostName.or("this host")), .examined(found))
             let end = { finish(ClusterExamination(nodes: [node], speeds: $0)) }
             guard invocation.arguments.has(.stress) else { return end([]) }
             examiner.measureSpeed { end([NodeFact(node.node, $0)]) }

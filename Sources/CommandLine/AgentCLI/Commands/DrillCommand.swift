@@ -106,12 +106,12 @@ private func run(_ order: DrillOrder, _ invocation: Invocation) throws -> ExitCo
         let warning = [order.warning, outage].compactMap { $0 }.joined(separator: ". ")
         guard try invocation.confirms(warning) else { return .failure }
     }
-    let struck: DrillAnswer = try invocation.control.post(
+    let injection: DrillAnswer = try invocation.control.post(
         "/v1/drill",
         DrillBody(what: order.what, target: order.target, seconds: UInt64(order.seconds)))
-    var watch = DrillWatch(order: order, before: before, lastEvent: lastEvent, struck: struck)
+    var watch = DrillWatch(order: order, before: before, lastEvent: lastEvent, injection: injection)
     guard order.what != .thawShard else {
-        return invocation.show(struck) { _ in "\(order.target) goes on\n" }
+        return invocation.show(injection) { _ in "\(order.target) goes on\n" }
     }
     if !invocation.isJSON { invocation.console.show(watch.opening) }
     let report = try follow(&watch, invocation)
@@ -130,7 +130,7 @@ private func follow(_ watch: inout DrillWatch, _ invocation: Invocation) throws 
         } catch {
             watch.trouble = "\(error)"
         }
-        return watch.look
+        return watch.progress
     }
     if let report = watch.result { return report }
     if order.what == .freezeShard {

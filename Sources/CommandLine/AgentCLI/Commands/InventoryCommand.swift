@@ -27,7 +27,7 @@ private func showReported(_ node: String, _ invocation: Invocation) throws -> Ex
     let answer: InventoryAnswer = try control.get(controlPath("/v1/inventory", ["node": node]))
     let inventory = try control.reading { try NodeInventory(json: answer.inventory) }
     return invocation.show(answer) {
-        "\(node), as reported to the leader at \(answer.told):\n\n"
+        "\(node), as reported to the leader at \(answer.reportedAt):\n\n"
             + InventoryView(inventory: inventory, screen: $0).text
     }
 }

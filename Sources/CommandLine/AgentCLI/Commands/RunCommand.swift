@@ -53,9 +53,9 @@ private func run(
         failure = error
         loop.stop()
     }
-    var isToldToStop = false
+    var isStopRequested = false
     let stop = {
-        isToldToStop = true
+        isStopRequested = true
         notifier.send(.stopping)
         agent.stop { loop.stop() }
     }
@@ -77,7 +77,7 @@ private func run(
     loop.run()
     // If a signal arrives while the agent sets its state aside, the agent must still end.
     if failure?.kind == .beginsAnew {
-        guard isToldToStop else { return failure }
+        guard isStopRequested else { return failure }
         failure = nil
     }
     // The agent has closed its ports. Nothing may keep the process alive now, not even a disk that hangs.

@@ -71,10 +71,10 @@ struct Console {
 private func terminalSize(_ descriptor: Int32) -> TerminalSize? {
     guard isatty(descriptor) == 1 else { return nil }
     var size = winsize()
-    let isTold = ioctl(descriptor, UInt(TIOCGWINSZ), &size) == 0
+    let hasSize = ioctl(descriptor, UInt(TIOCGWINSZ), &size) == 0
     return TerminalSize(
-        columns: isTold && size.ws_col > 0 ? Int(size.ws_col) : 80,
-        rows: isTold && size.ws_row > 0 ? Int(size.ws_row) : 24)
+        columns: hasSize && size.ws_col > 0 ? Int(size.ws_col) : 80,
+        rows: hasSize && size.ws_row > 0 ? Int(size.ws_row) : 24)
 }
 
 /// Writes all bytes. Gives up if the reader is gone, as nobody would see an error.

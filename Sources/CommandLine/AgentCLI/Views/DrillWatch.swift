@@ -13,7 +13,7 @@ struct DrillReport: Codable {
     let node: String
     let passed: Bool
     let why: String?
-    let struckAt: WallTime
+    let injectedAt: WallTime
     /// Set if the target was a shard.
     var shard: ShardPart?
     /// Set if the target was an agent.
@@ -22,7 +22,7 @@ struct DrillReport: Codable {
 
     struct ShardPart: JSONInlined {
         /// The two times come from the clocks of two nodes.
-        let strikeToDetectSeconds: Double?
+        let injectionToDetectSeconds: Double?
         /// Whether the restart names the target of the drill as the rank that failed first.
         let namedRight: Bool
         let restart: RestartRecord?
@@ -42,7 +42,7 @@ struct DrillReport: Codable {
 /// Follows the drill until the cluster has recovered.
 struct DrillWatch {
     let order: DrillOrder
-    private let struck: DrillAnswer
+    private let injection: DrillAnswer
     /// The generation of every group before the fault.
     private let generations: [String: UInt64]
     /// The newest event before the fault.
@@ -65,10 +65,10 @@ struct DrillWatch {
     /// A restarted agent needs some seconds to detect a stopped process again.
     private static let thawedFor = Duration.seconds(10)
 
-    init(order: DrillOrder, before: ClusterStatus, lastEvent: UInt64, struck: DrillAnswer) {
+    init(order: DrillOrder, before: ClusterStatus, lastEvent: UInt64, injection: DrillAnswer) {
         self.order = order
         self.lastEvent = lastEvent
-        self.struck = struck
+        self.injection = injection
         status = before
         generations = before.generations
     }
@@ -77,12 +77,12 @@ struct DrillWatch {
     private var rank: Int { Int(order.target.drop { $0 != "/" }.dropFirst()) ?? 0 }
 
     var opening: String {
-        let told =
-            struck.processes.count > 3
-            ? "\(struck.processes.count) processes"
-            : "process \(struck.processes.map(String.init).joined(separator: ", "))"
-        return "\(order.what.rawValue) \(order.target) on \(struck.node): \(told) struck at "
-            + "\(struck.struckAt)\n"
+        let processes =
+            injection.processes.count > 3
+            ? "\(injection.processes.count) processes"
+            : "process \(injection.processes.map(String.init).joined(separator: ", "))"
+        return "\(order.what.rawValue) \(order.target) on \(injection.node): \(processes) at "
+            + "\(injection.injectedAt)\n"
     }
 
     // MARK: - Reading the status
@@ -95,10 +95,10 @@ struct DrillWatch {
         trouble = nil
         let before = generations[group] ?? 0
         record = restarts.last { $0.group.name == group && $0.ended.value >= before }
-        guard !order.isOfShard else { return lookForThaw(at: now) }
+        guard !order.isOfShard else { return awaitThaw(at: now) }
         // An event that concerns several nodes names none of them.
         for event in events
-        where event.sequence > lastEvent && event.node.map({ $0.name == struck.node }) ?? true {
+        where event.sequence > lastEvent && event.node.map({ $0.name == injection.node }) ?? true {
             if event.kind == .lost { lostAt = lostAt ?? event.time }
             if event.kind == .joined, lostAt != nil { backAt = event.time }
         }
@@ -106,7 +106,7 @@ struct DrillWatch {
 
     /// Detects that the frozen processes continue. The status shows a problem of the rank while they are stopped.
     /// Another person may continue them early.
-    private mutating func lookForThaw(at now: Instant) {
+    private mutating func awaitThaw(at now: Instant) {
         let row = status.groups.first { $0.name == group }?.ranks.first { $0.rank == rank }
         let isWell = row?.why.isEmpty ?? false
         if !isWell, row?.pid != nil { wasStopped = true }
@@ -122,13 +122,13 @@ struct DrillWatch {
     }
 
     private var isBack: Bool {
-        status.members.first { $0.node == struck.node }?.state == "alive"
+        status.members.first { $0.node == injection.node }?.state == "alive"
     }
 
     // MARK: - Results
 
     /// The state of the drill in the form that all waiting commands use.
-    var look: GoalState {
+    var progress: GoalState {
         GoalState(
             pending: result == nil ? [Pending(subject: order.what.rawValue, state: progress)] : [])
     }
@@ -183,12 +183,14 @@ struct DrillWatch {
 
     private func report(passed: Bool, why: String? = nil) -> DrillReport {
         var report = DrillReport(
-            drill: order.what, target: order.target, node: struck.node, passed: passed, why: why,
-            struckAt: struck.struckAt, restarted: restarted)
+            drill: order.what, target: order.target, node: injection.node, passed: passed, why: why,
+            injectedAt: injection.injectedAt, restarted: restarted)
         if order.isOfShard {
             report.shard = DrillReport.ShardPart(
-                strikeToDetectSeconds: record.map { ($0.detectedAt - struck.struckAt).inSeconds },
-                namedRight: record?.rank?.value == rank && record?.node?.name == struck.node,
+                injectionToDetectSeconds: record.map {
+                    ($0.detectedAt - injection.injectedAt).inSeconds
+                },
+                namedRight: record?.rank?.value == rank && record?.node?.name == injection.node,
                 restart: record)
         } else {
             report.agent = DrillReport.AgentPart(
@@ -198,7 +200,7 @@ struct DrillWatch {
     }
 
     private func seconds(until end: WallTime?) -> Double? {
-        end.flatMap { $0 >= struck.struckAt ? ($0 - struck.struckAt).inSeconds : nil }
+        end.flatMap { $0 >= injection.injectedAt ? ($0 - injection.injectedAt).inSeconds : nil }
     }
 
     /// The text output of the result.
@@ -210,7 +212,7 @@ struct DrillWatch {
             lines += [
                 "  total    \(total.map(Self.text) ?? "not known")",
                 "from the fault to its detection: "
-                    + "\(shard.strikeToDetectSeconds.map(Self.text) ?? "not known"), "
+                    + "\(shard.injectionToDetectSeconds.map(Self.text) ?? "not known"), "
                     + "by the clocks of two nodes",
                 "cause: \(record?.kind.rawValue ?? "none"): \(record?.why ?? "")",
                 "the target rank was \(shard.namedRight ? "" : "not ")named as the first",

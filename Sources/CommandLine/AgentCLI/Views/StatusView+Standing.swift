@@ -19,14 +19,14 @@ extension StatusView {
     /// Names the roles in which no group answers. If `serving` is nil, names those for which this is unknown.
     private func silent(where serving: Bool?) -> String {
         let groups = status.allGroups.filter { $0.role != "store" }
-        let unheard = "\(status.node) has not heard yet from the leader what runs"
-        guard !groups.isEmpty else { return serving == nil ? unheard : "no group is planned" }
+        let noView = "\(status.node) has not heard yet from the leader what runs"
+        guard !groups.isEmpty else { return serving == nil ? noView : "no group is planned" }
         let ofRole = Dictionary(grouping: groups, by: \.role)
         let roles = groups.map(\.role).uniqued.filter { role in
             let answers = (ofRole[role] ?? []).map(\.standing.serving)
             return !answers.contains(true) && answers.contains(nil) == (serving == nil)
         }
-        guard !roles.isEmpty else { return unheard }
+        guard !roles.isEmpty else { return noView }
         return roles.map { role in
             let isRouter = role == "router"
             guard serving == false else {

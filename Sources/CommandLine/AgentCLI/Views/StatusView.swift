@@ -147,11 +147,11 @@ struct StatusView {
         let head =
             "last failure: generation \(failure.generation), \(failure.why), "
             + "\(screen.age(of: failure.time)) ago"
-        guard let told = failure.diagnosis, !FailureKind.ends.contains(told.kind) else {
+        guard let diagnosis = failure.diagnosis, !FailureKind.ends.contains(diagnosis.kind) else {
             let last = failure.logTail.last
             return [head] + (last.map { ["its log ends: \($0.shortened(to: 160))"] } ?? [])
         }
-        return [head, "first: \(told.summary); more: glm-agent why \(group.name)"]
+        return [head, "first: \(diagnosis.summary); more: glm-agent why \(group.name)"]
     }
 
     private var router: [String] {

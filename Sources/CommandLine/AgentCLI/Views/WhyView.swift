@@ -53,12 +53,12 @@ struct WhyView {
 
     private func evidence(of failure: ClusterStatus.Failure) -> [String] {
         let head = "The end of generation \(failure.generation): \(failure.why.printable)"
-        guard let told = failure.diagnosis else { return [head] + lastLines(of: failure) }
+        guard let diagnosis = failure.diagnosis else { return [head] + lastLines(of: failure) }
         // If no log line explains the end, the last lines of the log are the best information.
         let isUnexplained =
-            FailureKind.ends.contains(told.kind) && told.rank.value == failure.rank
-        let line = told.line == failure.why ? [] : [quoted(told.line)]
-        return [head] + line + doubts(told) + (isUnexplained ? lastLines(of: failure) : [])
+            FailureKind.ends.contains(diagnosis.kind) && diagnosis.rank.value == failure.rank
+        let line = diagnosis.line == failure.why ? [] : [quoted(diagnosis.line)]
+        return [head] + line + doubts(diagnosis) + (isUnexplained ? lastLines(of: failure) : [])
     }
 
     /// The last log lines of the rank that failed, and where to find the rest of the log.
@@ -69,15 +69,15 @@ struct WhyView {
         return ["The last lines of that rank (all: glm-agent logs \(shard)):"] + lines.map(quoted)
     }
 
-    private func doubts(_ told: ClusterStatus.Diagnosis) -> [String] {
-        let accuser = told.saidByRank.map {
-            "Rank \($0) says so; the rank itself said nothing that explains it."
+    private func doubts(_ diagnosis: ClusterStatus.Diagnosis) -> [String] {
+        let accuser = diagnosis.reportedByRank.map {
+            "Rank \($0) reports this. The failed rank logged nothing that explains it."
         }
-        let names = told.rivals.map { "rank \($0)" }.joined(separator: " or ")
+        let names = diagnosis.rivals.map { "rank \($0)" }.joined(separator: " or ")
         let doubt =
             names.isEmpty
             ? nil
-            : "It may as well have been \(names): times are known within ±\(told.marginMs) ms."
+            : "It may as well have been \(names): times are known within ±\(diagnosis.marginMs) ms."
         return [accuser, doubt].compactMap { $0 }
     }
 
@@ -92,7 +92,7 @@ struct WhyView {
             // The line is not shortened, because the important part is often at its end.
             if !other.line.isEmpty { table.addNote("| \(other.line)") }
         }
-        return ["", screen.styled("WHAT THE OTHER RANKS SAID", .heading)]
+        return ["", screen.styled("WHAT THE OTHER RANKS LOGGED", .heading)]
             + screen.lines(table)
     }
 

@@ -10,30 +10,30 @@ struct DrainedGoal: Goal {
     /// The status before the drain.
     let before: ClusterStatus
 
-    func look(at status: ClusterStatus) -> GoalState {
+    func progress(at status: ClusterStatus) -> GoalState {
         let cordon = status.members.first { $0.node == node }?.cordon
-        var look = GoalState(
+        var progress = GoalState(
             done: "done: \(node) is empty; to use it again: "
                 + "glm-agent uncordon \(node)")
         if cordon == nil || cordon == "cordoned" {
             let why = "somebody has ended the drain of \(node): `glm-agent events` shows when"
-            look.pending = [
+            progress.pending = [
                 Pending(subject: node, state: "is no longer drained", obstacle: .lasting(why))
             ]
-            return look
+            return progress
         }
         if cordon != "drained" {
-            look.pending = [
+            progress.pending = [
                 Pending(subject: node, state: "is draining", obstacle: silence(of: node, status))
             ]
         }
-        look.pending += groups(of: status).filter { !isSettled($0) }
-            .flatMap { ServingGoal(group: $0.name).look(at: status).pending }
+        progress.pending += groups(of: status).filter { !isSettled($0) }
+            .flatMap { ServingGoal(group: $0.name).progress(at: status).pending }
         let serves = isForced || before.serving != true || status.serving == true
-        if look.pending.isEmpty, !serves {
-            look.pending = [Pending(subject: "the router", state: "does not serve yet")]
+        if progress.pending.isEmpty, !serves {
+            progress.pending = [Pending(subject: "the router", state: "does not serve yet")]
         }
-        return look
+        return progress
     }
 
     /// If the agent of the node does not answer, nobody knows whether the node is empty.
@@ -78,7 +78,7 @@ struct DrainedGoal: Goal {
             GroupReport(
                 group: $0.name, state: $0.state, generation: $0.generation, restart: $0.lastRestart)
         }
-        return Report(drained: look(at: status).pending.isEmpty, groups: groups)
+        return Report(drained: progress(at: status).pending.isEmpty, groups: groups)
     }
 }
 

@@ -31,7 +31,7 @@ struct Follower {
     /// How long a result must stay the same, as the agent learns the consequences of an order step by step.
     private let settling: Duration
     private let patience: Duration
-    private var look = GoalState()
+    private var progress = GoalState()
     /// Since when each group, rank or node is pending.
     private var firstSeen: [String: WallTime] = [:]
     /// Since when nothing is pending.
@@ -54,37 +54,38 @@ struct Follower {
     // MARK: - Polls
 
     /// Handles the result of a poll.
-    mutating func sees(_ look: GoalState, at now: Instant, wall: WallTime) {
+    mutating func sees(_ progress: GoalState, at now: Instant, wall: WallTime) {
         let known = firstSeen
-        self.look = look
+        self.progress = progress
         firstSeen = [:]
-        for pending in look.pending {
+        for pending in progress.pending {
             firstSeen[pending.subject] = known[pending.subject] ?? wall
         }
-        reachedSince = look.pending.isEmpty ? reachedSince ?? now : nil
+        reachedSince = progress.pending.isEmpty ? reachedSince ?? now : nil
         lastingSince = lasting.isEmpty ? nil : lastingSince ?? now
-        let isStuck = !look.pending.isEmpty && look.pending.allSatisfy { $0.obstacle != nil }
+        let isStuck =
+            !progress.pending.isEmpty && progress.pending.allSatisfy { $0.obstacle != nil }
         stuckSince = isStuck ? stuckSince ?? now : nil
     }
 
     private var lasting: [String] {
-        look.pending.compactMap {
+        progress.pending.compactMap {
             if case .lasting(let text) = $0.obstacle { text } else { nil }
         }
     }
 
     /// How the wait has ended; nil if it continues.
     func ending(at now: Instant) -> Ending? {
-        if let reachedSince, now - reachedSince >= settling { return .reached(look.done) }
+        if let reachedSince, now - reachedSince >= settling { return .reached(progress.done) }
         if let lastingSince, now - lastingSince >= settling {
             return .impossible(lasting.uniqued.joined(separator: "\n  "))
         }
         if let stuckSince, now - stuckSince >= patience {
-            let texts = look.pending.compactMap(\.obstacle?.text)
+            let texts = progress.pending.compactMap(\.obstacle?.text)
             return .impossible(texts.uniqued.joined(separator: "\n  "))
         }
         guard now - began >= limit else { return nil }
-        let missing = look.pending.map { "\($0.subject): \($0.state)" }.joined(separator: "; ")
+        let missing = progress.pending.map { "\($0.subject): \($0.state)" }.joined(separator: "; ")
         return .late(
             "not done within \(shortDuration(limit)); still missing: \(missing)\n"
                 + "  An accepted order remains in force. `glm-agent status` shows the progress. To wait longer, "
@@ -95,7 +96,7 @@ struct Follower {
 
     /// All pending items with their ages.
     func lines(at wall: WallTime) -> [String] {
-        look.pending.map { pending in
+        progress.pending.map { pending in
             let since = pending.since ?? firstSeen[pending.subject] ?? wall
             let progress = pending.progress.isEmpty ? "" : " (\(pending.progress))"
             return "  \(pending.subject): \(pending.state)\(progress), "

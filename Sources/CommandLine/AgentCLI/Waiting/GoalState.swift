@@ -7,7 +7,7 @@ import Node
 /// The goal of a waiting command.
 protocol Goal {
     /// Returns what is pending according to this status.
-    func look(at status: ClusterStatus) -> GoalState
+    func progress(at status: ClusterStatus) -> GoalState
     /// Additional members for the JSON output.
     func report(of status: ClusterStatus) -> (any Encodable)?
 }

@@ -55,7 +55,8 @@ extension Invocation {
                 let seen = try control.status()
                 status = seen
                 lastHeard = currentInstant()
-                return seen.missingLeader.map { GoalState(pending: [$0]) } ?? goal.look(at: seen)
+                return seen.missingLeader.map { GoalState(pending: [$0]) }
+                    ?? goal.progress(at: seen)
             } catch let error as CommandFailure {
                 // A restarted agent answers again within seconds.
                 guard error.mayPass, currentInstant() - lastHeard < Follower.patience else {
@@ -82,7 +83,7 @@ extension Invocation {
     /// Polls until the wait ends, and shows what is pending.
     func follow(
         within limit: Duration, settling: Duration = .zero,
-        patience: Duration = Follower.patience, _ look: () throws -> GoalState
+        patience: Duration = Follower.patience, _ progress: () throws -> GoalState
     ) throws -> Ending {
         var follower = Follower(
             at: currentInstant(), limit: limit, settling: settling, patience: patience)
@@ -91,7 +92,7 @@ extension Invocation {
         var printDue = currentInstant()
         var shown: [String] = []
         while true {
-            follower.sees(try look(), at: currentInstant(), wall: currentWallTime())
+            follower.sees(try progress(), at: currentInstant(), wall: currentWallTime())
             if isShown, console.isTerminal {
                 let lines = follower.lines(at: currentWallTime())
                 if lines != shown { view.draw(lines.text) }

@@ -4,18 +4,18 @@ import Base
 import Node
 
 struct RolloutGoal: Goal {
-    func look(at status: ClusterStatus) -> GoalState {
-        var look = ServingGoal(skipsStopped: true).look(at: status)
+    func progress(at status: ClusterStatus) -> GoalState {
+        var progress = ServingGoal(skipsStopped: true).progress(at: status)
         let waits = status.rollout?.waits?.printable ?? ""
         let names = status.rollout?.pending ?? []
         // The group that is restarting now is already in the list.
-        let waiting = names.filter { name in !look.pending.contains { $0.subject == name } }
-        look.pending += waiting.map {
+        let waiting = names.filter { name in !progress.pending.contains { $0.subject == name } }
+        progress.pending += waiting.map {
             Pending(subject: $0, state: "still to come" + (waits.isEmpty ? "" : ", \(waits)"))
         }
         if status.rollout?.isHalted == true {
             let left = names.joined(separator: ", ")
-            look.pending.append(
+            progress.pending.append(
                 Pending(
                     subject: "the change", state: "has stopped",
                     obstacle: .lasting(
@@ -24,9 +24,9 @@ struct RolloutGoal: Goal {
                             + "glm-agent apply --undo")))
         }
         if status.wanted != "stopped" {
-            look.done = "done: every group runs the wanted deployment, and serves"
+            progress.done = "done: every group runs the wanted deployment, and serves"
         }
-        return look
+        return progress
     }
 
     func report(of status: ClusterStatus) -> (any Encodable)? {

@@ -12,21 +12,21 @@ struct ServingGoal: Goal {
     /// stopped.
     var skipsStopped = false
 
-    func look(at status: ClusterStatus) -> GoalState {
+    func progress(at status: ClusterStatus) -> GoalState {
         let isStopped = status.wanted == "stopped"
         let groups = status.allGroups.filter { group == nil || $0.name == group }
-        var look = GoalState(done: "done: \(group ?? "every group") serves")
+        var progress = GoalState(done: "done: \(group ?? "every group") serves")
         if skipsStopped, isStopped {
-            look.done = "done: the deployment is stopped; to start it: glm-agent start"
+            progress.done = "done: the deployment is stopped; to start it: glm-agent start"
         } else if isStopped {
-            look.pending = [.stopped("the deployment", start: "glm-agent start")]
+            progress.pending = [.stopped("the deployment", start: "glm-agent start")]
         } else if groups.isEmpty {
             let why = status.firstReason ?? "nothing is planned yet"
-            look.pending = [Pending(subject: group ?? "the deployment", state: why)]
+            progress.pending = [Pending(subject: group ?? "the deployment", state: why)]
         } else {
-            look.pending = groups.compactMap { pending($0, status) }
+            progress.pending = groups.compactMap { pending($0, status) }
         }
-        return look
+        return progress
     }
 
     private func pending(_ group: ClusterStatus.Group, _ status: ClusterStatus) -> Pending? {

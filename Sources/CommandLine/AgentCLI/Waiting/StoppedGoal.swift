@@ -10,7 +10,7 @@ struct StoppedGoal: Goal {
     /// The generations that this command has ordered to stop; nil if it gave no order.
     var generations: [String: UInt64]?
 
-    func look(at status: ClusterStatus) -> GoalState {
+    func progress(at status: ClusterStatus) -> GoalState {
         // A group that was never launched has no processes.
         let groups = status.allGroups.filter {
             (group == nil || $0.name == group) && $0.generation > 0

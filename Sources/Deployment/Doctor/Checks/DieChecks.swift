@@ -6,7 +6,7 @@ import Base
 
 extension Checker {
     mutating func checkHolders() -> String {
-        for (node, found) in told { checkHolders(node, found) }
+        for (node, found) in answered { checkHolders(node, found) }
         return "only processes of running engines use the dies"
     }
 
@@ -132,8 +132,8 @@ extension Checker {
 
     mutating func checkDies() -> String {
         checkDevicesOfContainers()
-        for (node, found) in told { checkDies(node, found) }
-        let counts = Set(told.compactMap { $0.found.inventory.dies.value?.count })
+        for (node, found) in answered { checkDies(node, found) }
+        let counts = Set(answered.compactMap { $0.found.inventory.dies.value?.count })
         return counts.sorted().map { "\($0)" }.joined(separator: " or ") + " dies a node, all OK"
     }
 
@@ -151,9 +151,9 @@ extension Checker {
         for die in dies { checkMemoryErrors(node, die) }
         for die in dies where die.health == .ok {
             guard let codes = die.errorCodes.value, !codes.isEmpty else { continue }
-            let told = (codes + die.errorInformation).joined(separator: ", ")
+            let details = (codes + die.errorInformation).joined(separator: ", ")
             report(
-                .warning, node, die: die.id, "health is OK, but npu-smi reports: \(told)",
+                .warning, node, die: die.id, "health is OK, but npu-smi reports: \(details)",
                 remedy: Self.dieRemedy)
         }
         for die in dies where die.health != .ok {

@@ -7,7 +7,7 @@ import Profiles
 
 extension Checker {
     mutating func checkEnvironment() -> String {
-        for (node, found) in told { checkEnvironment(node, found) }
+        for (node, found) in answered { checkEnvironment(node, found) }
         compareInherited()
         compareSourced()
         return "no misspelt name, no proxy, equal on every node"
@@ -80,9 +80,9 @@ extension Checker {
 
     /// Compares the environments of the agents, which the engines inherit. The variables in the plan are always equal.
     private mutating func compareInherited() {
-        let all = Set(told.flatMap { $0.found.inherited.map(\.name) })
+        let all = Set(answered.flatMap { $0.found.inherited.map(\.name) })
         // The variables of the vendor's scripts are compared separately.
-        let sourced = told.flatMap { $0.found.inventory.environment.value?.variables ?? [] }
+        let sourced = answered.flatMap { $0.found.inventory.environment.value?.variables ?? [] }
         let own = all.subtracting(sourced.map(\.name)).subtracting(Self.ownToNode)
         for name in own.sorted() {
             compare(
@@ -96,7 +96,7 @@ extension Checker {
     private mutating func compareSourced() {
         var snapshots: [(node: NodeID, value: EnvironmentSnapshot)] = []
         var without: [NodeID] = []
-        for (node, found) in told {
+        for (node, found) in answered {
             switch found.inventory.environment {
             case .known(let snapshot): snapshots.append((node, snapshot))
             case .unknown(let gap) where gap.kind == .notInstalled: without.append(node)
@@ -162,7 +162,7 @@ extension Checker {
     mutating func checkStore() -> String {
         let name = "ASCEND_MF_STORE_URL"
         if cluster.isLocal { reportLocal("only the agents know the plan") }
-        let values = told.flatMap { node, found in
+        let values = answered.flatMap { node, found in
             found.shards.compactMap { found.value(of: name, in: $0) }.map {
                 (node: node, value: $0)
             }
@@ -198,10 +198,10 @@ extension Checker {
     private mutating func checkStoreOwner(
         _ url: String, at address: String
     ) {
-        let prefills = told.filter { $0.found.shards.contains { $0.role == .prefill } }
+        let prefills = answered.filter { $0.found.shards.contains { $0.role == .prefill } }
         guard !prefills.contains(where: { $0.found.address == address }) else { return }
         let silent = cluster.silent
-        if !silent.isEmpty, !told.contains(where: { $0.found.address == address }) {
+        if !silent.isEmpty, !answered.contains(where: { $0.found.address == address }) {
             report(
                 .unknown, nil,
                 "it is unknown whether \(url) is on a prefill node: \(names(silent)) did not answer",

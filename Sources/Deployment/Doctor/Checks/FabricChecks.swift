@@ -7,7 +7,7 @@ import Base
 extension Checker {
     mutating func checkFabric() -> String {
         checkPods()
-        for (node, found) in told {
+        for (node, found) in answered {
             for die in known(found.inventory.dies, on: node) ?? [] { checkVNIC(node, die) }
         }
         let failed = cluster.pings.filter { $0.isSound == .known(false) }
@@ -22,7 +22,7 @@ extension Checker {
         for ping in cluster.pings {
             if let gap = ping.isSound.gap { report(ping.from, die: ping.die, gap: gap) }
         }
-        let places = told.filter { $0.found.inventory.place != nil }
+        let places = answered.filter { $0.found.inventory.place != nil }
         if places.count > 1 && cluster.pings.isEmpty {
             report(.unknown, nil, "no die was pinged", remedy: "ask through an agent")
         }
@@ -32,7 +32,7 @@ extension Checker {
     private mutating func checkPods() {
         var pods: [(node: NodeID, value: Int)] = []
         var servers: [Int: [NodeID]] = [:]
-        for (node, found) in told {
+        for (node, found) in answered {
             guard let dies = found.inventory.dies.value else { continue }
             guard let place = found.inventory.place else {
                 reportNoPlace(node, dies)
@@ -101,7 +101,7 @@ extension Checker {
 
     mutating func checkTLS() -> String {
         var switches: [(node: NodeID, die: DieID, isOn: Bool)] = []
-        for (node, found) in told {
+        for (node, found) in answered {
             for die in known(found.inventory.dies, on: node) ?? [] {
                 switch die.fabric.isTLSEnabled {
                 case .known(let isOn): switches.append((node, die.id, isOn))

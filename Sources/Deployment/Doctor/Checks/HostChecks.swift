@@ -5,7 +5,7 @@ import Base
 
 extension Checker {
     mutating func checkLimits() -> String {
-        for (node, found) in told {
+        for (node, found) in answered {
             if let bytes = known(found.inventory.sharedMemoryBytes, on: node), bytes < 64 << 30 {
                 report(
                     bytes < 8 << 30 ? .error : .warning, node, "/dev/shm has \(bytes >> 30) GiB",
@@ -37,7 +37,7 @@ extension Checker {
     // MARK: - Check 13: kernel settings
 
     mutating func checkSettings() -> String {
-        for (node, found) in told {
+        for (node, found) in answered {
             checkMachine(node, found.inventory.kernel)
             guard let untuned = found.untuned else {
                 checkSettings(node, found.inventory)
@@ -62,7 +62,7 @@ extension Checker {
     /// different speeds.
     private mutating func checkHugePages() {
         var values: [(node: NodeID, value: String)] = []
-        for (node, found) in told {
+        for (node, found) in answered {
             switch found.inventory.kernel.transparentHugePages {
             case .known(let value): values.append((node, value))
             // This kernel does not support transparent huge pages.

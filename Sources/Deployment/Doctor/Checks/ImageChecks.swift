@@ -21,7 +21,7 @@ extension Checker {
             Set(images.map(\.value.layers)).count > 1 ? .error : .warning, "image ID",
             images.map { ($0.node, $0.value.id) },
             remedy: "copy one image to all nodes: docker save IMAGE | ssh NODE docker load")
-        for (node, found) in told {
+        for (node, found) in answered {
             guard let image = found.inventory.image?.value else { continue }
             let software = found.inventory.software
             let cann = software.cann.first?.version.value ?? "none"
@@ -49,7 +49,7 @@ extension Checker {
 
     /// Part of check 8. An operator may give a container only some dies on purpose.
     mutating func checkDevicesOfContainers() {
-        for (node, found) in told {
+        for (node, found) in answered {
             guard let missing = found.inventory.image?.value?.missingDevices, !missing.isEmpty
             else { continue }
             let hasDie = found.inventory.deviceFiles.contains {

@@ -6,7 +6,7 @@ import Base
 
 extension Checker {
     mutating func checkInterface() -> String {
-        for (node, found) in told { checkInterface(node, found) }
+        for (node, found) in answered { checkInterface(node, found) }
         compare(
             .info, "interface of HCCL and Gloo",
             values(\.interface), remedy: "nothing, if the hosts are connected in this way")
@@ -45,7 +45,7 @@ extension Checker {
     mutating func checkReachability() -> String {
         for dial in cluster.dials {
             guard let failure = dial.failure else { continue }
-            let searched = told.first { $0.node == dial.to }?.found.ports
+            let searched = answered.first { $0.node == dial.to }?.found.ports
                 .first { $0.endpoint == dial.endpoint }?.searched
             let filter = "a packet filter on \(dial.to) and between"
             report(
@@ -55,7 +55,7 @@ extension Checker {
                 remedy: searched.map { "look for \(filter): all of \($0.range) must be open" }
                     ?? "look for \(filter), and check the route")
         }
-        for (node, found) in told {
+        for (node, found) in answered {
             let firewall = found.inventory.firewall
             if !firewall.running.isEmpty {
                 report(
@@ -100,7 +100,7 @@ extension Checker {
     // MARK: - Check 4: ports
 
     mutating func checkPorts() -> String {
-        for (node, found) in told {
+        for (node, found) in answered {
             for port in found.ports where port.state == .taken {
                 report(
                     .error, node, "\(port.endpoint) \(port.reason)",
@@ -109,7 +109,7 @@ extension Checker {
             checkReservedPorts(node, found)
         }
         if cluster.isLocal { reportLocal("only the agents know the plan") }
-        let count = told.reduce(0) { $0 + $1.found.ports.count }
+        let count = answered.reduce(0) { $0 + $1.found.ports.count }
         return count == 0 ? "no ports are planned here" : "\(count) ports"
     }
 
@@ -133,7 +133,7 @@ extension Checker {
     // MARK: - Check 15: host name
 
     mutating func checkHostName() -> String {
-        for (node, found) in told {
+        for (node, found) in answered {
             let name = found.inventory.hostName
             let addresses = found.inventory.ownAddressesInHosts
             let loopback = addresses.filter { $0.hasPrefix("127.") }

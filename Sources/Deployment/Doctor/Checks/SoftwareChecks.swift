@@ -19,7 +19,7 @@ extension Checker {
         var missing: [String] = []
         for (name, version) in subjects {
             var values: [(node: NodeID, value: String)] = []
-            for (node, found) in told where found.inventory.image?.gap == nil {
+            for (node, found) in answered where found.inventory.image?.gap == nil {
                 switch version(found.inventory.software) {
                 case .known(let value): values.append((node, value))
                 case .unknown(let gap) where gap.kind == .notInstalled:
@@ -38,8 +38,8 @@ extension Checker {
             }
             if let first = values.first?.value { summary.append("\(name) \(first)") }
         }
-        let place = told.count == 1 ? "" : " on any node"
-        if told.contains(where: { $0.found.engine == .sglang }),
+        let place = answered.count == 1 ? "" : " on any node"
+        if answered.contains(where: { $0.found.engine == .sglang }),
             let sglang = missing.firstIndex(of: "sglang")
         {
             missing.remove(at: sglang)
@@ -51,7 +51,7 @@ extension Checker {
                     + "there (command: in a profile_file)")
         }
         reportMissing(missing, place)
-        for (node, found) in told { checkDriver(node, found) }
+        for (node, found) in answered { checkDriver(node, found) }
         checkCommands()
         return summary.joined(separator: ", ")
     }
@@ -105,7 +105,7 @@ extension Checker {
     mutating func checkWeights() -> String {
         checkWeightsOfContainers()
         var digests: [(node: NodeID, value: WeightsDigest)] = []
-        for (node, found) in told {
+        for (node, found) in answered {
             switch found.inventory.weights {
             case .known(let digest): digests.append((node, digest))
             case .unknown(let gap) where gap.kind == .notInstalled:
