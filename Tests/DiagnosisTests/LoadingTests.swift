@@ -79,18 +79,18 @@ import Testing
         let before = reader.progress
         reader.read(Array("Loading safetensors checkpoint shards: 9% Completed | 1/9 [\n".utf8))
         #expect(reader.progress?.phase == .graphs)
-        #expect(reader.progress?.hasMoved(since: before) == true)
+        #expect(reader.progress != nil && reader.progress != before)
     }
 
     @Test func `each rank makes its own progress, and a repeated line is no progress`() {
         var reader = EngineLogReader()
         reader.read(Array("[2026-05-06 07:08:09 TP0] Load weight begin. avail mem=1\n".utf8))
         let first = reader.progress
-        #expect(first?.hasMoved(since: nil) == true)
+        #expect(first != nil)
         reader.read(Array("[2026-05-06 07:08:19 TP0] Load weight begin. avail mem=1\n".utf8))
-        #expect(reader.progress?.hasMoved(since: first) == false)
+        #expect(reader.progress == first)
         reader.read(Array("[2026-05-06 07:08:19 TP1] Load weight begin. avail mem=1\n".utf8))
-        #expect(reader.progress?.hasMoved(since: first) == true)
+        #expect(reader.progress != nil && reader.progress != first)
     }
 
     @Test func `the result does not depend on how the log is divided`() {

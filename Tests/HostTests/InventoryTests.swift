@@ -2,6 +2,7 @@
 
 import Base
 import EventLoop
+import Glibc
 import PretendNode
 import Testing
 
@@ -165,6 +166,19 @@ struct InventoryTests {
     @Test func `a running npu-smi does not count as a holder of the devices`() throws {
         let found = try inventory(["processes": "812:0:0:npu-smi 813:1:0:python3"])
         #expect(found.holders.value?.map(\.processID) == [813])
+    }
+
+    @Test func `the check of every minute reads open files only if a die seems to be free`() throws
+    {
+        let node = try PretendNode()
+        try #require(symlink("/dev/davinci3", "\(node.directory)/proc/1/fd/9") == 0)
+        #expect(try inventory(node, InventoryRequest(scope: .dies)).digest.heldDies == [DieID(3)])
+        try node.set([
+            "processes": (0..<16).map { "\(900 + $0):\($0):9000:sglang" }.joined(separator: " ")
+        ])
+        let serving = try inventory(node, InventoryRequest(scope: .dies))
+        #expect(serving.digest.heldDies.count == 16)
+        #expect(serving.holders.value == nil)
     }
 
     @Test func `device memory in use without a process is detected`() throws {

@@ -105,8 +105,6 @@ public struct FailureKind: Hashable, Sendable {
     public static let bootstrapUnreachable = FailureKind.named("bootstrap-unreachable")
     /// The last line of a traceback that matches no other kind.
     public static let exception = FailureKind.named("exception")
-    /// A line with an error code that is not in the table.
-    public static let unknownCode = FailureKind.named("unknown-code")
 
     /// The kind for a process that this signal has ended.
     public static func ended(bySignal signal: Int32) -> FailureKind {

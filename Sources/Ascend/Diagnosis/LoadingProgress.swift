@@ -55,10 +55,6 @@ public struct LoadingProgress: Hashable, Sendable {
     /// The finished part of the phase, from 0 to 1. Nil if it is unknown.
     public var fraction: Double? { steps.map { Double($0.done) / Double($0.total) } }
 
-    /// Whether loading has progressed since an earlier poll. Any difference counts, even if a restarted agent reads the
-    /// log from its beginning, because a stuck engine logs nothing new.
-    public func hasMoved(since earlier: LoadingProgress?) -> Bool { self != earlier }
-
     /// A text for people: `weights 13/29`.
     public var text: String {
         phase.rawValue + (steps.map { " \($0.done)/\($0.total)" } ?? "")

@@ -12,16 +12,16 @@ struct HostReader: Sendable {
 
     /// An inventory without the facts that tools provide.
     func read() -> NodeInventory {
-        let scan = ProcessScan(files)
         var found = NodeInventory()
-        found.holders = scan.holders
         read(into: &found.kernel)
-        // The check of every minute uses no other facts from files.
-        guard request.scope != .dies else { return found }
-        found.hostName = files.word("/proc/sys/kernel/hostname").value ?? ""
-        found.pciFunctions = pciFunctions()
         found.deviceFiles = (files.names("/dev").value ?? []).compactMap(DieID.init(deviceName:))
             .sorted()
+        // The check of every minute uses no other facts from files.
+        guard request.scope != .dies else { return found }
+        let scan = ProcessScan(files)
+        found.holders = scan.holders
+        found.hostName = files.word("/proc/sys/kernel/hostname").value ?? ""
+        found.pciFunctions = pciFunctions()
         found.roceAddresses = roceAddresses()
         found.interfaces = interfaces()
         found.ownAddressesInHosts = HostFiles.addresses(

@@ -21,7 +21,7 @@ public struct InventoryRequest: Hashable, Sendable {
     public var scope = Scope.whole
 
     public enum Scope: Hashable, Sendable {
-        /// What can be read in a second: the dies, their health and memory, and the processes that hold them.
+        /// What can be read in a second: the dies, their health and memory, and which of them are held.
         case dies
         /// What decides on a launch and may have changed since the last one. Facts that only change at boot may be an
         /// hour old. Advice is left out.
@@ -105,12 +105,25 @@ public final class InventoryCollector {
         let tools =
             request.scope == .image
             ? nil : InventoryCollection(npu: npu, fabric: fabric, request, join)
-        join.then {
+        join.then { [self] in
             tools?.complete(&found)
             found.environment = environment
             found.software.python = python
             found.firewall.rules = rules
             if let inside { found.merge(inside) }
+            request.scope == .dies ? addHolders(to: found, completion) : completion(found)
+        }
+    }
+
+    /// Searches the open files of all processes only if a die seems to be free. The search is slow on a node that
+    /// serves, and cannot change the digest there.
+    private func addHolders(
+        to found: NodeInventory, _ completion: @escaping (NodeInventory) -> Void
+    ) {
+        if Set(found.deviceFiles).isSubset(of: found.digest.heldDies) { return completion(found) }
+        queue.compute({ [root = runner.root] in ProcessScan(NodeFiles(root: root)).holders }) {
+            var found = found
+            found.holders = $0
             completion(found)
         }
     }

@@ -130,7 +130,7 @@ private func follow(_ watch: inout DrillWatch, _ invocation: Invocation) throws 
         } catch {
             watch.trouble = "\(error)"
         }
-        return watch.progress
+        return watch.goalState
     }
     if let report = watch.result { return report }
     if order.what == .freezeShard {

@@ -128,7 +128,7 @@ struct DrillWatch {
     // MARK: - Results
 
     /// The state of the drill in the form that all waiting commands use.
-    var progress: GoalState {
+    var goalState: GoalState {
         GoalState(
             pending: result == nil ? [Pending(subject: order.what.rawValue, state: progress)] : [])
     }
