@@ -70,7 +70,7 @@ struct SenderRules: Sendable {
     ) -> Bool {
         let voters = consensus.quorum.voters
         return consensus.term == term && consensus.vote == node || voters == [node]
-            || voters.contains { $0 != node && memories.told[$0]?.leader == node }
+            || voters.contains { $0 != node && memories.reported[$0]?.leader == node }
     }
 
     private func isLongWithoutLeader(_ consensus: Raft, at now: Instant) -> Bool {

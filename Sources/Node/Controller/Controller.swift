@@ -195,11 +195,11 @@ struct Controller: NodePart, Sendable {
             if relevantReports[sender] != relevant { relevantReports[sender] = relevant }
             reports[sender] = report
             reportTimes.heardAt[sender] = now
-        case .findings(let told):
-            guard findings[sender] != told else { return }
-            findings[sender] = told
-            understood[sender] = told.newestCommand
-        case .inventory(let told): inventories[sender] = told
+        case .findings(let reported):
+            guard findings[sender] != reported else { return }
+            findings[sender] = reported
+            understood[sender] = reported.newestCommand
+        case .inventory(let reported): inventories[sender] = reported
         default: break
         }
     }
