@@ -1,5 +1,6 @@
 """`install`, `upgrade`, `config` and `weights copy` with the real program. `Tests/run install` runs these tests."""
 
+import json
 import os
 import platform
 import re
@@ -12,6 +13,8 @@ from nodes import HERE, PROGRAM, NodesTest, run, wait_until
 FILE = "/etc/glm-agent/agent.yaml"
 SECRET = "/etc/glm-agent/secret"
 INSTALLED = f"cat /usr/local/bin/glm-agent /etc/systemd/system/glm-agent.service {FILE} | cksum"
+UNIT = HERE / "../../Deploy/glm-agent.service"
+PRIVILEGES = (HERE / "../../Deploy/privileges.md").read_text()
 PARTIAL = "/data/model/.glm-agent-partial"
 CONFIGURATION = """\
 cluster: test
@@ -23,6 +26,17 @@ model_path: /data/model
 engine: rehearsal
 http_listen: "off"
 """
+
+
+class Unit(unittest.TestCase):
+    def test_the_page_has_the_rating_of_the_unit_and_a_reason_for_each_marked_line(self):
+        analyze = ["systemd-analyze", "security", "--offline=true", str(UNIT)]
+        rating = re.search(r"exposure level .*: (\S+)", run(*analyze))[1]
+        self.assertIn(f"rates the unit {rating},", PRIVILEGES)
+        marked = [line["name"] for line in json.loads(run(*analyze, "--json=short")) if line["exposure"]]
+        named = re.findall(r"`(\S+)`", " ".join(re.findall(r"^\| (`.*?) \|", PRIVILEGES, re.M)))
+        self.assertEqual([line for line in marked if not any(name in line for name in named)], [])
+        self.assertEqual([name for name in named if not any(name in line for line in marked)], [])
 
 
 class NewNodes(NodesTest):
@@ -105,7 +119,7 @@ class ServingCluster(NodesTest):
         name = f"glm-agent-{version}-linux-{architecture}"
         files = {
             "bin/glm-agent": program or PROGRAM.read_bytes() + name.encode(),
-            "lib/systemd/system/glm-agent.service": (HERE / "../../Deploy/glm-agent.service").read_bytes(),
+            "lib/systemd/system/glm-agent.service": UNIT.read_bytes(),
             "share/glm-agent/agent.yaml": version.encode(),
         }
         for path, content in files.items():
@@ -174,6 +188,25 @@ class ServingCluster(NodesTest):
         node.sh("systemctl restart glm-agent")
         wait_until("the note is back", lambda: any(
             node.name in note and "reserved ports" in note for note in node.status()["notes"]), 30)
+
+    # The unit
+
+    def rights(self, node, pid):
+        return node.sh(f"grep -E '^(CapBnd|NoNewPrivs|Seccomp):' /proc/{pid}/status")
+
+    def test_agent_and_engine_are_restricted_but_stay_in_the_mount_namespace_of_the_host(self):
+        node = self.nodes[0]
+        for pid in node.agent(), node.status()["groups"][0]["ranks"][0]["pid"]:
+            self.assertEqual(node.sh(f"readlink /proc/{pid}/ns/mnt"), node.sh("readlink /proc/1/ns/mnt"))
+            self.assertRegex(self.rights(node, pid), r"NoNewPrivs:\s1\sSeccomp:\s2")
+
+    def test_the_lines_for_podman_lift_all_restrictions(self):
+        node, directory = self.nodes[3], "/etc/systemd/system/glm-agent.service.d"
+        restart = "systemctl daemon-reload; systemctl restart glm-agent"
+        self.temporarily(node, f"mkdir {directory}", f"rm -r {directory}; {restart}")
+        node.path(f"{directory}/override.conf").write_text(re.search(r"\[Service\].*?\n\n", PRIVILEGES, re.S)[0])
+        node.sh(restart)
+        self.assertEqual(self.rights(node, node.agent()), self.rights(node, 1))
 
     # The configuration
 
