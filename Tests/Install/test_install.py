@@ -54,6 +54,7 @@ class NewNodes(NodesTest):
         refused("-y", nodes=self.four + "=198.18.0.99", says=[f"node-4: {FILE}", "none of the configured nodes"])
         refused(says=["nothing was done", "--yes"])
         refused("--dry-run", code=0, says=[f"create {SECRET}", "start the agent"])
+        self.glm("install", "--dry-run", "--engine", "{image: a/sglang:1}", says=["the image a/sglang:1 is not available"])
 
     def test_one_command_makes_a_cluster_and_a_second_run_changes_only_what_differs(self):
         first, fifth = self.nodes[0], self.nodes[4]
