@@ -18,6 +18,7 @@ SECRET = "the secret that all nodes of a test share"
 # A file system in memory that only the namespaces of the tests have.
 HOME = Path("/run/lab")
 SYSTEM_PATH = HOME / "bin"
+PODMAN_LIMITS = "[containers]\npids_limit = 0\ndefault_ulimits = ['nofile=1024:1024', 'nproc=4096:4096']\n"
 
 # The modules of the image's SGLang. The engine is the rehearsal engine, and it writes a CANN log.
 ENGINE = """import os, pathlib, sys
@@ -86,9 +87,9 @@ def make_node(root, *facts):
     run(REPOSITORY / "Tests/PretendNode/make-root", root, *facts)
 
 
-def make_image_files():
+def make_image_files(home):
     """Copies a shell and a Python of this machine. The libraries of glm-agent are not on the image's search path."""
-    root, node = HOME / "image", HOME / "image-node"
+    root, node = home / "image", home / "image-node"
 
     def libraries(program):
         return re.findall(r"(/\S+) \(", run("ldd", program))
@@ -113,8 +114,11 @@ def make_image_files():
                "sglang/benchmark/serving": BENCHMARK, "sglang_router/__init__": "", "sglang_router/launch_router": ENGINE}
     for name, text in modules.items():
         write(packages / f"{name}.py", text)
-    run("tar", "-C", root, "-cf", HOME / "image.tar", ".")
-    # The agents get the programs of this machine, without its container runtimes.
+    run("tar", "-C", root, "-cf", home / "image.tar", ".")
+
+
+def make_system_path():
+    """The agents get the programs of this machine, without its container runtimes."""
     SYSTEM_PATH.mkdir()
     for program in Path("/usr/bin").iterdir():
         if program.name not in ("docker", "podman", "nerdctl"):
@@ -131,8 +135,7 @@ class Runtime:
             "podman": f"--root {self.home}/data --runroot {self.home}/run --cgroup-manager cgroupfs --runtime runc "
                       "--events-backend none",
         }
-        write(self.home / "containers.conf",
-              "[containers]\npids_limit = 0\ndefault_ulimits = ['nofile=1024:1024', 'nproc=4096:4096']\n")
+        write(self.home / "containers.conf", PODMAN_LIMITS)
         # The client records its arguments. It omits those that need more rights than a test machine gives. It
         # always prints a warning, which the agent must not take for an answer.
         write(self.home / "bin" / name, f"""#!/bin/bash

@@ -231,7 +231,8 @@ def main():
             return SKIPPED
         return isolation.run_isolated("env", "GLM_TEST_ISOLATED=1", sys.executable, *sys.argv)
     isolation.prepare_namespaces()
-    lab.make_image_files()
+    lab.make_image_files(lab.HOME)
+    lab.make_system_path()
     result = unittest.main(exit=False, verbosity=2).result
     if not result.wasSuccessful():
         return 1

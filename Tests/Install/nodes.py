@@ -1,8 +1,10 @@
 """Nodes with a real systemd, sshd and sudo, and the machine of an operator. Needs root."""
 
+import atexit
 import json
 import os
 import pathlib
+import signal
 import subprocess
 import sys
 import tempfile
@@ -11,7 +13,7 @@ import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "Namespaces"))
-from network import Network, run  # noqa: E402
+from network import LabError, Network, run  # noqa: E402, F401
 
 PROGRAM = pathlib.Path(os.environ["GLM_AGENT"])
 
@@ -66,6 +68,9 @@ class NodesTest(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
+        # The nodes must also end if the run is interrupted.
+        signal.signal(signal.SIGTERM, signal.default_int_handler)
+        atexit.register(cls.doClassCleanups)
         cls.directory = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cls.network = cls.enterClassContext(Network("glm-install", "198.18.0", cls.count))
         (cls.directory / "mount").mkdir()

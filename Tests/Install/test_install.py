@@ -192,22 +192,11 @@ class ServingCluster(NodesTest):
 
     # The unit
 
-    def rights(self, node, pid):
-        return node.sh(f"grep -E '^(CapBnd|NoNewPrivs|Seccomp):' /proc/{pid}/status")
-
     def test_agent_and_engine_are_restricted_but_stay_in_the_mount_namespace_of_the_host(self):
         node = self.nodes[0]
         for pid in node.agent(), node.status()["groups"][0]["ranks"][0]["pid"]:
             self.assertEqual(node.sh(f"readlink /proc/{pid}/ns/mnt"), node.sh("readlink /proc/1/ns/mnt"))
-            self.assertRegex(self.rights(node, pid), r"NoNewPrivs:\s1\sSeccomp:\s2")
-
-    def test_the_lines_for_podman_lift_all_restrictions(self):
-        node, directory = self.nodes[3], "/etc/systemd/system/glm-agent.service.d"
-        restart = "systemctl daemon-reload; systemctl restart glm-agent"
-        self.temporarily(node, f"mkdir {directory}", f"rm -r {directory}; {restart}")
-        node.path(f"{directory}/override.conf").write_text(re.search(r"\[Service\].*?\n\n", PRIVILEGES, re.S)[0])
-        node.sh(restart)
-        self.assertEqual(self.rights(node, node.agent()), self.rights(node, 1))
+            self.assertRegex(node.sh(f"cat /proc/{pid}/status"), r"NoNewPrivs:\s1\sSeccomp:\s2")
 
     # The configuration
 

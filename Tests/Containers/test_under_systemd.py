@@ -1,0 +1,73 @@
+"""Engines in containers, started by agents under their real unit. One node has Docker, and the other has Podman."""
+
+import json
+import re
+import shutil
+import unittest
+
+import lab
+from nodes import LabError, NodesTest, run, wait_until
+
+DOCKER = """[Service]
+Type=notify
+Delegate=yes
+ExecStart=dockerd --bridge=none --iptables=false --ip-forward=false --ip-masq=false --exec-opt native.cgroupdriver=cgroupfs
+"""
+PODMAN = lab.PODMAN_LIMITS + "[engine]\ncgroup_manager = 'cgroupfs'\nevents_logger = 'none'\nruntime = 'runc'\n"
+PATH = "export PATH=/usr/local/bin:/usr/bin:/usr/sbin HOME=/root; "
+
+
+class UnderSystemd(NodesTest):
+    count = 2
+    on_loopback = False
+
+    def setUp(self):
+        lab.make_image_files(self.directory)
+        self.runtimes = dict(zip(self.nodes, ["docker", "podman"]))
+        for number, (node, runtime) in enumerate(self.runtimes.items(), 1):
+            lab.make_node(self.directory / node.name, f"server={number}")
+            run("cp", "-a", str(self.directory / node.name), str(node.path("/data/root")))
+            shutil.copy(self.directory / "image.tar", node.path("/data"))
+            # The root directory of a node is an overlay, on which a runtime cannot store images.
+            node.sh("""mkdir -p /usr/local/bin; mount --make-rshared /
+                for store in /var/lib/{docker,containers}; do mkdir -p $store; mount -t tmpfs tmpfs $store; done""")
+            for program in ["runc", *["docker", "dockerd", "containerd", "containerd-shim-runc-v2"] * (runtime == "docker")]:
+                shutil.copy(shutil.which(program), node.path("/usr/local/bin"))
+        lab.write(self.nodes[0].path("/etc/systemd/system/docker.service"), DOCKER)
+        lab.write(self.nodes[1].path("/etc/containers/containers.conf"), PODMAN)
+        try:
+            self.nodes[0].sh("systemctl daemon-reload; systemctl start docker")
+            for node, runtime in self.runtimes.items():
+                node.sh(f"""{PATH}{runtime} import --change 'ENV PATH=/usr/bin:/bin' /data/image.tar {lab.IMAGE}
+                    {runtime} run --rm --network=host {lab.IMAGE} sleep 0""")
+        except LabError as error:
+            self.skipTest(f"no container can start here: {error}")
+
+    def containers(self):
+        return [node.sh(f"{PATH}{runtime} ps --all --quiet") for node, runtime in self.runtimes.items()]
+
+    def test_docker_works_under_the_unit_and_podman_with_the_lines_of_the_page(self):
+        docker, podman = self.nodes
+        devices = [f"davinci{n}" for n in range(16)] + ["davinci_manager", "hisi_hdc"]
+        options = ["--ipc=host", "--volume=/data/root/usr/local/Ascend/driver:/usr/local/Ascend/driver"]
+        settings = {
+            "cluster": "test", "secret_file": "secret", "host_root": "/data/root", "model_path": "/data/glm-5.1",
+            "profile": "glm-5.1-w4a8-16p-in3k5-out1k5-50ms", "nodes": [node.address for node in self.nodes],
+            "engine": {"image": lab.IMAGE, "docker_options": options + [f"--device=/dev/null:/dev/{n}" for n in devices]}}
+        self.glm("install", "-y", "--config", self.write("agent.yaml", json.dumps(settings)))
+        wait_until("Podman is refused", lambda: "operation not permitted" in docker.sh("glm-agent status", check=False))
+
+        lines = re.search(r"\[Service\].*?\n\n", (lab.REPOSITORY / "Deploy/privileges.md").read_text(), re.S)[0]
+        lab.write(podman.path("/etc/systemd/system/glm-agent.service.d/override.conf"), lines)
+        podman.sh("systemctl daemon-reload; systemctl restart glm-agent; glm-agent wait ready --timeout 2m")
+        running = self.containers()
+        self.assertTrue(all(running))
+        self.everywhere("systemctl restart glm-agent; glm-agent wait ready --timeout 2m")
+        self.assertEqual(self.containers(), running)
+        docker.sh("glm-agent stop --yes")
+        wait_until("the containers are removed", lambda: not any(self.containers()))
+
+
+if __name__ == "__main__":
+    result = unittest.main(exit=False, buffer=True, verbosity=2).result
+    raise SystemExit(1 if not result.wasSuccessful() else 77 if result.skipped else 0)
