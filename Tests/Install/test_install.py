@@ -77,7 +77,7 @@ class NewNodes(NodesTest):
         self.assertEqual(self.agents()[1:], agents[1:])
 
         # The fifth node has the program of a package, and joins later.
-        shutil.copy(PROGRAM, fifth.path("/usr/bin"))
+        shutil.copy(PROGRAM, fifth.path("/usr/bin/glm-agent"))
         unit = "/etc/systemd/system/glm-agent.service"
         fifth.path(unit).write_text(first.path(unit).read_text().replace("/usr/local/", "/usr/"))
         text = self.glm("config", "show").replace("\nnodes:\n", "\nnodes:\n  - {name: node-5, address: 198.18.0.5}\n")
