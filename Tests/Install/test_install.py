@@ -1,5 +1,6 @@
 """`install`, `upgrade`, `config` and `weights copy` with the real program. `Tests/run install` runs these tests."""
 
+import json
 import os
 import platform
 import re
@@ -12,6 +13,8 @@ from nodes import HERE, PROGRAM, NodesTest, run, wait_until
 FILE = "/etc/glm-agent/agent.yaml"
 SECRET = "/etc/glm-agent/secret"
 INSTALLED = f"cat /usr/local/bin/glm-agent /etc/systemd/system/glm-agent.service {FILE} | cksum"
+UNIT = HERE / "../../Deploy/glm-agent.service"
+PRIVILEGES = (HERE / "../../Deploy/privileges.md").read_text()
 PARTIAL = "/data/model/.glm-agent-partial"
 CONFIGURATION = """\
 cluster: test
@@ -23,6 +26,17 @@ model_path: /data/model
 engine: rehearsal
 http_listen: "off"
 """
+
+
+class Unit(unittest.TestCase):
+    def test_the_page_has_the_rating_of_the_unit_and_a_reason_for_each_marked_line(self):
+        analyze = ["systemd-analyze", "security", "--offline=true", str(UNIT)]
+        rating = re.search(r"exposure level .*: (\S+)", run(*analyze))[1]
+        self.assertIn(f"rates the unit {rating},", PRIVILEGES)
+        marked = [line["name"] for line in json.loads(run(*analyze, "--json=short")) if line["exposure"]]
+        named = re.findall(r"`(\S+)`", " ".join(re.findall(r"^\| (`.*?) \|", PRIVILEGES, re.M)))
+        self.assertEqual([line for line in marked if not any(name in line for name in named)], [])
+        self.assertEqual([name for name in named if not any(name in line for line in marked)], [])
 
 
 class NewNodes(NodesTest):
@@ -40,6 +54,7 @@ class NewNodes(NodesTest):
         refused("-y", nodes=self.four + "=198.18.0.99", says=[f"node-4: {FILE}", "none of the configured nodes"])
         refused(says=["nothing was done", "--yes"])
         refused("--dry-run", code=0, says=[f"create {SECRET}", "start the agent"])
+        self.glm("install", "--dry-run", "--engine", "{image: a/sglang:1}", says=["the image a/sglang:1 is not available"])
 
     def test_one_command_makes_a_cluster_and_a_second_run_changes_only_what_differs(self):
         first, fifth = self.nodes[0], self.nodes[4]
@@ -62,7 +77,7 @@ class NewNodes(NodesTest):
         self.assertEqual(self.agents()[1:], agents[1:])
 
         # The fifth node has the program of a package, and joins later.
-        shutil.copy(PROGRAM, fifth.path("/usr/bin"))
+        shutil.copy(PROGRAM, fifth.path("/usr/bin/glm-agent"))
         unit = "/etc/systemd/system/glm-agent.service"
         fifth.path(unit).write_text(first.path(unit).read_text().replace("/usr/local/", "/usr/"))
         text = self.glm("config", "show").replace("\nnodes:\n", "\nnodes:\n  - {name: node-5, address: 198.18.0.5}\n")
@@ -105,7 +120,7 @@ class ServingCluster(NodesTest):
         name = f"glm-agent-{version}-linux-{architecture}"
         files = {
             "bin/glm-agent": program or PROGRAM.read_bytes() + name.encode(),
-            "lib/systemd/system/glm-agent.service": (HERE / "../../Deploy/glm-agent.service").read_bytes(),
+            "lib/systemd/system/glm-agent.service": UNIT.read_bytes(),
             "share/glm-agent/agent.yaml": version.encode(),
         }
         for path, content in files.items():
@@ -174,6 +189,14 @@ class ServingCluster(NodesTest):
         node.sh("systemctl restart glm-agent")
         wait_until("the note is back", lambda: any(
             node.name in note and "reserved ports" in note for note in node.status()["notes"]), 30)
+
+    # The unit
+
+    def test_agent_and_engine_are_restricted_but_stay_in_the_mount_namespace_of_the_host(self):
+        node = self.nodes[0]
+        for pid in node.agent(), node.status()["groups"][0]["ranks"][0]["pid"]:
+            self.assertEqual(node.sh(f"readlink /proc/{pid}/ns/mnt"), node.sh("readlink /proc/1/ns/mnt"))
+            self.assertRegex(node.sh(f"cat /proc/{pid}/status"), r"NoNewPrivs:\s1\sSeccomp:\s2")
 
     # The configuration
 
