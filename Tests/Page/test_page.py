@@ -134,6 +134,8 @@ class Page(unittest.TestCase):
             expect(self.find(".chain li")).to_have_count(5)
             expect(self.find(".chain > .warning")).to_have_text(re.compile("waiting for prefill.*bottleneck"))
             expect(self.find("#traffic .sentence")).to_contain_text("prefill nodes")
+            expect(self.find("#verdict")).to_have_text("▲ Serving, but slow")
+            expect(self.find("#time_to_first_token_seconds .warning")).to_have_count(1)
             expect(self.find("#time_per_token_seconds")).to_contain_text("published: 55.2 ms")
             # The line gains one point at each update. Deploy/page.png is the upper part of this screenshot.
             expect(self.find("#requests_per_second path")).to_have_attribute("d", re.compile("(L[^L]+){20}"))
@@ -160,6 +162,7 @@ class Page(unittest.TestCase):
         expect(self.find("#node-node-3-decode-0 .die.error")).to_have_text("✕")
         expect(self.find("#verdict")).to_have_text("✕ Not serving")
         self.assertEqual(self.probes("node-1"), [200, 503, 503])
+        expect(self.find("#events .warning").first).to_have_text("▲ failed")
         self.look("failure")
         for sentence in sentences:
             self.assertIn(sentence, self.cluster.run("why").replace("`", ""))
@@ -171,6 +174,7 @@ class Page(unittest.TestCase):
             expect(self.find("#outdated")).to_contain_text("This data is old. node-5 has not answered")
             expect(self.page).to_have_title(re.compile("State unknown"))
             expect(self.find(".node")).to_have_count(5)
+            expect(self.find("#group-decode-0 .badge")).to_have_text("○ was ready")
             self.look("old")
         expect(self.find("#outdated")).to_be_empty()
 
@@ -181,6 +185,8 @@ class Page(unittest.TestCase):
             expect(self.find("#problems")).to_contain_text("no quorum")
             expect(self.find("#spares .node.error")).to_contain_text("dead")
             self.assertEqual(self.probes("node-1"), [200, 200, 200])
+            expect(self.find("#traffic")).not_to_contain_text("generating")
+            expect(self.find("#spares")).to_contain_text("0 of 1 alive")
             self.look("no-quorum")
 
     def test_keyboard_focus_and_selection_survive_updates(self):

@@ -92,10 +92,15 @@ extension TrafficStatus {
     init(_ groups: [GroupMetrics], targets: Targets) {
         let chain = RequestChain(groups)
         let measured = groups.filter { $0.metrics != nil }
+        // A stage without a measured group is left out. A zero would claim that no request is there.
+        let stages = chain.stages.filter { stage in
+            let otherRole = [.decodeQueue, .decode].contains(stage) ? Role.prefill : .decode
+            return measured.contains { $0.role != otherRole }
+        }
         self.init(
             windowSeconds: MetricsWindow.length.inSeconds,
             total: measured.contains { $0.role != .prefill } ? chain.decode.figures : Figures(),
-            chain: measured.isEmpty ? [] : chain.stages.map(chain.link),
+            chain: stages.map(chain.link),
             groups: groups.map { Group($0, isIdle: chain.isIdle) },
             bottleneck: Bottleneck(lacking: groups)
                 ?? Verdict(chain: chain, targets: targets).bottleneck,

@@ -8,7 +8,7 @@ public struct TrafficStatus: Codable, Hashable, Sendable {
     /// All figures are means over this recent time.
     public var windowSeconds: Double
     public var total: Figures
-    /// The places where a request spends its time. Empty if no group has metrics.
+    /// The places where a request spends its time. A place is missing if none of its groups has metrics.
     public var chain: [Link]
     /// The engine groups, in the plan's order.
     public var groups: [Group]

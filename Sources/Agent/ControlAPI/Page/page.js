@@ -9,6 +9,7 @@ const EVENTS_SHOWN = 8;
 const PROBLEMS_SHOWN = 4;
 const DENSE_ABOVE_NODES = 24;
 const DIES_PER_NODE = 16;
+const BAD_EVENTS = ["failed", "lost"];
 const SYMBOLS = { good: "✓", warning: "▲", error: "✕", neutral: "○" };
 // The hues of the groups of each role. Red and amber are reserved for problems.
 const HUES = { prefill: ["blue", "violet"], decode: ["teal", "green"], mixed: ["blue", "teal", "violet", "green"] };
@@ -94,7 +95,8 @@ function sentence(text) {
 
 function verdict({ status, problems }, isOld) {
   if (isOld || status.serving === null) return ["warning", "State unknown"];
-  if (status.serving) return problems.length ? ["warning", "Serving, with problems"] : ["good", "Serving"];
+  if (status.serving && problems.length) return ["warning", "Serving, with problems"];
+  if (status.serving) return status.traffic?.bottleneck.stage ? ["warning", "Serving, but slow"] : ["good", "Serving"];
   if (status.wanted === "stopped") return ["neutral", "Stopped"];
   return [problems[0]?.severity ?? "warning", "Not serving"];
 }
@@ -123,8 +125,8 @@ function problemList({ problems }) {
     element(`article.card.${problem.severity}`, { id: `problem-${problem.group ?? encodeURI(problem.title)}` },
       element("h3", {}, badge(problem.severity, problem.title)), problem.sentences.map(sentence)));
   const more = cards.splice(PROBLEMS_SHOWN);
-  return cards.length > 0 && section("problems", "Problems", "", cards,
-    more.length > 0 && element("details", {}, element("summary", {}, `${more.length} more`), more));
+  return cards.length > 0 && section("problems", "Problems", "", element("div.cards", {}, cards),
+    more.length > 0 && element("details", {}, element("summary", {}, `${more.length} more`), element("div.cards", {}, more)));
 }
 
 function noteList({ status }) {
@@ -149,11 +151,12 @@ function sparkline(history, field) {
 
 function trafficPanel({ status: { traffic }, history }) {
   if (!traffic) return section("traffic", "Traffic", "no figures at the moment");
+  const isMissed = (field) => traffic.targets[field] && traffic[field] > traffic.targets[field];
   const figure = (title, field, format) =>
     element("div.card", { id: field },
       remark(title),
       element("div.heading", {},
-        element("strong", {}, format(traffic[field])),
+        element("strong", {}, isMissed(field) ? badge("warning", format(traffic[field])) : format(traffic[field])),
         traffic.targets[field] && remark(`published: ${format(traffic.targets[field])}`)),
       sparkline(history, field));
   const most = Math.max(1, ...traffic.chain.map((link) => link.requests));
@@ -166,7 +169,8 @@ function trafficPanel({ status: { traffic }, history }) {
       element("progress", { max: most, value: link.requests, "aria-hidden": true }),
       isBottleneck && badge("warning", "bottleneck"));
   });
-  return section("traffic", "Traffic", `means of the last ${duration(traffic.window_seconds)}`,
+  const note = `means of the last ${duration(traffic.window_seconds)} · lines since ${clock(history[0].time)}`;
+  return section("traffic", "Traffic", note,
     element("div.figures", {},
       figure("Requests per second", "requests_per_second", number),
       figure("Tokens per second", "tokens_per_second", number),
@@ -234,7 +238,8 @@ function groupLoad(load) {
 function groupCard(data, group) {
   const { status, problems } = data;
   const problem = problems.find((candidate) => candidate.group === group.name);
-  const tone = problem?.severity ?? (group.state === "ready" && !group.stale ? "good" : "neutral");
+  const isStale = group.stale || data.isOld;
+  const tone = problem?.severity ?? (group.state === "ready" && !isStale ? "good" : "neutral");
   const hues = HUES[group.role];
   const index = status.groups.filter((other) => other.role === group.role).indexOf(group);
   const member = (rank) => status.members.find((candidate) => candidate.node === rank.node);
@@ -245,7 +250,7 @@ function groupCard(data, group) {
       element("b", {}, group.node ?? group.ranks[0].node), element("p", {}, group.url), logLink(group.name));
   return element(`article.card.group.${hues?.[index % hues.length] ?? "service"}`, { id: `group-${group.name}` },
     element("div.heading", {},
-      element("h3", {}, group.name), badge(tone, group.stale ? `was ${group.state}` : group.state)),
+      element("h3", {}, group.name), badge(tone, isStale ? `was ${group.state}` : group.state)),
     body,
     remark(list(
       `generation ${group.generation}`, group.next_launch && `next launch at ${clock(group.next_launch)}`,
@@ -258,19 +263,21 @@ function groupList(data) {
   const cards = [router && { name: "router", ...router }, ...groups].filter(Boolean).map((group) => groupCard(data, group));
   const placed = new Set(groups.filter((group) => HUES[group.role]).flatMap((group) => group.ranks.map((rank) => rank.node)));
   const free = members.filter((member) => !placed.has(member.node));
-  return section("groups", "Groups and nodes", "dies: ■ in use, □ free, ✕ faulty",
+  const usable = free.filter((member) => member.state === "alive" && !member.cordon);
+  return section("groups", "Groups and nodes", "dies: ■ in use, □ free, ✕ named in a problem",
     element(members.length > DENSE_ABOVE_NODES ? "div.groups.dense" : "div.groups", {}, cards,
       free.length > 0 && element("article.card.group", { id: "spares" },
         element("h3", {}, "Spares"),
         element("div.nodes", {}, free.map((member) => nodeTile(data, member))),
-        remark(`${free.length} of ${members.length} nodes`))));
+        remark(`${usable.length} of ${free.length} alive and not cordoned`))));
 }
 
 function eventList({ events }) {
   const rows = events.map((event) =>
     element("li", { id: `event-${event.sequence}` },
       element("time.remark", { datetime: event.time, title: event.time }, clock(event.time)),
-      element("b", {}, event.kind), element("span", {}, event.group ?? event.node), sentence(event.text)));
+      element("b", {}, BAD_EVENTS.includes(event.kind) || event.log_tail?.length ? badge("warning", event.kind) : event.kind),
+      element("span", {}, event.group ?? event.node), sentence(event.text)));
   return rows.length > 0 && section("events", "Last events", "", element("ol.card", {}, rows.reverse()));
 }
 
@@ -300,7 +307,7 @@ function render() {
   patch(document.getElementById("outdated"), [warning && badge("warning", warning)]);
   if (!latest) return;
   document.title = list(verdict(latest, warning)[1], latest.status.cluster, "glm-agent");
-  const parts = [problemList, noteList, trafficPanel, groupList, eventList].map((part) => part(latest));
+  const parts = [problemList, noteList, trafficPanel, groupList, eventList].map((part) => part({ ...latest, isOld: warning }));
   patch(document.getElementById("cluster"), [head(latest, warning), ...parts]);
 }
 
@@ -330,7 +337,7 @@ async function poll() {
     latest = await load();
     failure = null;
   } catch (error) {
-    failure = error.message;
+    failure = { TimeoutError: "the request timed out", TypeError: "no connection" }[error.name] ?? error.message;
   }
   setTimeout(poll, POLL_MS);
   render();
