@@ -41,8 +41,8 @@ public enum NodeInput: Sendable {
     case noted([String])
     /// The metrics of all serving shards on this node. They replace the previous ones.
     case measured([ShardMetrics])
-    /// An operator's request. The `answer` with the same number answers it.
-    case operate(RequestID, OperatorRequest)
+    /// An operator's request. The `answer` with the same number answers it. `by` is the user or token that gave an order.
+    case operate(RequestID, OperatorRequest, by: String? = nil)
     /// The result of `readLog` or `examine`.
     case found(Recipient, PeerAnswer)
     /// The result of `findSGLang`.

@@ -197,7 +197,8 @@ public struct NodeMachine: Sendable {
         case .persisted(let token):
             agreed.persisted(token)
             driveConsensus(.persisted(token))
-        case .operate(let id, let request): perform(requests.operate(id, request, seeing: view))
+        case .operate(let id, let request, let name):
+            perform(requests.operate(id, request, by: name, seeing: view))
         case .found(let recipient, let answer): actions.append(recipient.receive(answer))
         case .shard, .logFound, .sglangFound, .routerFound, .routerAnswered, .inherited, .noted,
             .measured, .masterProbed, .groupExamined, .canaryAnswered:
@@ -234,7 +235,8 @@ public struct NodeMachine: Sendable {
         case .view(let view):
             if sender == consensus.leader { (leaderView, leaderViewAt) = (view, now) }
             return .periodic
-        case .request(let id, let request): serve(request, for: .peer(sender, id))
+        case .request(let id, let request, let name):
+            serve(request, for: .peer(sender, id), by: name)
         case .answer(let id, let answer):
             perform(requests.answered(id, answer, by: sender, applied: agreed.index))
         case .reportsWanted(let mark):
@@ -346,7 +348,7 @@ public struct NodeMachine: Sendable {
         for output in outputs {
             switch output {
             case .act(let action): actions.append(action)
-            case .serve(let request, let id): serve(request, for: .local(id))
+            case .serve(let request, let id, let name): serve(request, for: .local(id), by: name)
             case .lacksLeader(let id): actions.append(.answer(id, report.refusalWithoutLeader))
             case .compare(let deployment, let id):
                 let planner = currentController ?? Controller(view, term: consensus.term, seed: 0)
@@ -359,11 +361,14 @@ public struct NodeMachine: Sendable {
     }
 
     /// Executes a request on this node.
-    private mutating func serve(_ request: PeerRequest, for asker: Recipient) {
+    private mutating func serve(_ request: PeerRequest, for asker: Recipient, by name: String?) {
+        // The node is the authenticated sender, so no node can give an order in the name of another one.
+        let node = if case .peer(let sender, _) = asker { sender } else { configuration.local }
+        let requester = Requester(name: name?.printable.shortened(to: 100) ?? "nobody", node: node)
         switch request {
-        // The ledger uses the clock of the leader, so the time in the command is ignored.
-        case .propose(let command): propose(command.action, for: asker)
-        case .members(let order): serve(order, for: asker)
+        // The ledger uses the clock of the leader, so only the action of the command counts.
+        case .propose(let command): propose(command.action, for: asker, by: requester)
+        case .members(let order): serve(order, for: asker, by: requester)
         // A replaced leader may not know yet that it no longer leads. Therefore a majority must confirm this leader.
         case .confirm: driveConsensus(.read(requests.newRead(for: asker)))
         case .inventory(let node): answer(asker, controller?.sentInventory(of: node) ?? deposed)
@@ -374,14 +379,16 @@ public struct NodeMachine: Sendable {
         }
     }
 
-    private mutating func serve(_ order: MembersOrder, for asker: Recipient) {
+    private mutating func serve(
+        _ order: MembersOrder, for asker: Recipient, by requester: Requester
+    ) {
         guard let controller = currentController else { return answer(asker, deposed) }
         if let refusal = controller.refusal(of: order, consensus) { return answer(asker, refusal) }
         switch order {
-        case .add(let node): propose(.admit(node), for: asker)
-        case .remove(let node, _): propose(.dismiss(node), for: asker)
-        case .promote(let node): propose(.seat(node, mayVote: true), for: asker)
-        case .demote(let node): propose(.seat(node, mayVote: false), for: asker)
+        case .add(let node): propose(.admit(node), for: asker, by: requester)
+        case .remove(let node, _): propose(.dismiss(node), for: asker, by: requester)
+        case .promote(let node): propose(.seat(node, mayVote: true), for: asker, by: requester)
+        case .demote(let node): propose(.seat(node, mayVote: false), for: asker, by: requester)
         case .lead(let node) where node == configuration.local:
             answer(asker, .accepted("\(node) leads already; nothing changes"))
         case .lead(let node):
@@ -389,7 +396,9 @@ public struct NodeMachine: Sendable {
         }
     }
 
-    private mutating func propose(_ action: Command.Action, for asker: Recipient) {
+    private mutating func propose(
+        _ action: Command.Action, for asker: Recipient, by requester: Requester
+    ) {
         if let refusal = currentController?.refusal(of: action) { return answer(asker, refusal) }
         if consensus.role == .leader, consensus.participants.cluster == nil {
             driveConsensus(.form)
@@ -403,7 +412,7 @@ public struct NodeMachine: Sendable {
             if let steps = controller?.endForgotten(group, seeing: view) { perform(steps) }
         }
         let proposal = requests.newProposal(for: .asker(asker))
-        driveConsensus(.propose(Command(action, at: wall).encoded, proposal))
+        driveConsensus(.propose(Command(action, at: wall, askedBy: requester).encoded, proposal))
     }
 
     private var deposed: PeerAnswer {

@@ -71,13 +71,27 @@ import WireProtocol
                 wall: cluster.simulation.wall(of: asked), into: &actions)
             let requests = actions.compactMap { action -> RequestID? in
                 guard case .send(let frame, _) = action,
-                    case .request(let number, _)? = try? WireMessage(frame: frame)
+                    case .request(let number, _, _)? = try? WireMessage(frame: frame)
                 else { return nil }
                 return number
             }
             return try #require(requests.first)
         }
         #expect(numbers[0] != numbers[1])
+    }
+
+    @Test func `an event names the sender of the order, whatever the message claims`() throws {
+        var cluster = try Cluster(.onePrefill, nodes: 4)
+        cluster.settle()
+        let (leader, sender) = (try #require(cluster.leader), cluster.follower)
+        let claimed = Requester(name: "user root", node: NodeID(cluster.name(leader)))
+        let command = Command(.stop(nil), at: cluster.simulation.wall(of: sender), askedBy: claimed)
+        let message = WireMessage.request(RequestID(1), .propose(command), by: "user\nbob")
+        cluster.simulation.give(
+            .frame(message.frame, from: NodeID(cluster.name(sender))), to: leader)
+        cluster.pass(.seconds(5))
+        let asked = try cluster.machine(sender).state.ledger.compactMap(\.askedBy)
+        #expect(asked == [Requester(name: "user bob", node: NodeID(cluster.name(sender)))])
     }
 
     @Test func `an operator can stop, start and restart a group through any node`() throws {

@@ -227,7 +227,9 @@ extension Sample {
     static let request: [Sample] = [
         Sample(
             "request to restart a group",
-            .request(RequestID(1), .propose(.init(.restart(GroupName("prefill-0")), at: time)))),
+            .request(
+                RequestID(1), .propose(.init(.restart(GroupName("prefill-0")), at: time)),
+                by: "user root")),
         Sample(
             "request for the last lines of a log",
             .request(RequestID(largest), .log(shard: "prefill-0.g3.r1", lastLines: 50, from: nil))

@@ -164,6 +164,7 @@ extension Sample {
         Sample("drain", .cordon(NodeID("节点-2"), .drain)),
         Sample("drain by force", .cordon(NodeID("node-2"), .force)),
         Sample("uncordon", .uncordon(NodeID("node-2"))),
+        Sample("record", .record("the drill kill-shard decode-0/1")),
         Sample("apply", .apply(deployment(.sglang), atOnce: false)),
         Sample("apply at once", .apply(deployment(.command(["x"])), atOnce: true)),
         Sample(
@@ -228,7 +229,8 @@ extension Sample {
                 time: WallTime(millisecondsSinceEpoch: Int64(index) - 1), kind: kind,
                 node: index % 2 == 0 ? nil : NodeID("node-2"),
                 group: index % 3 == 0 ? nil : GroupName("decode-0"),
-                generation: index % 3 == 0 ? nil : Generation(3), text: "\(kind) 🙂")
+                generation: index % 3 == 0 ? nil : Generation(3), text: "\(kind) 🙂",
+                askedBy: index % 2 == 0 ? nil : Requester(name: "token ci", node: NodeID("node-1")))
         }
     }
 

@@ -58,14 +58,32 @@ public struct Command: Hashable, Sendable {
         case uncordon(NodeID)
         /// The operator sets a deployment, whatever the nodes' configuration files say.
         case apply(Deployment, atOnce: Bool)
+        /// Records an order that changes no replicated state, such as a drill.
+        case record(String)
     }
 
     public let action: Action
     /// When the leader proposed the command, for the ledger.
     public let time: WallTime
+    /// Nil if the leader has decided by itself.
+    public let askedBy: Requester?
 
-    public init(_ action: Action, at time: WallTime) {
+    public init(_ action: Action, at time: WallTime, askedBy: Requester? = nil) {
         self.action = action
         self.time = time
+        self.askedBy = askedBy
+    }
+}
+
+/// Who asked for a change.
+public struct Requester: Codable, Hashable, Sendable {
+    /// A user or a token, such as `user alice`. Only `node` has checked this name.
+    public let name: String
+    /// The node whose agent took the request.
+    public let node: NodeID
+
+    public init(name: String, node: NodeID) {
+        self.name = name
+        self.node = node
     }
 }

@@ -43,7 +43,7 @@ extension ReplicatedState {
         case .seat(let node, mayVote: false):
             "\(node): is a learner from now on. \(Self.watchMembers)"
         case .plan, .launch, .adopt, .end, .settle, .elected, .joined, .lost, .serves, .amend,
-            .enrol,
+            .enrol, .record,
             .recoverAlone:
             nil
         }

@@ -56,6 +56,9 @@ extension ReplicatedState {
         case .recoverAlone(let node): return recoverAlone(command, node)
         case .cordon(let node, let kind): return cordon(command, node, kind)
         case .uncordon(let node): return uncordon(command, node)
+        case .record(let order):
+            note(command, .ordered, text: "the operator orders \(order)")
+            return nil
         }
     }
 
@@ -353,7 +356,7 @@ extension ReplicatedState {
         ledger.append(
             LedgerEvent(
                 sequence: nextSequence, time: command.time, kind: kind, node: node, group: group,
-                generation: generation, text: text, logTail: logTail))
+                generation: generation, text: text, logTail: logTail, askedBy: command.askedBy))
         nextSequence += 1
         if kind.isChatter, ledger.count(where: { $0.kind == kind }) > Self.chatterLimit,
             let oldest = ledger.firstIndex(where: { $0.kind == kind })

@@ -140,6 +140,8 @@ public struct LedgerEvent: JSONInlined, Hashable, Sendable {
         case added, removed, promoted, demoted
         /// A majority was lost for good, and one node continued alone.
         case recovered
+        /// The operator gave an order that changes no replicated state.
+        case ordered
 
         /// Whether events of this kind may repeat often without an operator's action.
         var isChatter: Bool { self == .elected || self == .joined || self == .lost }
@@ -155,10 +157,17 @@ public struct LedgerEvent: JSONInlined, Hashable, Sendable {
     public let text: String
     /// The last lines in the log of the rank that failed. Empty for other events.
     public let logTail: [String]
+    /// Nil if no operator has asked for the change.
+    public let askedBy: Requester?
+
+    /// The text, followed by who asked.
+    public var fullText: String {
+        text + (askedBy.map { " (asked by \($0.name) on \($0.node))" } ?? "")
+    }
 
     public init(
         sequence: UInt64, time: WallTime, kind: Kind, node: NodeID?, group: GroupName?,
-        generation: Generation?, text: String, logTail: [String] = []
+        generation: Generation?, text: String, logTail: [String] = [], askedBy: Requester? = nil
     ) {
         self.sequence = sequence
         self.time = time
@@ -168,5 +177,6 @@ public struct LedgerEvent: JSONInlined, Hashable, Sendable {
         self.generation = generation
         self.text = text
         self.logTail = logTail
+        self.askedBy = askedBy
     }
 }

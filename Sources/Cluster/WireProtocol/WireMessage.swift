@@ -19,8 +19,9 @@ public enum WireMessage: Hashable, Sendable {
     case report(NodeReport)
     /// From the leader to every node, after changes and from time to time.
     case view(LeaderView)
-    /// A request to the other node. The reply is an `answer` with the same id.
-    case request(RequestID, PeerRequest)
+    /// A request to the other node. The reply is an `answer` with the same id. `by` is the user or token that gave
+    /// an order.
+    case request(RequestID, PeerRequest, by: String? = nil)
     case answer(RequestID, PeerAnswer)
     /// Sent by every node to the leader when a shard's log has new findings.
     case findings(NodeLogFindings)
@@ -287,7 +288,8 @@ extension WireMessage: CBORRecord {
         case .raft(let message): output.record(Self.version, 2, message)
         case .report(let report): output.record(Self.version, 3, report)
         case .view(let view): output.record(Self.version, 4, view)
-        case .request(let id, let request): output.record(Self.version, 5, id, request)
+        case .request(let id, let request, let name):
+            output.record(Self.version, 5, id, request, name)
         case .answer(let id, let answer): output.record(Self.version, 6, id, answer)
         case .findings(let findings): output.record(Self.version, 7, findings)
         case .inventory(let inventory): output.record(Self.version, 8, inventory)
@@ -308,7 +310,7 @@ extension WireMessage: CBORRecord {
         case 2: self = try .raft(fields.next())
         case 3: self = try .report(fields.next())
         case 4: self = try .view(fields.next())
-        case 5: self = try .request(fields.next(), fields.next())
+        case 5: self = try .request(fields.next(), fields.next(), by: fields.next())
         case 6: self = try .answer(fields.next(), fields.next())
         case 7: self = try .findings(fields.next())
         case 8: self = try .inventory(fields.next())

@@ -30,8 +30,8 @@ public struct Coverage: Sendable {
             "node \($0.rawValue)"
         }
         states += [MemberState.alive, .suspect, .dead, .left].map { "member \($0.rawValue)" }
-        // `recovered` is excluded, because simulated operators never recover a cluster by hand.
-        states += LedgerEvent.Kind.allCases.filter { $0 != .recovered }.map {
+        // Simulated operators never recover a cluster by hand, and they do not use the control API.
+        states += LedgerEvent.Kind.allCases.filter { $0 != .recovered && $0 != .ordered }.map {
             "ledger \($0.rawValue)"
         }
         return states + ["node with a snapshot", "node without a quorum", "node on probation"]

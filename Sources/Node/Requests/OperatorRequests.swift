@@ -9,9 +9,9 @@ import WireProtocol
 import YAML
 
 extension Requests {
-    mutating func operate(_ id: RequestID, _ request: OperatorRequest, seeing view: NodeView)
-        -> [Output]
-    {
+    mutating func operate(
+        _ id: RequestID, _ request: OperatorRequest, by name: String? = nil, seeing view: NodeView
+    ) -> [Output] {
         let forLeader: PeerRequest
         switch request {
         case .apply:
@@ -32,7 +32,7 @@ extension Requests {
             return readLog(id, name, lastLines: lastLines, from: from, seeing: view)
         }
         guard let leader = view.leader?.node else { return [.lacksLeader(id)] }
-        return ask(leader, forLeader, id, seeing: view)
+        return ask(leader, forLeader, id, by: name, seeing: view)
     }
 
     private mutating func examine(

@@ -12,7 +12,7 @@ struct Requests: Sendable {
     enum Output: Sendable {
         case act(NodeAction)
         /// This node leads, so it executes the request.
-        case serve(PeerRequest, RequestID)
+        case serve(PeerRequest, RequestID, by: String?)
         /// The request needs a leader, and none is known.
         case lacksLeader(RequestID)
         /// The operator asks what this deployment would change. Any node can answer with its own knowledge.
@@ -72,18 +72,18 @@ struct Requests: Sendable {
     /// Opens a request that `node` executes. This may be the local node.
     mutating func ask(
         _ node: NodeID, _ request: PeerRequest, _ id: RequestID, within limit: Duration? = nil,
-        seeing view: NodeView
+        by name: String? = nil, seeing view: NodeView
     ) -> [Output] {
         let deadline = view.now + (limit ?? view.configuration.requestTimeout)
         guard node != view.configuration.local else {
             open.append(Open(id: id, request: request, deadline: deadline, wait: .forConsensus))
-            return [.serve(request, id)]
+            return [.serve(request, id, by: name)]
         }
         lastForwarded += 1
         let number = RequestID(lastForwarded)
         open.append(
             Open(id: id, request: request, deadline: deadline, wait: .forPeer(node, number)))
-        return [.act(.send(WireMessage.request(number, request).frame, to: node))]
+        return [.act(.send(WireMessage.request(number, request, by: name).frame, to: node))]
     }
 
     /// Gives the answer, unless the deadline has passed and the request was already refused.

@@ -24,7 +24,7 @@ struct Notice: Encodable, Hashable, Sendable {
 extension Notice {
     init(_ event: LedgerEvent) {
         self.init(
-            kind: event.kind.rawValue, time: event.time, text: event.text,
+            kind: event.kind.rawValue, time: event.time, text: event.fullText,
             sequence: event.sequence, node: event.node, group: event.group,
             generation: event.generation)
     }

@@ -8,16 +8,24 @@ public import Supervision
 
 extension Command {
     /// The highest number of a command that every released version reads. It never changes.
-    public static let newestOfVersion1 = 22
+    public static let newestOfVersion1 = 23
     /// The highest number of a command that this version reads.
-    public static let newest = 22
+    public static let newest = 23
 }
 
 extension Command: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(action, time) }
+    public func write(to output: inout CBORWriter) { output.record(action, time, askedBy) }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(fields.next(), at: fields.next())
+        try self.init(fields.next(), at: fields.next(), askedBy: fields.next())
+    }
+}
+
+extension Requester: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(name, node) }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(name: fields.next(), node: fields.next())
     }
 }
 
@@ -59,6 +67,7 @@ extension Command.Action: CBORRecord {
         case .cordon(let node, let kind): output.record(20, node, kind)
         case .uncordon(let node): output.record(21, node)
         case .apply(let deployment, let atOnce): output.record(22, deployment, atOnce)
+        case .record(let order): output.record(23, order)
         }
     }
 
@@ -91,6 +100,7 @@ extension Command.Action: CBORRecord {
         case 20: self = try .cordon(fields.next(), fields.next())
         case 21: self = try .uncordon(fields.next())
         case 22: self = try .apply(fields.next(), atOnce: fields.next())
+        case 23: self = try .record(fields.next())
         default: throw fields.invalid(Self.self)
         }
     }

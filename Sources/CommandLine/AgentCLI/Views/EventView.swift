@@ -17,7 +17,7 @@ final class EventView {
         placeWidth = max(placeWidth, place.count)
         let columns = [
             "\(event.time)", event.kind.rawValue.padded(to: 9), place.padded(to: placeWidth),
-            event.text.printable,
+            event.fullText.printable,
         ]
         let lines = event.logTail.map { "      | " + $0.printable.shortened(to: Self.tailWidth) }
         return ([columns.joined(separator: "  ")] + lines).joined(separator: "\n")
