@@ -70,7 +70,7 @@ let cLibraries: [Target] = [
     system("CLibyaml", pkgConfig: "yaml-0.1", debian: "libyaml-dev"),
     // TLS 1.3 with a pre-shared key between agents.
     system("COpenSSL", pkgConfig: "openssl", debian: "libssl-dev"),
-    // HTTP server: control socket, read-only listener, the endpoints of the rehearsal engine.
+    // HTTP server: control socket, HTTP port, the endpoints of the rehearsal engine.
     system("CMicrohttpd", pkgConfig: "libmicrohttpd", debian: "libmicrohttpd-dev"),
     // HTTP client: probes, the command line, the rehearsal router.
     system("CCurl", pkgConfig: "libcurl", debian: "libcurl4-openssl-dev"),
@@ -153,6 +153,7 @@ let agent = join(
         [
             "Base", "HTTP", "EventLoop", "Membership", "Node", "ClusterState", "Planning",
             "Profiles", "Diagnosis", "Supervision", "WireProtocol", "YAML", "Ascend", "Doctor",
+            "COpenSSL",
         ], embedsFiles: true),
     module(
         "AgentRuntime", in: "Agent",

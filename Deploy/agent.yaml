@@ -70,10 +70,21 @@ model_path: /data/glm-5.1-w4a8
 # sets the values before an engine starts. This needs root. `glm-agent untune` restores the original values.
 # host_tuning: check
 
-# The port for the traffic between agents (TLS 1.3), and the address of the read-only HTTP server for
+# The port for the traffic between agents (TLS 1.3), and the address of the HTTP server for
 # the web page and monitoring. The value off turns this server off.
 # peer_port: 7600
 # http_listen: 127.0.0.1:7601
+
+# Who may do what. Each role includes those before it: monitor (probes and metrics), view (the page, status and
+# events), read (logs, doctor and inventory), change (all orders). On the control socket, root may change, and
+# other users need an entry. On the HTTP port, a client without a token may view from this host, and monitor
+# from other hosts. The field anonymous sets one role for both. `glm-agent token` makes a token and its entry.
+# access:
+#   groups: {wheel: change}
+#   users: {alice: read}
+#   anonymous: view
+#   tokens:
+#     - {name: ci, role: change, sha256: "…"}
 
 # The directory for the state of the agent and the logs of its engines, and the socket for the commands.
 # state_directory: /var/lib/glm-agent

@@ -3,36 +3,42 @@ info:
   title: glm-agent
   version: "1"
   description: >-
-    The HTTP interface of an agent. Every agent answers, leader or not, with or without a quorum. Only the control socket
-    accepts the operations with the tag `operator`. control.md explains the listeners, events, restarts, metrics and checks.
+    The HTTP interface of an agent. Every agent answers, leader or not, with or without a quorum. `x-role` is the role
+    that an operation needs; Deploy/access.md explains the roles. control.md explains events, restarts, metrics and checks.
 servers:
-  - {url: "http://127.0.0.1:7601", description: The read-only listener. The setting http_listen has its address.}
+  - {url: "http://127.0.0.1:7601", description: The HTTP port. The setting http_listen has its address.}
   - {url: "http://agent", description: "The control socket: curl --unix-socket /run/glm-agent/agent.sock"}
+security: [{}, {token: []}, {browser: []}]
 
 paths:
   /:
     get:
+      x-role: view
       summary: The web page
       responses:
         "200": {description: The page., content: {text/html: {}}}
   /page.css:
     get:
+      x-role: view
       summary: The style sheet of the page
       responses:
         "200": {description: The style sheet., content: {text/css: {}}}
   /page.js:
     get:
+      x-role: view
       summary: The script of the page
       responses:
         "200": {description: The script., content: {text/javascript: {}}}
   /healthz:
     get:
+      x-role: monitor
       summary: Whether the agent runs
       description: The answer does not depend on the leader, the quorum or the engines.
       responses:
         "200": {description: The event loop of the agent runs., content: {text/plain: {}}}
   /readyz:
     get:
+      x-role: monitor
       summary: Whether clients should send requests
       description: >-
         The answer is 200 if `serving` of the status is true. It is also 200 if `serving` is unknown and the agent knows a
@@ -48,11 +54,13 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /metrics:
     get:
+      x-role: monitor
       summary: Metrics for Prometheus
       responses:
         "200": {description: The text format 0.0.4 of Prometheus., content: {text/plain: {}}}
   /v1/targets:
     get:
+      x-role: monitor
       summary: All nodes, also the dead ones, for the HTTP service discovery of Prometheus
       description: The port is that of this agent's `http_listen`. If it is off, the answer is 404.
       responses:
@@ -62,6 +70,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/status:
     get:
+      x-role: view
       summary: The cluster as this node knows it
       description: The answer also contains state that the leader has not confirmed lately. `age_seconds` is its age.
       parameters:
@@ -73,6 +82,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/members:
     get:
+      x-role: view
       summary: The nodes and the leader
       parameters:
         - $ref: "#/components/parameters/confirmed"
@@ -82,8 +92,8 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Members"}}}
         default: {$ref: "#/components/responses/Refused"}
     post:
+      x-role: change
       summary: Change the nodes of the cluster, or which of them votes or leads
-      tags: [operator]
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/MembersOrder"}}}
@@ -92,6 +102,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/plan:
     get:
+      x-role: view
       summary: The committed plan, with every address and port
       parameters:
         - $ref: "#/components/parameters/confirmed"
@@ -102,6 +113,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/problems:
     get:
+      x-role: view
       summary: Everything that is wrong now, in the sentences of `glm-agent why`
       responses:
         "200":
@@ -110,6 +122,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/why:
     get:
+      x-role: view
       summary: The reason for the state of a group
       parameters:
         - name: group
@@ -124,9 +137,9 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/deployment:
     get:
+      x-role: change
       summary: The replicated deployment
       description: The environment of a profile may contain secrets. The answer is 404 if there is no such deployment yet.
-      tags: [operator]
       parameters:
         - name: before
           in: query
@@ -141,6 +154,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/events:
     get:
+      x-role: view
       summary: The events, oldest first
       parameters:
         - name: after
@@ -160,6 +174,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/restarts:
     get:
+      x-role: view
       summary: The last 200 restarts, and the repairs of each group
       responses:
         "200":
@@ -168,6 +183,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/logs:
     get:
+      x-role: read
       summary: The last lines of the log of a shard, or of all ranks of a group
       parameters:
         - name: shard
@@ -201,8 +217,9 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/doctor:
     get:
+      x-role: read
       summary: Examine every node
-      description: The doctor changes, resets and ends nothing. Only the control socket accepts the parameters.
+      description: The doctor changes, resets and ends nothing. The parameters need the role change.
       parameters:
         - name: stress
           in: query
@@ -223,6 +240,7 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/inventory:
     get:
+      x-role: read
       summary: The current inventory of every node
       parameters:
         - name: node
@@ -240,8 +258,8 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/restart:
     post:
+      x-role: change
       summary: End the generation of a group and launch the next one, with a fresh restart budget
-      tags: [operator]
       requestBody:
         required: true
         content: {application/json: {schema: {type: object, required: [group], properties: {group: {type: string}}}}}
@@ -250,8 +268,8 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/stop:
     post:
+      x-role: change
       summary: Stop a group or the deployment. The agents continue to run
-      tags: [operator]
       requestBody:
         content: {application/json: {schema: {$ref: "#/components/schemas/GroupOrder"}}}
       responses:
@@ -259,8 +277,8 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/start:
     post:
+      x-role: change
       summary: Let a group or the deployment run again
-      tags: [operator]
       requestBody:
         content: {application/json: {schema: {$ref: "#/components/schemas/GroupOrder"}}}
       responses:
@@ -268,8 +286,8 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/cordon:
     post:
+      x-role: change
       summary: Give a node no new ranks. It keeps those that it has
-      tags: [operator]
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/NodeOrder"}}}
@@ -278,9 +296,9 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/drain:
     post:
+      x-role: change
       summary: Cordon a node and move each of its ranks to a spare
       description: If a rank has no spare, the answer is 503 and nothing changes. With `force`, its group stops.
-      tags: [operator]
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/NodeOrder"}}}
@@ -289,8 +307,8 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/uncordon:
     post:
+      x-role: change
       summary: Take back a cordon or a drain
-      tags: [operator]
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/NodeOrder"}}}
@@ -299,9 +317,9 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/apply:
     post:
+      x-role: change
       summary: Run another deployment
       description: The cluster then ignores configuration files that still contain a replaced deployment.
-      tags: [operator]
       requestBody:
         content: {application/json: {schema: {$ref: "#/components/schemas/DeploymentOrder"}}}
       responses:
@@ -309,11 +327,11 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/diff:
     post:
+      x-role: change
       summary: Show what a deployment would change, and change nothing
       description: >-
         The running generation is compared with the next one, so a dist-init port that changes with the generation differs
         too. The change of a group is `none` if its launch is equal byte by byte at the same generation.
-      tags: [operator]
       requestBody:
         content: {application/json: {schema: {$ref: "#/components/schemas/DeploymentOrder"}}}
       responses:
@@ -323,8 +341,8 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/drill:
     post:
-      summary: Inject a fault at once
-      tags: [operator]
+      x-role: change
+      summary: Record the order in the events, and then inject a fault
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/Drill"}}}
@@ -335,9 +353,9 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
   /v1/notify:
     post:
+      x-role: change
       summary: Send a test message to each webhook of this agent
       description: The answer comes within 12 seconds. It is 404 if the agent has no webhook.
-      tags: [operator]
       responses:
         "200":
           description: The result for each webhook.
@@ -345,6 +363,10 @@ paths:
         default: {$ref: "#/components/responses/Refused"}
 
 components:
+  securitySchemes:
+    token: {type: http, scheme: bearer, description: "A token of `glm-agent token`. The control socket ignores it."}
+    browser: {type: http, scheme: basic, description: "The token as the password, with any user name. It gives at most the role read."}
+
   parameters:
     confirmed:
       name: confirmed
@@ -352,7 +374,8 @@ components:
       schema: {type: boolean}
       description: >-
         Answer only after a majority has confirmed the leader, and this node has applied everything that was committed before
-        the request. If that is not possible, the answer is 503. Every GET request accepts this parameter.
+        the request. If that is not possible, the answer is 503. Every GET request accepts this parameter. It needs
+        the role view.
 
   responses:
     Accepted:
@@ -361,7 +384,8 @@ components:
     Refused:
       description: |
         - 400: A parameter or the body cannot be read.
-        - 403: Only the control socket accepts the request.
+        - 401: The request needs a token, and it has none that this agent knows.
+        - 403: The user or the token lacks the role.
         - 404: There is no such path, node, group or shard, or the object does not exist yet. The error lists the known names.
         - 405: The path does not support the method.
         - 409: The order about nodes is harmful, or the order contradicts a newly committed change.
@@ -488,7 +512,7 @@ components:
         mounts: {type: array, items: {type: string}}
     Event:
       type: object
-      required: [sequence, time, kind, node, group, generation, text, log_tail, restart]
+      required: [sequence, time, kind, node, group, generation, text, log_tail, asked_by, restart]
       properties:
         sequence: {type: integer}
         time: {$ref: "status.schema.json#/$defs/time"}
@@ -501,6 +525,11 @@ components:
           type: array
           items: {type: string}
           description: For `ended` and `failed`, the last three log lines of the rank that failed.
+        asked_by:
+          type: [object, "null"]
+          required: [name, node]
+          properties: {name: {type: string}, node: {type: string}}
+          description: The user or token that gave the order, and the node that took it. Null if the leader has decided.
         restart:
           $ref: "status.schema.json#/$defs/last_restart"
           description: Null except in a `ready` event that ends a restart.

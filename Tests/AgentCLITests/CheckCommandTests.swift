@@ -121,9 +121,9 @@ import Testing
     }
 
     @Test func `permission denied is not reported as a missing agent`() {
-        let error = CommandFailure.forbidden(socket: "/run/glm-agent/agent.sock", group: "ops")
+        let error = CommandFailure.forbidden(socket: "/run/glm-agent/agent.sock")
         #expect(error.exitCode == .failure)
         #expect(error.description.contains("permission denied at /run/glm-agent/agent.sock"))
-        #expect(error.description.contains("member of the group ops"))
+        #expect(error.description.contains("a role under `access`"))
     }
 }

@@ -1,5 +1,6 @@
 // The control API with a test agent that records the requests it receives.
 
+import Ascend
 import Base
 @testable import ClusterState
 import Consensus
@@ -20,7 +21,11 @@ final class ControlBench {
     private let client: HTTPClient
     private let endpoint: Endpoint
 
-    init(takesOrders: Bool = true) throws {
+    /// The client has a token with that role.
+    init(as role: AccessRole = .change) throws {
+        var access = AccessPolicy()
+        access.anonymous = .monitor
+        access.tokens[sha256("t0ken")] = ("test", role)
         loop = try Loop()
         // The system has just assigned this port, and it is free again.
         let probe = try StreamListener(loop, on: Endpoint(host: "127.0.0.1", port: 0)) {
@@ -29,7 +34,7 @@ final class ControlBench {
         endpoint = try #require(probe.endpoint)
         probe.close()
         server = try ControlServer(
-            loop, listen: .tcp(endpoint), source: agent, takesOrders: takesOrders)
+            loop, listen: .tcp(endpoint), source: agent, access: access)
         client = try HTTPClient(loop)
     }
 
@@ -44,6 +49,7 @@ final class ControlBench {
     ) throws -> HTTPResponse {
         var request = HTTPClientRequest(
             method, "http://\(endpoint)\(path)", timeout: limit)
+        request.headers.append("Authorization", "Bearer t0ken")
         request.body = Array(body.utf8)
         var result: Result<HTTPResponse, HTTPClientError>?
         client.send(request) { result = $0 }
@@ -59,6 +65,9 @@ final class RememberingAgent: ControlSource {
     var planNotes: [String] = []
     var planExplanation: PlanExplanation?
     var asked: [OperatorRequest] = []
+    var askers: [String] = []
+    var recorded: [String] = []
+    var recordAnswer = PeerAnswer.accepted("agreed")
     var answer = PeerAnswer.accepted("done")
     /// If set, this makes the answers instead of `answer`.
     var reply: ((OperatorRequest) -> PeerAnswer)?
@@ -131,8 +140,13 @@ final class RememberingAgent: ControlSource {
     }
 
     func operate(
-        _ request: OperatorRequest, completion: @escaping (PeerAnswer) -> Void
+        _ request: OperatorRequest, by name: String?, completion: @escaping (PeerAnswer) -> Void
     ) {
+        if let name { askers.append(name) }
+        if case .propose(.record(let order)) = request {
+            recorded.append(order)
+            return completion(recordAnswer)
+        }
         // This request precedes every answer about all nodes, so it is not recorded.
         if request != .refresh { asked.append(request) }
         completion(reply?(request) ?? answer)

@@ -164,15 +164,6 @@ import WireProtocol
         }
     }
 
-    @Test func `a public listener accepts no orders`() throws {
-        let bench = try ControlBench(takesOrders: false)
-        let response = try bench.send(.post, "/v1/stop", body: "{}")
-        #expect(response.status == .forbidden)
-        #expect(try JSONValue(parsing: response.body)["what_to_do"]?.stringValue != nil)
-        #expect(bench.agent.asked.isEmpty)
-        #expect(try bench.send(.get, "/v1/status").status == .ok)
-    }
-
     @Test(arguments: [
         (HTTPMethod.post, "/v1/restart", "{}", HTTPStatus.badRequest),
         (.post, "/v1/stop", "{", .badRequest),
@@ -306,8 +297,8 @@ import WireProtocol
         #expect(lines == [#"{"progress":"1 of 2 nodes have answered"}"#, #"{"worst":"ok"}"#])
     }
 
-    @Test func `inventories are public, and their progress comes first`() throws {
-        let response = try ControlBench(takesOrders: false).send(.get, "/v1/inventory")
+    @Test func `the progress of inventories comes first`() throws {
+        let response = try ControlBench(as: .read).send(.get, "/v1/inventory")
         let lines = response.bodyText.split(separator: "\n")
         #expect(lines.count == 2)
         #expect(lines.last == #"{"nodes":[{"node":"a","error":"out of reach"}]}"#)
@@ -324,7 +315,7 @@ import WireProtocol
         let told = try JSONValue(parsing: bench.send(.get, "/v1/deployment").body)
         #expect(told["profile_yaml"] == "profile: ours" && told["model_path"] == "/w")
         #expect(try Deployment(json: told) == deployment)
-        let open = try ControlBench(takesOrders: false)
+        let open = try ControlBench(as: .read)
         #expect(try open.send(.get, "/v1/deployment").status == .forbidden)
     }
 
@@ -424,7 +415,7 @@ import WireProtocol
     }
 
     @Test func `the metrics are valid Prometheus text of limited size`() throws {
-        let bench = try ControlBench(takesOrders: false)
+        let bench = try ControlBench(as: .monitor)
         bench.agent.launch(generation: 7)
         let response = try bench.send(.get, "/metrics")
         #expect(response.status == .ok)
@@ -459,7 +450,7 @@ import WireProtocol
     @Test func `a metric shows whether requests are answered, and is missing if this is unknown`()
         throws
     {
-        let bench = try ControlBench(takesOrders: false)
+        let bench = try ControlBench(as: .monitor)
         for (serving, line) in [(true, "glm_agent_serving 1"), (false, "glm_agent_serving 0")] {
             bench.agent.serving = serving
             let text = try bench.send(.get, "/metrics").bodyText

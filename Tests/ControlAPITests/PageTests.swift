@@ -16,10 +16,12 @@ import YAML
         return String(decoding: try Files.read("/\(root)/Protocols/\(name)"), as: UTF8.self)
     }
 
-    @Test func `the OpenAPI description has exactly the routes of the server`() throws {
+    @Test func `the OpenAPI description has exactly the routes and roles of the server`() throws {
         let description = try YAMLNode(parsing: protocolFile("openapi.yaml"), file: "openapi.yaml")
         let described = (description["paths"]?.members ?? []).flatMap { path in
-            (path.value.members ?? []).map { "\($0.name) \(path.name)" }
+            (path.value.members ?? []).map {
+                "\($0.name) \(path.name) \($0.value["x-role"]?.scalarText ?? "")"
+            }
         }
         let routes = withExtendedLifetime(try ControlBench()) { $0.server.routes }
         let different = Set(routes).symmetricDifference(described)
@@ -27,7 +29,7 @@ import YAML
     }
 
     @Test func `a missing quorum fails no probe, and an outage fails only readiness`() throws {
-        let bench = try ControlBench(takesOrders: false)
+        let bench = try ControlBench(as: .monitor)
         func codes(serving: Bool?) throws -> [Int] {
             bench.agent.serving = serving
             return try ["/healthz", "/readyz", "/readyz?local=1"].map {

@@ -105,7 +105,7 @@ final class RawConnection {
     func receive() -> String? {
         var buffer = [UInt8](repeating: 0, count: 65536)
         let count = recv(descriptor, &buffer, buffer.count, 0)
-        guard count != 0 else { return nil }
+        guard count > 0 || (count < 0 && errno == EAGAIN) else { return nil }
         return String(decoding: buffer.prefix(max(0, count)), as: UTF8.self)
     }
 }

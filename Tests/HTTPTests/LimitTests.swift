@@ -76,18 +76,15 @@ import Testing
         bench.wait(for: "the end of the connection") { raw.receive() == nil }
     }
 
-    @Test func `connections above the limit wait until another one ends`() throws {
+    @Test func `a connection above the limit displaces the oldest one`() throws {
         var limits = HTTPServerLimits()
         limits.connections = 2
-        limits.idleTimeout = .seconds(1)
         let bench = try bench(limits)
         let endpoint = try #require(bench.server.boundEndpoint)
         let idle = try [RawConnection(to: endpoint), RawConnection(to: endpoint)]
-        _ = bench.loop.run(within: .milliseconds(50)) { false }
-        let start = bench.loop.now
         #expect(try bench.result(HTTPClientRequest(.get, bench.url("/"))).get().status == .ok)
-        #expect(bench.loop.now - start > .milliseconds(300))
-        withExtendedLifetime(idle) {}
+        bench.wait(for: "the end of the oldest connection") { idle[0].receive() == nil }
+        #expect(idle[1].receive() != nil)
     }
 
     @Test func `the error for an address in use names the address`() throws {

@@ -22,14 +22,15 @@ from agents import ask, wait_for
 
 SHIPPED = ROOT / "Deploy/monitoring"
 PROGRAM = os.environ.get("GLM_AGENT", ROOT / ".build/debug/glm-agent")
-PROMETHEUS = pathlib.Path(os.environ["PROMETHEUS"])
+PROMETHEUS = pathlib.Path(os.environ.get("PROMETHEUS", "prometheus"))
 NODES = {f"node-{number}": f"127.0.78.{number}" for number in range(1, 6)}
 
 
 def isolate():
     """Runs this script again in its own network, with its own list of name servers."""
     if "GLM_TEST_ISOLATED" not in os.environ:
-        os.execvpe("unshare", ["unshare", "--map-root-user", "--net", "--mount", sys.executable, "-B", *sys.argv],
+        as_root = ["--map-root-user"] if os.getuid() else []
+        os.execvpe("unshare", ["unshare", *as_root, "--net", "--mount", sys.executable, "-B", *sys.argv],
                    os.environ | {"GLM_TEST_ISOLATED": "1"})
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     with tempfile.NamedTemporaryFile("w") as file:
@@ -65,6 +66,8 @@ class Receiver(http.server.BaseHTTPRequestHandler):
 
 
 class Lab(unittest.TestCase):
+    nodes = NODES
+
     def setUp(self):
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (self.directory / "secret").touch(mode=0o600)
@@ -84,7 +87,7 @@ class Lab(unittest.TestCase):
     def start(self, node, wrapper=(), **settings):
         file = self.directory / f"{node}.yaml"
         file.write_text(json.dumps({
-            "cluster": "lab", "nodes": [{"name": name, "address": address} for name, address in NODES.items()],
+            "cluster": "lab", "nodes": [{"name": name, "address": address} for name, address in self.nodes.items()],
             "node": node, "secret_file": "secret", "state_directory": node, "control_socket": f"{node}.sock",
             "http_listen": f"{NODES[node]}:7601", "engine": "rehearsal", "model_path": "/model", "host_tuning": "off",
             "profile": "glm-5.1-w4a8-1p1d-32p-in64k-out1k-55.2ms-2026-12",  # It publishes both target times.

@@ -46,8 +46,8 @@ class OpenAPI(unittest.TestCase):
             if "requestBody" in operation:
                 validate(body, operation["requestBody"]["content"]["application/json"]["schema"])
             code, media_type, text = ask(self.listener + target, body)
-            if "operator" in operation.get("tags", []):
-                self.assertEqual(code, 403)
+            if operation["x-role"] == "change":
+                self.assertEqual(code, 401)
                 code, media_type, text = ask(f"http://agent{target}", body, over=self.cluster.connect())
             self.assertEqual(code, expected, text)
             self.assertTrue(text)

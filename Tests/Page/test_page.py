@@ -204,6 +204,7 @@ class Page(unittest.TestCase):
         self.addCleanup(self.cluster.run, "start", "decode-0")
         self.cluster.run("stop", "decode-0", "--yes")
         expect(self.find("#problems")).to_contain_text("decode-0 is stopped")
+        expect(self.find("#events")).to_contain_text(re.compile(r"stopped decode-0 \(asked by user .* on node-1\)"))
         expect(event).not_to_have_text(text)
         expect(link).to_be_focused()
         self.assertEqual(self.page.evaluate("getSelection().toString()"), text)

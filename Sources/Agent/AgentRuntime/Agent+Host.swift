@@ -74,7 +74,7 @@ extension Agent {
     /// Finds out which router is installed, in the environment of the router's launch.
     func findRouter(_ shard: ShardID, _ spec: LaunchSpec) {
         guard let python = spec.routerPython, let own = RouterProgram(command: spec.argv) else {
-            fatalError("\(shard) is asked for its router, and is started by \(spec.argv)")
+            fatalError("\(shard) is asked for its router, and is started by \(spec.words.open)")
         }
         let others = SGLang.known.routers.filter { $0.name != own.name }.map {
             ($0.name, $0.isModule)

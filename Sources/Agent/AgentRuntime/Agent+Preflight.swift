@@ -5,6 +5,7 @@
 import Ascend
 import Base
 import Doctor
+import Engines
 import EventLoop
 import Host
 import Node
@@ -62,7 +63,7 @@ extension Agent {
         container?.options += shard.spec.environment.map { "--env=\($0.name)" }
         container?.shareExisting(shard.spec.argv.dropFirst())
         SGLangFinder(loop, environment: environment, in: container).preflight(
-            shard.spec.argv, source: source, within: Self.preflightLimit
+            shard.spec.words.open, source: source, within: Self.preflightLimit
         ) { [weak self] refusal in
             if refusal == .known(nil) { self?.understood.insert(key) }
             completion(refusal)

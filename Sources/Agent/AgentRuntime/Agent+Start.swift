@@ -15,7 +15,8 @@ extension Agent {
         guard let endpoint = configuration.httpListen else { return }
         do throws(UVError) {
             control.append(
-                try ControlServer(loop, listen: .tcp(endpoint), source: self, takesOrders: false))
+                try ControlServer(
+                    loop, listen: .tcp(endpoint), source: self, access: configuration.accessPolicy))
         } catch {
             throw AgentError(error, listeningOn: endpoint, field: "http_listen")
         }
@@ -26,7 +27,8 @@ extension Agent {
         try makeDirectory(ofSocket: path)
         do throws(UVError) {
             return try ControlServer(
-                loop, listen: .unix(path: path, mode: 0o660), source: self, takesOrders: true)
+                loop, listen: .unix(path: path, mode: configuration.accessPolicy.socketMode),
+                source: self, access: configuration.accessPolicy)
         } catch {
             throw AgentError(
                 "\(error)", remedy: "Give the agent another `control_socket`, or correct this path."
@@ -71,6 +73,6 @@ extension LedgerEvent {
         let subject = group.map { "\($0)\(generation.map { ".g\($0)" } ?? ""): " } ?? ""
         let isOld = now - time > .seconds(5)
         let tail = logTail.isEmpty ? "" : "; its log ends: " + logTail.joined(separator: " | ")
-        return "\(kind.rawValue): \(subject)\(text)\(tail)" + (isOld ? " (at \(time))" : "")
+        return "\(kind.rawValue): \(subject)\(fullText)\(tail)" + (isOld ? " (at \(time))" : "")
     }
 }

@@ -463,7 +463,8 @@ public final class Agent: ControlSource {
     public var planExplanation: PlanExplanation? { machine.planExplanation }
 
     public func operate(
-        _ request: OperatorRequest, completion: @escaping (PeerAnswer) -> Void
+        _ request: OperatorRequest, by name: String? = nil,
+        completion: @escaping (PeerAnswer) -> Void
     ) {
         guard !isStopped else {
             completion(.refused(.unavailable, "this agent is stopping"))
@@ -471,6 +472,6 @@ public final class Agent: ControlSource {
         }
         lastRequest += 1
         answers[RequestID(lastRequest)] = completion
-        give(.operate(RequestID(lastRequest), request))
+        give(.operate(RequestID(lastRequest), request, by: name))
     }
 }

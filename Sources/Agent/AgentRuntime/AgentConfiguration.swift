@@ -4,6 +4,7 @@
 
 public import Base
 public import ClusterState
+import ControlAPI
 public import Doctor
 import EventLoop
 import Glibc
@@ -31,7 +32,7 @@ public struct AgentConfiguration: Sendable {
     public var stateDirectory: String
     public var controlSocket: String
     public var peerPort: UInt16
-    /// The address of the read-only HTTP interface; nil for none.
+    /// The address of the HTTP interface; nil for none.
     public var httpListen: Endpoint?
     public var engine: EngineKind
     /// The profile with all overrides applied.
@@ -55,6 +56,7 @@ public struct AgentConfiguration: Sendable {
     public var planGrace: Duration { timing.planGrace }
     var timing: Timing
     var webhooks: [Webhook]
+    var accessPolicy: AccessPolicy
     /// The positions of the fields in the file, by name. The empty name stands for the whole file.
     var places: [String: SourceLocation]
     /// Valid entries that look like mistakes, such as names in the profile that are similar to known ones.

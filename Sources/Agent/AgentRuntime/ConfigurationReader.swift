@@ -3,6 +3,7 @@
 import Ascend
 import Base
 import ClusterState
+import ControlAPI
 import Doctor
 import Glibc
 import Node
@@ -24,7 +25,7 @@ struct ConfigurationReader {
         "cluster", "nodes", "join", "node", "interface", "secret_file", "state_directory",
         "control_socket", "peer_port", "http_listen", "engine", "profile", "profile_file",
         "model_path", "overrides", "ascend_environment", "host_tuning", "launch_gate",
-        "preflight", "isolation", "notify", "host_root", "timing",
+        "preflight", "isolation", "notify", "access", "host_root", "timing",
     ]
 
     /// The configuration; nil if an error was reported. A wrong field gets its default, so that one pass finds all errors.
@@ -46,6 +47,7 @@ struct ConfigurationReader {
         let isolation = fields["isolation"].flatMap(isolation)
         let listener = httpListener(fields["http_listen"])
         let webhooks = fields["notify"].map(Webhook.list) ?? []
+        let access = AccessPolicy(fields["access"])
         let joins = fields["join"]?.boolean() ?? false
         let interface = fields["interface"].flatMap(self.interface)
         guard let cluster, let nodes, let secret, let profile, let modelPath,
@@ -64,7 +66,7 @@ struct ConfigurationReader {
             modelPath: modelPath, ascendEnvironment: ascendEnvironment, hostTuning: hostTuning,
             launchGate: launchGate, preflight: preflight, isolation: isolation,
             hostRoot: fields["host_root"].flatMap(absolutePath) ?? "/", timing: timing,
-            webhooks: webhooks, places: places(fields))
+            webhooks: webhooks, accessPolicy: access, places: places(fields))
     }
 
     /// The positions of the fields, for the checks that only the node itself can make.

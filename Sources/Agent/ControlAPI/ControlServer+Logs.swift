@@ -77,7 +77,8 @@ extension ControlServer {
     /// Sends the last lines. If the client follows the log, this also sends all new lines.
     private func tell(_ text: String, _ ranks: [FollowedRank], _ question: LogQuestion) {
         let stream = question.exchange.responder.stream(headers: [
-            "Content-Type": "text/plain", "Tail-Bytes": "\(text.utf8.count)",
+            "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff",
+            "Tail-Bytes": "\(text.utf8.count)",
             "Ranks": "\(ranks.count)",
         ])
         if !text.isEmpty { stream.write(text) }

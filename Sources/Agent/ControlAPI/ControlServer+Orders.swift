@@ -1,4 +1,4 @@
-// The POST requests. Only the control socket accepts them.
+// The POST requests. They need the role `change`.
 
 import Base
 import ClusterState
@@ -55,7 +55,10 @@ extension ControlServer {
         case .remove: order = .remove(node, isForced: body.force ?? false)
         case .promote: order = .promote(node)
         case .demote: order = .demote(node)
-        case .lead: order = .lead(node)
+        case .lead:
+            return record("that \(node) leads", exchange) { [self] in
+                give(.members(.lead(node)), group: nil, node: body.node, exchange)
+            }
         }
         give(.members(order), group: nil, node: body.node, exchange)
     }
@@ -69,6 +72,14 @@ extension ControlServer {
                 OrderAnswer(
                     accepted: true, order: exchange.command, group: group, node: node,
                     generation: generation, text: text))
+        }
+    }
+
+    /// Writes an order into the events before it is executed. Other orders are recorded by their own commands.
+    private func record(_ order: String, _ exchange: Exchange, then execute: @escaping () -> Void) {
+        operate(.propose(.record(order)), for: exchange) { answer in
+            guard case .accepted = answer else { throw Rejection(answer) }
+            execute()
         }
     }
 
@@ -89,6 +100,14 @@ extension ControlServer {
     func drill(_ exchange: Exchange) throws {
         let body: DrillBody = try exchange.body()
         let (node, fault) = try body.what.isOfShard ? shardFault(body) : agentFault(body)
+        record("the drill \(body.what.rawValue) \(body.target)", exchange) { [self] in
+            inject(fault, on: node, body, exchange)
+        }
+    }
+
+    private func inject(
+        _ fault: InjectedFault, on node: NodeID, _ body: DrillBody, _ exchange: Exchange
+    ) {
         operate(.examine(node, .inject(fault)), for: exchange) { [self] answer in
             guard case .document(let text) = answer else {
                 throw Rejection(answer, isNameKnown: true)

@@ -1,5 +1,5 @@
-// The control API over HTTP. The agent's Unix socket accepts all requests. The HTTP listener accepts only requests that
-// change nothing. Protocols/openapi.yaml is the specification.
+// The control API over HTTP, on the control socket and on the HTTP port. The table of routes has the role that each
+// request needs. Protocols/openapi.yaml is the specification.
 
 import Base
 import ClusterState
@@ -14,24 +14,29 @@ import YAML
 public final class ControlServer {
     let loop: Loop
     unowned let source: any ControlSource
-    let takesOrders: Bool
     private var server: HTTPServer?
     private var followers: [EventFollower] = []
+    /// The steps of requests that wait for their turn, the oldest first.
+    private var waiting: [(exchange: Exchange, step: () throws -> Void)] = []
+    private lazy var pause = LoopTimer(loop) { [weak self] in self?.takeTurn() }
 
     /// Starts to listen.
-    ///
-    /// `takesOrders` is false for a listener that other people can reach too.
     /// - Throws: an error that names the address and says why it cannot be used.
     public init(
         _ loop: Loop, listen address: HTTPListenAddress, source: any ControlSource,
-        takesOrders: Bool
+        access: AccessPolicy
     ) throws(UVError) {
         self.loop = loop
         self.source = source
-        self.takesOrders = takesOrders
-        server = try HTTPServer(loop, listen: address) { [weak self] request, responder in
-            let exchange = Exchange(request: request, responder: responder)
-            exchange.attempt { try self?.route(exchange) }
+        var limits = HTTPServerLimits()
+        // Every connection may hold a body. A published deployment has less than 20 kB.
+        limits.bodyBytes = 256 << 10
+        server = try HTTPServer(loop, listen: address, limits: limits) {
+            [weak self] request, responder in
+            let exchange = Exchange(
+                request: request, responder: responder,
+                caller: access.caller(request.peer, request.headers))
+            self?.inTurn(exchange) { try self?.route(exchange) }
         }
     }
 
@@ -42,6 +47,7 @@ public final class ControlServer {
     public func close() {
         for follower in followers { follower.stream.finish() }
         followers = []
+        waiting = []
         server?.close()
         server = nil
     }
@@ -52,35 +58,51 @@ public final class ControlServer {
         for index in followers.indices { followers[index].send(source.state) }
     }
 
+    // MARK: - Turns
+
+    /// Runs one step in each millisecond at most. So a flood of requests does not delay the messages of other agents.
+    private func inTurn(_ exchange: Exchange, _ step: @escaping () throws -> Void) {
+        waiting.append((exchange, step))
+        if !pause.isArmed { takeTurn() }
+    }
+
+    private func takeTurn() {
+        waiting.removeAll { $0.exchange.responder.isClosed }
+        guard !waiting.isEmpty else { return }
+        let (exchange, step) = waiting.removeFirst()
+        pause.arm(after: .milliseconds(1))
+        exchange.attempt(step)
+    }
+
     // MARK: - Routes
 
     private typealias Handler = (Exchange) throws -> Void
 
-    private var questions: KeyValuePairs<String, Handler> {
+    private var questions: KeyValuePairs<String, (role: AccessRole, answer: Handler)> {
         [
-            "/metrics": withReports(metrics),
-            "/v1/status": withReports { [source] in $0.answer(source.status) },
-            "/v1/members": withReports(members),
-            "/v1/plan": withReports(plan),
-            "/v1/deployment": deployment,
-            "/v1/events": events,
-            "/v1/restarts": { [source] in $0.answer(RestartsAnswer(source.state.restartLedger)) },
-            "/v1/logs": logs,
-            "/v1/why": withReports(why),
-            "/v1/doctor": doctor,
-            "/v1/inventory": inventory,
-            "/v1/targets": targets,
-            "/v1/problems": withReports { [source] in
-                $0.answer(ProblemsAnswer(source.status, source.state))
-            },
-            "/healthz": health,
-            "/readyz": readiness,
-            "/": pageFile(PackageResources.page_html, "text/html"),
-            "/page.css": pageFile(PackageResources.page_css, "text/css"),
-            "/page.js": pageFile(PackageResources.page_js, "text/javascript"),
+            "/healthz": (.monitor, health),
+            "/readyz": (.monitor, readiness),
+            "/metrics": (.monitor, withReports(metrics)),
+            "/v1/targets": (.monitor, targets),
+            "/": (.view, pageFile(PackageResources.page_html, "text/html")),
+            "/page.css": (.view, pageFile(PackageResources.page_css, "text/css")),
+            "/page.js": (.view, pageFile(PackageResources.page_js, "text/javascript")),
+            "/v1/status": (.view, withReports(status)),
+            "/v1/problems": (.view, withReports(problems)),
+            "/v1/members": (.view, withReports(members)),
+            "/v1/plan": (.view, withReports(plan)),
+            "/v1/why": (.view, withReports(why)),
+            "/v1/events": (.view, events),
+            "/v1/restarts": (.view, restarts),
+            "/v1/logs": (.read, logs),
+            "/v1/doctor": (.read, doctor),
+            "/v1/inventory": (.read, inventory),
+            // A profile may contain secrets.
+            "/v1/deployment": (.change, deployment),
         ]
     }
 
+    /// Every order needs the role `change`.
     private var orders: KeyValuePairs<String, Handler> {
         [
             "/v1/restart": order, "/v1/stop": order, "/v1/start": order, "/v1/apply": order,
@@ -90,13 +112,15 @@ public final class ControlServer {
         ]
     }
 
-    /// Every method with its path. A test compares them with the OpenAPI description.
-    var routes: [String] { questions.map { "get \($0.key)" } + orders.map { "post \($0.key)" } }
+    /// Every method with its path and its role. A test compares them with the OpenAPI description.
+    var routes: [String] {
+        questions.map { "get \($0.key) \($0.value.role)" } + orders.map { "post \($0.key) change" }
+    }
 
     private func route(_ exchange: Exchange) throws {
         let (method, path) = (exchange.request.method, exchange.request.path)
         if method == .post, let order = orders.first(where: { $0.key == path }) {
-            try requireOperator("this listener is read-only")
+            try exchange.caller.require(.change)
             return try order.value(exchange)
         }
         guard method == .get, let question = questions.first(where: { $0.key == path }) else {
@@ -106,7 +130,9 @@ public final class ControlServer {
                 : Rejection(
                     .notFound, "no \(path) here", "there are \(paths.joined(separator: ", "))")
         }
-        guard exchange["confirmed"] == "true" else { return try question.value(exchange) }
+        try exchange.caller.require(question.value.role)
+        guard exchange["confirmed"] == "true" else { return try question.value.answer(exchange) }
+        try exchange.caller.require(.view)
         operate(.confirm, for: exchange) { answer in
             if case .refused(_, let text, _) = answer {
                 throw Rejection(
@@ -114,7 +140,7 @@ public final class ControlServer {
                     "as this node knows it: the same without --confirmed")
             }
             guard case .confirmed = answer else { throw Rejection(answer) }
-            try question.value(exchange)
+            try question.value.answer(exchange)
         }
     }
 
@@ -123,22 +149,28 @@ public final class ControlServer {
         { exchange in self.operate(.refresh, for: exchange) { _ in try handler(exchange) } }
     }
 
-    /// Asks the node machine, and continues with its answer unless the server was closed meanwhile.
+    /// Asks the node machine, and continues with its answer unless the client has left meanwhile.
     func operate(
         _ request: OperatorRequest, for exchange: Exchange,
         then step: @escaping (PeerAnswer) throws -> Void
     ) {
-        source.operate(request) { [weak self] answer in
-            if self?.server != nil { exchange.attempt { try step(answer) } }
+        let name = exchange.request.method == .post ? exchange.caller.name : nil
+        source.operate(request, by: name) { [weak self] answer in
+            if self?.server != nil { self?.inTurn(exchange) { try step(answer) } }
         }
     }
 
-    private func requireOperator(_ reason: String) throws {
-        if takesOrders { return }
-        throw Rejection(.forbidden, reason, "send the request on the node, over the control socket")
+    // MARK: - Questions
+
+    private func status(_ exchange: Exchange) { exchange.answer(source.status) }
+
+    private func problems(_ exchange: Exchange) {
+        exchange.answer(ProblemsAnswer(source.status, source.state))
     }
 
-    // MARK: - Questions
+    private func restarts(_ exchange: Exchange) {
+        exchange.answer(RestartsAnswer(source.state.restartLedger))
+    }
 
     private func metrics(_ exchange: Exchange) {
         let body = Array(Metrics(source.status, source.state, source.webhooks).text.utf8)
@@ -183,9 +215,7 @@ public final class ControlServer {
         exchange.answer(WhyAnswer(found, status, source.state))
     }
 
-    /// The environment in a profile may contain secrets, so only the operator may read it.
     private func deployment(_ exchange: Exchange) throws {
-        try requireOperator("only the control socket shows the deployment")
         if exchange["before"] == "true" { return exchange.answer(try deploymentBefore()) }
         guard let deployment = source.state.deployment else {
             throw Rejection(
@@ -218,15 +248,15 @@ public final class ControlServer {
         var follower = EventFollower(stream: exchange.lines(), after: after)
         follower.send(source.state)
         guard exchange["follow"] == "1" else { return follower.stream.finish() }
+        followers.removeAll { $0.stream.isClosed }
         followers.append(follower)
     }
 
     private func doctor(_ exchange: Exchange) throws {
         let visit = DoctorVisit(
             isStressing: exchange["stress"] == "1", hasPreflight: exchange["preflight"] == "1")
-        if visit != DoctorVisit() {
-            try requireOperator("this listener is read-only, and these checks slow the engines")
-        }
+        // These checks slow the engines.
+        if visit != DoctorVisit() { try exchange.caller.require(.change) }
         sendProgress(
             of: { source.diagnose(visit, onProgress: $0, completion: $1) }, to: exchange.lines())
     }

@@ -30,7 +30,7 @@ public protocol ControlSource: AnyObject {
     var planNotes: [String] { get }
     /// The reason for the place of every rank. Nil before the first plan.
     var planExplanation: PlanExplanation? { get }
-    /// The port of the read-only listener. Nil if it is turned off.
+    /// The HTTP port. Nil if it is turned off.
     var httpPort: UInt16? { get }
     /// The webhooks in this node's configuration file.
     var webhooks: [WebhookStatus] { get }
@@ -38,8 +38,10 @@ public protocol ControlSource: AnyObject {
     func testWebhooks(completion: @escaping ([WebhookStatus]) -> Void)
     /// How far the clock of a node is ahead of this node's clock. Nil if it is unknown.
     func clockAhead(of node: NodeID) -> Duration?
-    /// Sends the request to the node machine. `completion` is called exactly once, later.
-    func operate(_ request: OperatorRequest, completion: @escaping (PeerAnswer) -> Void)
+    /// Sends the request to the node machine. `completion` is called exactly once, later. `name` is the user or token
+    /// that gave an order.
+    func operate(
+        _ request: OperatorRequest, by name: String?, completion: @escaping (PeerAnswer) -> Void)
     /// Examines every node. `onProgress` is called during the examination. `completion` is called once, after some
     /// seconds.
     func diagnose(

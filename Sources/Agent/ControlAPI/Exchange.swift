@@ -40,6 +40,7 @@ struct Rejection: Error {
 struct Exchange {
     let request: HTTPRequest
     let responder: HTTPResponder
+    let caller: Caller
 
     /// The value of a query parameter.
     subscript(name: String) -> String? { request.parameter(name) }
@@ -66,7 +67,13 @@ struct Exchange {
     }
 
     func reject(_ rejection: Rejection) {
-        responder.respond(.json(rejection.answer.json, status: rejection.status))
+        let response = HTTPResponse.json(rejection.answer.json, status: rejection.status)
+        var headers = response.headers
+        // This header makes a browser ask for the token.
+        if rejection.status == .unauthorized {
+            headers.append("WWW-Authenticate", "Basic realm=\"glm-agent\"")
+        }
+        responder.respond(HTTPResponse(response.status, headers: headers, body: response.body))
     }
 
     /// Reads the body. A missing body counts as an empty object.

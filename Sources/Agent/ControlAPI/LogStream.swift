@@ -64,7 +64,8 @@ final class LogStream {
         unanswered = open.count
         for index in open {
             let current = ranks[index].shard ?? ""
-            source.operate(.log(shard: current, lastLines: 0, from: ranks[index].next)) { answer in
+            source.operate(.log(shard: current, lastLines: 0, from: ranks[index].next), by: nil) {
+                answer in
                 self.take(
                     answer, of: index, successor: newest[index] == current ? nil : newest[index])
             }

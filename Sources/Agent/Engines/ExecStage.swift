@@ -88,6 +88,9 @@ public enum ExecStage {
 
     private static func apply(_ launch: ShardLaunch) -> String {
         set(launch.environment)
+        if launch.engine.isSGLang, let concealed = launch.spec.concealed {
+            set([concealed.variable])
+        }
         set(launch.stamp)
         _ = fcntl(reportDescriptor, F_SETFD, FD_CLOEXEC)
         return become(launch.argv)

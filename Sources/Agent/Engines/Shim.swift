@@ -30,6 +30,7 @@ final class Shim {
     private let launch: ShardLaunch
     private let claim: ShimClaim
     private let log: RotatingLog
+    private var filter: SecretFilter
     private var status: ShimStatus
     /// The identities of the files when they were last written.
     private var written: [String: FileIdentity] = [:]
@@ -64,6 +65,7 @@ final class Shim {
             throw UVError(errno: errno, operation: "become a child subreaper")
         }
         log = try RotatingLog(directory: directory.logDirectory, limits: launch.logLimits)
+        filter = SecretFilter(launch.spec.secrets)
         status = ShimStatus(since: loop.wallTime)
         sweepTimer = LoopTimer(loop) { [weak self] in self?.sweep() }
         graceTimer = LoopTimer(loop) { [weak self] in self?.beginSweeping() }
@@ -112,7 +114,8 @@ final class Shim {
         let outputEnds = try PipeEnds()
         defer { close(outputEnds.writing) }
         output = try DescriptorReader(loop, descriptor: outputEnds.reading) { [weak self] in
-            self?.log.write($0)
+            guard let self else { return }
+            log.write(filter.pass($0))
         }
         let reportEnds = try PipeEnds()
         defer { close(reportEnds.writing) }
@@ -212,6 +215,7 @@ final class Shim {
     private func finish() {
         guard status.phase != .ended else { return }
         output?.drain()
+        log.write(filter.held)
         status.remaining = []
         enter(.ended)
         keepTimer = nil

@@ -15,6 +15,7 @@ public enum ShimProgram {
         }
         // A port or a lock that the agent passed on by mistake would stay in use as long as the engine runs.
         csystem_close_from(3)
+        csystem_keep_memory_private()
         do {
             let loop = try Loop()
             let shim = try Shim(loop, directory: ShardDirectory(path: arguments[0]))

@@ -177,7 +177,7 @@ final class HTTPExchange {
         }
         let request = HTTPRequest(
             method: method, path: path, query: values(of: .GET_ARGUMENT_KIND), headers: headers(),
-            body: body)
+            body: body, peer: HTTPPeer(socket: socket))
         body = []
         daemon.handler?(request, HTTPResponder(self))
     }

@@ -24,6 +24,7 @@ public struct HTTPStatus: Hashable, Sendable, CustomStringConvertible {
     public static let ok = HTTPStatus(200)
     public static let accepted = HTTPStatus(202)
     public static let badRequest = HTTPStatus(400)
+    public static let unauthorized = HTTPStatus(401)
     public static let forbidden = HTTPStatus(403)
     public static let notFound = HTTPStatus(404)
     public static let methodNotAllowed = HTTPStatus(405)
@@ -49,6 +50,7 @@ public struct HTTPRequest: Sendable {
     public let query: [(name: String, value: String)]
     public let headers: HTTPHeaders
     public let body: [UInt8]
+    public let peer: HTTPPeer
 
     /// The value of the first query parameter with that name.
     public func parameter(_ name: String) -> String? {

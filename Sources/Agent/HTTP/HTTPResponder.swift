@@ -15,6 +15,9 @@ public final class HTTPResponder {
             .text("the handler gave no answer\n", status: .internalServerError))
     }
 
+    /// Whether the client has left or was disconnected.
+    public var isClosed: Bool { exchange.isEnded }
+
     /// Sends a complete response. Does nothing if the client has left.
     public func respond(_ response: HTTPResponse) {
         exchange.respond(response)

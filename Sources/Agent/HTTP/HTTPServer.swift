@@ -16,7 +16,7 @@ public struct HTTPServerLimits: Hashable, Sendable {
     public var bodyBytes = 1 << 20
     /// The memory of one connection in bytes. If the request line and the headers do not fit, the status is 431.
     public var headerBytes = 32 << 10
-    /// The number of connections. Further ones wait in the kernel's queue.
+    /// The number of connections. A further one displaces the oldest one of the client that has the most.
     public var connections = 256
     /// When an idle connection is closed. Connections that wait for the handler's response stay open.
     public var idleTimeout = Duration.seconds(60)
@@ -66,6 +66,7 @@ final class HTTPDaemon {
     private(set) var handler: HTTPServer.Handler?
     let listening: ListeningSocket
 
+    fileprivate var connections = ConnectionTable()
     private let sockets: SocketSet
     private var raw: OpaquePointer?
     private var keptAlive: HTTPDaemon?
@@ -89,9 +90,11 @@ final class HTTPDaemon {
         var options = cmicrohttpd_options(
             listening_socket: listening.descriptor,
             connection_memory_bytes: limits.headerBytes,
-            connection_limit: UInt32(clamping: limits.connections),
+            // A displaced connection counts until the next run of the library.
+            connection_limit: UInt32(clamping: limits.connections + 32),
             idle_timeout_seconds: UInt32(clamping: limits.idleTimeout.components.seconds),
             handler: handleRequest, completed: handleCompletion,
+            connection_changed: handleConnection,
             context: Unmanaged.passUnretained(self).toOpaque())
         raw = cmicrohttpd_start(&options)
         guard let raw else {
@@ -203,6 +206,21 @@ private func handleRequest(
     let piece = UnsafeRawBufferPointer(start: bytes, count: count.pointee)
     count.pointee = 0
     return current.receive(piece)
+}
+
+/// libmicrohttpd calls this after it has accepted a connection, and before it closes the socket.
+private func handleConnection(
+    context: UnsafeMutableRawPointer?, connection: OpaquePointer?,
+    own: UnsafeMutablePointer<UnsafeMutableRawPointer?>?, code: MHD_ConnectionNotificationCode
+) {
+    guard let context else { return }
+    let daemon = Unmanaged<HTTPDaemon>.fromOpaque(context).takeUnretainedValue()
+    let socket = cmicrohttpd_socket(connection)
+    if cmicrohttpd_is_start(code) {
+        daemon.connections.add(socket, limit: daemon.limits.connections)
+    } else {
+        daemon.connections.remove(socket)
+    }
 }
 
 /// libmicrohttpd calls this once for every request for which it called ``handleRequest``.

@@ -16,7 +16,8 @@ struct cmicrohttpd_options {
     unsigned int idle_timeout_seconds;
     MHD_AccessHandlerCallback handler;
     MHD_RequestCompletedCallback completed;
-    /// Passed to both callbacks.
+    MHD_NotifyConnectionCallback connection_changed;
+    /// Passed to all callbacks.
     void *context;
 };
 
@@ -28,7 +29,8 @@ static inline struct MHD_Daemon *cmicrohttpd_start(const struct cmicrohttpd_opti
         MHD_OPTION_CONNECTION_MEMORY_LIMIT, options->connection_memory_bytes,
         MHD_OPTION_CONNECTION_LIMIT, options->connection_limit, MHD_OPTION_CONNECTION_TIMEOUT,
         options->idle_timeout_seconds, MHD_OPTION_STRICT_FOR_CLIENT, 1,
-        MHD_OPTION_NOTIFY_COMPLETED, options->completed, options->context, MHD_OPTION_END);
+        MHD_OPTION_NOTIFY_COMPLETED, options->completed, options->context,
+        MHD_OPTION_NOTIFY_CONNECTION, options->connection_changed, options->context, MHD_OPTION_END);
 }
 
 /// The epoll descriptor that is readable when MHD_run has work, or -1.
@@ -42,6 +44,11 @@ static inline unsigned int cmicrohttpd_connection_count(struct MHD_Daemon *daemo
     const union MHD_DaemonInfo *info =
         MHD_get_daemon_info(daemon, MHD_DAEMON_INFO_CURRENT_CONNECTIONS);
     return info == NULL ? 0 : info->num_connections;
+}
+
+/// Whether a connection has begun. The Swift name of the constant depends on the library's version.
+static inline _Bool cmicrohttpd_is_start(enum MHD_ConnectionNotificationCode code) {
+    return code == MHD_CONNECTION_NOTIFY_STARTED;
 }
 
 /// The socket of a connection, or -1.

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <link.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
@@ -17,6 +18,17 @@ int csystem_set_parent_death_signal(int signal_number) {
 
 int csystem_become_child_subreaper(void) {
     return prctl(PR_SET_CHILD_SUBREAPER, 1UL, 0UL, 0UL, 0UL);
+}
+
+void csystem_keep_memory_private(void) {
+    prctl(PR_SET_DUMPABLE, 0UL, 0UL, 0UL, 0UL);
+    if (getenv("SWIFT_BACKTRACE") != NULL) {
+        return;
+    }
+    const int crashes[] = {SIGQUIT, SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGTRAP};
+    for (size_t index = 0; index < sizeof crashes / sizeof *crashes; index++) {
+        signal(crashes[index], SIG_DFL);
+    }
 }
 
 pid_t csystem_ended_child(void) {

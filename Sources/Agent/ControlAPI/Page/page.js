@@ -272,12 +272,14 @@ function groupList(data) {
         remark(`${usable.length} of ${free.length} alive and not cordoned`))));
 }
 
+const askedBy = ({ asked_by: asker }) => (asker ? ` (asked by ${asker.name} on ${asker.node})` : "");
+
 function eventList({ events }) {
   const rows = events.map((event) =>
     element("li", { id: `event-${event.sequence}` },
       element("time.remark", { datetime: event.time, title: event.time }, clock(event.time)),
       element("b", {}, BAD_EVENTS.includes(event.kind) || event.log_tail?.length ? badge("warning", event.kind) : event.kind),
-      element("span", {}, event.group ?? event.node), sentence(event.text)));
+      element("span", {}, event.group ?? event.node), sentence(event.text + askedBy(event))));
   return rows.length > 0 && section("events", "Last events", "", element("ol.card", {}, rows.reverse()));
 }
 

@@ -10,7 +10,8 @@ extension ArgumentParser {
             .events, .restart, .stop, .start, .apply, .wait, .drill, .drain, .cordon, .uncordon,
             .install, .upgrade, .configuration, .configurationShow, .configurationDiff,
             .configurationPush, .weights, .weightsCopy,
-            .doctor, .inventory, .rankTable, .notify, .untune, .version, .help, .completions,
+            .doctor, .inventory, .rankTable, .notify, .token, .untune, .version, .help,
+            .completions,
             .manual,
             .names, .shim, .shimStage, .imageInventory, .rehearsalEngine,
         ], defaultCommand: "help")

@@ -3,7 +3,8 @@
 extension OptionSpec {
     static let socket = OptionSpec(
         "socket", value: "PATH", completion: .file,
-        "the agent's control socket (default: $\(socketVariable) or \(defaultControlSocket))")
+        "the agent's control socket or URL (default: $\(socketVariable) or \(defaultControlSocket))"
+    )
     static let json = OptionSpec("json", "print JSON")
     static let config = OptionSpec(
         "config", value: "FILE", completion: .file,
@@ -102,6 +103,8 @@ extension PositionalSpec {
 
 /// The environment variable with the path of the control socket.
 let socketVariable = "GLM_AGENT_SOCKET"
+/// The environment variable with the token for a URL. There is no option, because every user can read arguments.
+let tokenVariable = "GLM_AGENT_TOKEN"
 /// The default path of the control socket.
 let defaultControlSocket = "/run/glm-agent/agent.sock"
 /// The default path of the configuration file.

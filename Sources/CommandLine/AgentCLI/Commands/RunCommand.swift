@@ -13,6 +13,7 @@ func runAgent(_ invocation: Invocation) throws -> ExitCode {
     if getpid() == 1 {
         exit(try ContainerInit.run(ownExecutable(), Array(CommandLine.arguments.dropFirst())))
     }
+    csystem_keep_memory_private()
     let path = invocation.configurationPath
     let (read, findings) = AgentConfiguration.loadAndCheck(path, on: .current())
     guard let configuration = read, findings.errors.isEmpty else {

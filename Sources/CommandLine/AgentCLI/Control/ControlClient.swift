@@ -1,5 +1,5 @@
-// The client of the control API: HTTP over the agent's Unix socket (Protocols/control.md). It blocks until the answer
-// arrives, so only commands use it, never agents.
+// The client of the control API: HTTP over the agent's Unix socket or its port (Protocols/control.md). It blocks until
+// the answer arrives, so only commands use it, never agents.
 
 import ClusterState
 import Engines
@@ -20,6 +20,7 @@ func controlPath(_ path: String, _ query: KeyValuePairs<String, String?>) -> Str
 
 /// A client for the agent at one control socket.
 struct ControlClient {
+    /// The path of the socket, or the URL of the HTTP port.
     let socket: String
     /// The timeout of a request. For a stream, it applies only until the stream begins.
     var timeout = Duration.seconds(10)
@@ -31,17 +32,17 @@ struct ControlClient {
     var onWaiting: ((String) -> Void)?
 
     func get<Answer: Decodable>(_ path: String) throws -> Answer {
-        try ask(HTTPClientRequest(.get, "http://agent" + path, timeout: timeout))
+        try ask(HTTPClientRequest(.get, base + path, timeout: timeout))
     }
 
     /// An answer that a majority has confirmed as current.
     func confirmed<Answer: Decodable>(_ path: String) throws -> Answer {
-        let url = "http://agent\(path)\(path.contains("?") ? "&" : "?")confirmed=true"
+        let url = "\(base)\(path)\(path.contains("?") ? "&" : "?")confirmed=true"
         return try ask(HTTPClientRequest(.get, url, timeout: orderTimeout))
     }
 
     func post<Answer: Decodable>(_ path: String, _ body: some Encodable) throws -> Answer {
-        try ask(.json(.post, "http://agent" + path, body.json, timeout: orderTimeout))
+        try ask(.json(.post, base + path, body.json, timeout: orderTimeout))
     }
 
     /// Passes on a streamed text until the agent ends it. `onBegin` is called once the agent has accepted the request.
@@ -50,7 +51,7 @@ struct ControlClient {
         onText: @escaping (String) -> Void
     ) throws {
         var bytes: [UInt8] = []
-        let request = HTTPClientRequest(.get, "http://agent" + path, timeout: nil)
+        let request = HTTPClientRequest(.get, base + path, timeout: nil)
         try transfer(request, onBegin: onBegin) { piece in
             bytes += piece
             onText(bytes.takeWholeCharacters())
@@ -116,6 +117,12 @@ struct ControlClient {
 
     // MARK: - HTTP
 
+    private var isURL: Bool { socket.hasPrefix("http://") || socket.hasPrefix("https://") }
+
+    private var base: String {
+        isURL ? String(socket.dropLast(socket.hasSuffix("/") ? 1 : 0)) : "http://agent"
+    }
+
     private func ask<Answer: Decodable>(_ request: HTTPClientRequest) throws -> Answer {
         var body: [UInt8] = []
         try transfer(request, onBegin: { _ in }, onPiece: { body += $0 })
@@ -128,7 +135,11 @@ struct ControlClient {
         onPiece: @escaping ([UInt8]) -> Void
     ) throws {
         var request = request
-        request.unixSocketPath = socket
+        request.unixSocketPath = isURL ? nil : socket
+        request.isExternal = socket.hasPrefix("https://")
+        if isURL, let token = currentEnvironment()[tokenVariable] {
+            request.headers.append("Authorization", "Bearer \(token)")
+        }
         let loop = try Loop()
         defer { loop.close() }
         let client = try HTTPClient(loop)
@@ -166,11 +177,11 @@ struct ControlClient {
 
     private func failure(_ error: HTTPClientError, within limit: Duration) -> CommandFailure {
         if access(socket, R_OK | W_OK) != 0, errno == EACCES {
-            return .forbidden(socket: socket, group: permittedGroup)
+            return .forbidden(socket: socket)
         }
         let reason: String
         switch error.cause {
-        case _ where access(socket, F_OK) != 0: reason = String(cString: strerror(errno))
+        case _ where !isURL && access(socket, F_OK) != 0: reason = String(cString: strerror(errno))
         case .refused: reason = "nobody listens there"
         case .timedOut: return silence(limit)
         default: reason = error.detail
@@ -181,24 +192,14 @@ struct ControlClient {
                 + "socket with --socket PATH. `glm-agent check` shows what keeps it from starting.",
             exitCode: .noAgent, request: .unanswered)
     }
-
-    /// The group whose members may use the socket. If the directory is closed to this user, its group counts.
-    private var permittedGroup: String? {
-        let directory = socket.lastIndex(of: "/").map { String(socket[..<$0]) } ?? "."
-        var status = stat()
-        guard stat(socket, &status) == 0 || stat(directory, &status) == 0,
-            status.st_mode & 0o070 != 0
-        else { return nil }
-        return getgrgid(status.st_gid).map { String(cString: $0.pointee.gr_name) }
-    }
 }
 
 extension CommandFailure {
-    static func forbidden(socket: String, group: String?) -> CommandFailure {
-        let member = group.map { ", or as a member of the group \($0)" } ?? ""
-        return CommandFailure(
+    static func forbidden(socket: String) -> CommandFailure {
+        CommandFailure(
             "permission denied at \(socket): this user may not ask the agent",
-            whatToDo: "Do it as root\(member).", request: .unusable)
+            whatToDo: "Do it as root, or give this user a role under `access` in agent.yaml.",
+            request: .unusable)
     }
 }
 

@@ -236,6 +236,8 @@ struct AgentKills {
 extension ProcessEntry {
     /// Whether the process runs the same program file as this process.
     fileprivate var isThisProgram: Bool {
+        // Only root may look at the file of an agent or a shim.
+        if let path = try? ownExecutable(), arguments.first == path { return true }
         var (own, other) = (stat(), stat())
         return stat("/proc/self/exe", &own) == 0 && stat("/proc/\(processID)/exe", &other) == 0
             && (own.st_dev, own.st_ino) == (other.st_dev, other.st_ino)

@@ -79,6 +79,7 @@ struct RehearsalSite {
             state_directory: \(node.directory)
             control_socket: \(node.socket)
             http_listen: \(node.address):7601
+            access: {anonymous: read}
             engine: rehearsal
             profile_file: \(profileFile)
             model_path: \(Self.modelPath)

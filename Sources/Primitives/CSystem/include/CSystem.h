@@ -25,6 +25,11 @@ int csystem_pidfd_open(pid_t pid);
 /// Sends a signal to the process that the descriptor means. 0, or -1 and errno.
 int csystem_pidfd_send_signal(int pidfd, int signal_number);
 
+/// Forbids core dumps of this process, and access to its memory by other processes of its user. It also
+/// turns off Swift's crash report, which shows the memory at each register, unless SWIFT_BACKTRACE is set.
+/// A program that this process starts is not affected.
+void csystem_keep_memory_private(void);
+
 /// Closes every descriptor from `first` on.
 void csystem_close_from(int first);
 

@@ -1,0 +1,192 @@
+#!/usr/bin/env python3
+"""Roles, the record of who asked, and planted secrets, with four real agents in a network of their own."""
+
+import base64
+import contextlib
+import http.client
+import json
+import os
+import pathlib
+import resource
+import shutil
+import signal
+import subprocess
+import sys
+import unittest
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Monitoring"))
+from lab import NODES, PROGRAM, Lab, isolate, wait_for
+
+# The agents take this address for that of another host. It exists only in the network of this test.
+ELSEWHERE = "192.0.2.1"
+
+
+class Cluster(Lab):
+    nodes = dict(list(NODES.items())[:4])
+
+    def token(self, name, role):
+        made = json.loads(subprocess.check_output([PROGRAM, "token", name, role, "--json"]))
+        token = made.pop("token")
+        self.settings.setdefault("access", {}).setdefault("tokens", []).append(made)
+        return token
+
+    def form(self):
+        for node in self.nodes:
+            self.start(node)
+        self.wait_until_ready()
+
+    def code(self, path, source="127.0.0.1", method="GET", **headers):
+        connection = http.client.HTTPConnection(NODES["node-1"], 7601, timeout=60, source_address=(source, 0))
+        with contextlib.closing(connection):
+            connection.request(method, path, headers=headers)
+            return connection.getresponse().status
+
+    def command(self, line, at="node-1", token="", program=PROGRAM, **how):
+        place = at if "://" in at else self.directory / f"{at}.sock"
+        return subprocess.run([program, *line.split(), "--socket", place], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              text=True, timeout=120, cwd=self.directory, env={"GLM_AGENT_TOKEN": token}, **how)
+
+
+class Roles(Cluster):
+    def test_the_port_gives_each_client_its_role_and_records_the_token(self):
+        subprocess.run(["ip", "address", "replace", ELSEWHERE, "dev", "lo"], check=True)
+        reader, changer = self.token("alice", "read"), self.token("ci", "change")
+        self.form()
+        password = "Basic " + base64.b64encode(f"any:{changer}".encode()).decode()
+        table = [
+            ({}, [200, 200, 401, 401]),
+            ({"source": ELSEWHERE}, [200, 401, 401, 401]),
+            ({"Host": "rebound.example:7601"}, [200, 401, 401, 401]),
+            ({"Authorization": "Bearer wrong"}, [200, 200, 401, 401]),
+            ({"Authorization": f"Bearer {reader}", "source": ELSEWHERE}, [200, 200, 200, 403]),
+            ({"Authorization": password}, [200, 200, 200, 403]),
+            ({"Authorization": f"Bearer {changer}", "source": ELSEWHERE}, [200, 403, 403, 403]),
+            ({"Authorization": f"Bearer {changer}"}, [200, 200, 200, 200]),
+        ]
+        for client, expected in table:
+            found = [self.code(path, **client) for path in ["/metrics", "/", "/v1/logs?shard=router"]]
+            self.assertEqual(found + [self.code("/v1/start", method="POST", **client)], expected, client)
+        for path in "/healthz", "/readyz", "/v1/targets":
+            self.assertEqual(self.code(path, ELSEWHERE), 200)
+
+        follower = next(node for node in self.nodes if node != self.status()["leader"])
+        url = f"http://{NODES[follower]}:7601/"
+        self.assertIn("token alice has the role read", self.command("cordon node-4", url, reader).stdout)
+        for order in "cordon node-4", "drill kill-shard decode-0/1 --yes", f"members lead {follower}":
+            done = self.command(order, url, changer)
+            self.assertEqual(done.returncode, 0, done.stdout)
+        events = self.command("events", follower).stdout
+        for text in "cordons node-4", "the drill kill-shard decode-0/1", f"that {follower} leads":
+            self.assertRegex(events, rf"{text}.* \(asked by token ci on {follower}\)")
+        self.assertEqual(events.count("asked by"), 4, events)
+
+    def test_the_socket_gives_each_user_its_role_and_records_the_user(self):
+        if len(pathlib.Path("/proc/self/uid_map").read_text().split()[2]) < 5:
+            self.skipTest("only root can act as other users")
+        self.directory.chmod(0o755)
+        program = shutil.copy(PROGRAM, self.directory)
+        for node in list(self.nodes)[1:]:
+            self.start(node)
+        self.start("node-1", access={"users": {"daemon": "read"}, "groups": {"4242": "change"}})
+        self.wait_until_ready()
+        for user, groups, expected in (4000, [], [0, 1, 1]), (1, [], [0, 0, 1]), (1, [4242], [0, 0, 0]):
+            how = {"program": program, "user": user, "group": user, "extra_groups": groups}
+            found = [self.command(line, **how) for line in ["status", "logs router", "start"]]
+            self.assertEqual([done.returncode for done in found], expected, found)
+            self.assertIn("permission denied", self.command("status", "node-2", **how).stdout)
+        self.assertRegex(self.command("events").stdout, r"started the deployment \(asked by user (\S+ as )?daemon on node-1\)")
+
+
+# This takes the place of SGLang and of its router. It prints its secrets, as SGLang does, and runs the rehearsal engine.
+STAND_IN = """
+import os, subprocess, sys
+print("arguments:", sys.argv, "token:", os.environ.get("HF_TOKEN"), flush=True)
+at = sys.argv.index("--api-key")
+assert __name__ == "__main__" and sys.argv[at + 1].startswith("PLANTED")
+del sys.argv[at:at + 2]
+sys.exit(subprocess.call([os.environ["PROGRAM"], "rehearsal-engine", "python3", "-m", __spec__.name, *sys.argv[1:]]))
+"""
+
+
+class Secrets(Cluster):
+    def plant(self):
+        for name, text in {
+            "sglang/launch_server.py": STAND_IN, "sglang_router/launch_router.py": STAND_IN, "sglang_router/__init__.py": "",
+            "sglang-1.0.1.dist-info/METADATA": "Name: sglang\nVersion: 1.0.1\n",
+        }.items():
+            (self.directory / "python" / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.directory / "python" / name).write_text(text)
+        (self.directory / "secret").write_text("PLANTED-cluster-secret-of-32-bytes")
+        self.environment |= {"PYTHONPATH": str(self.directory / "python"), "PROGRAM": str(PROGRAM)}
+        self.receive(8080)
+        key = {"--api-key": "PLANTED-api-key"}
+        self.settings |= {
+            "engine": "sglang", "ascend_environment": "inherit", "launch_gate": "off", "model_path": str(self.directory),
+            "overrides": {"source": [], "environment": {"HF_TOKEN": "PLANTED-variable"}, "arguments": key, "router": {"arguments": key}},
+            "notify": [{"url": "http://127.0.0.1:8080/all/PLANTED-url"},
+                       {"url": "http://127.0.0.1:8081/?access_token=PLANTED-url", "format": "dingtalk", "secret": "PLANTED-signing"}]}
+
+    def test_planted_secrets_appear_in_no_argument_log_answer_bundle_or_message(self):
+        self.plant()
+        token = self.token("ci", "change")
+        self.form()
+        url = f"http://{NODES['node-1']}:7601"
+        texts = {"drill": self.command("drill kill-shard decode-0/1 --yes", url, token).stdout}
+        changed = json.loads((self.directory / "node-1.yaml").read_text().replace("PLANTED-api", "PLANTED-new-api"))
+        (self.directory / "new.yaml").write_text(json.dumps(changed))
+        applied = self.command("apply new.yaml --yes --at-once")
+        self.assertEqual(applied.returncode, 0, applied.stdout)
+        self.wait_until_ready()
+        for line in ["status", "members", "plan", "events", "events --restarts", "why", "why decode-0 -v", "top", "doctor",
+                     "inventory", "notify"]:
+            texts[line] = self.command(line).stdout + self.command(f"{line} --json").stdout
+        texts["metrics"], texts["messages"] = self.get("/metrics"), str(self.messages)
+        self.assertIn("asked by token ci", texts["messages"])
+        for group in "decode-0", "router":
+            texts[group] = self.command(f"logs {group} -n 1000").stdout
+            self.assertIn("'--api-key', '<secret>'", texts[group])
+        self.command("why decode-0 --bundle")
+        files = [self.directory / "why-decode-0.txt", *self.directory.rglob("*.log")]
+        texts |= {file: file.read_text() for file in files}
+        for file in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
+            with contextlib.suppress(OSError):
+                if os.readlink(file.with_name("ns") / "net") == os.readlink("/proc/self/ns/net"):
+                    texts[file] = file.read_text()
+        self.assertEqual(sum("runpy" in text for text in texts.values() if "\0" in text), 5)
+        self.assertEqual({place: line for place, text in texts.items() for line in text.splitlines()
+                          if "PLANTED" in line or token in line}, {})
+        # The launch records and the agreed log need the key.
+        holders = [file for file in self.directory.glob("node-?/**/*") if file.is_file() and b"PLANTED" in file.read_bytes()]
+        self.assertEqual({file.stat().st_mode & 0o777 for file in holders}, {0o600})
+
+    def test_a_crash_of_an_agent_or_a_shim_leaves_no_core_and_no_memory_in_the_log(self):
+        self.enterContext(contextlib.chdir(self.directory))
+        _, hard = before = resource.getrlimit(resource.RLIMIT_CORE)
+        resource.setrlimit(resource.RLIMIT_CORE, (hard, hard))
+        self.addCleanup(resource.setrlimit, resource.RLIMIT_CORE, before)
+
+        def dumps_core(process):
+            process.send_signal(signal.SIGSEGV)
+            return os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT).si_code == os.CLD_DUMPED
+        pattern = pathlib.Path("/proc/sys/kernel/core_pattern").read_text()
+        if pattern[0] in "|/@" or not dumps_core(self.spawn("sleep", "sleep", "60")):
+            self.skipTest("this machine writes no core into the directory of a process")
+        for core in self.directory.glob("core*"):
+            core.unlink()
+        self.form()
+        [shard] = self.directory.glob("node-3/shards/*")
+        shim = json.loads((shard / "shim.pid").read_text())["shim"]["process_id"]
+        logs = [self.enterContext(open(file)) for file in (self.directory / "node-4.log", shard / "shim.log")]
+        os.kill(shim, signal.SIGSEGV)
+        wait_for("the restart", lambda: self.status()["groups"][1]["generation"] > 1)
+        self.assertFalse(dumps_core(self.agents["node-4"]))
+        self.assertEqual(list(self.directory.rglob("core*")), [])
+        for log in logs:
+            self.assertNotRegex(log.read(), "Registers|Crash")
+        # The shim did not record its end.
+        (shard / "status.json").unlink(missing_ok=True)
+
+
+if __name__ == "__main__":
+    isolate()
+    unittest.main()
