@@ -51,7 +51,7 @@ struct SenderRules: Sendable {
         case .report(let report): return speaks(sender, of: report.node)
         case .findings(let findings): return speaks(sender, of: findings.node)
         case .inventory(let inventory): return speaks(sender, of: inventory.node)
-        case .request(_, .propose(let command)) where !command.action.isOrder:
+        case .request(_, .propose(let command), _) where !command.action.isOrder:
             return .drop("it asks for a command that only the leader decides on")
         case .shutOut where !directory.nodes.contacts.isMember(sender):
             return .drop("it gives an order, but is not a node of the cluster")

@@ -58,6 +58,8 @@ public struct Command: Hashable, Sendable {
         case uncordon(NodeID)
         /// The operator sets a deployment, whatever the nodes' configuration files say.
         case apply(Deployment, atOnce: Bool)
+        /// Records an order that changes no replicated state, such as a drill.
+        case record(String)
         /// These nodes have joined with these keys. Takes effect only for nodes whose key the roster awaits.
         case identify([KeyedNode])
         /// The operator lets a node join with a token. A node that is not in the roster is added.
@@ -69,9 +71,25 @@ public struct Command: Hashable, Sendable {
     public let action: Action
     /// When the leader proposed the command, for the ledger.
     public let time: WallTime
+    /// Nil if the leader has decided by itself.
+    public let askedBy: Requester?
 
-    public init(_ action: Action, at time: WallTime) {
+    public init(_ action: Action, at time: WallTime, askedBy: Requester? = nil) {
         self.action = action
         self.time = time
+        self.askedBy = askedBy
+    }
+}
+
+/// Who asked for a change.
+public struct Requester: Codable, Hashable, Sendable {
+    /// A user or a token, such as `user alice`. Only `node` has checked this name.
+    public let name: String
+    /// The node whose agent took the request.
+    public let node: NodeID
+
+    public init(name: String, node: NodeID) {
+        self.name = name
+        self.node = node
     }
 }

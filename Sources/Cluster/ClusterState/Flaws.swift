@@ -24,7 +24,7 @@ extension Command.Action {
     /// Whether an operator may ask for this command. Only a leader decides on all others.
     public var isOrder: Bool {
         switch self {
-        case .deploy, .apply, .stop, .start, .restart, .cordon, .uncordon: true
+        case .deploy, .apply, .stop, .start, .restart, .cordon, .uncordon, .record: true
         default: false
         }
     }

@@ -48,7 +48,7 @@ extension ReplicatedState {
         case .revoke(let node):
             "\(node): revoked and removed; its engines are not stopped. \(Self.watchMembers)"
         case .plan, .launch, .adopt, .end, .settle, .elected, .joined, .lost, .serves, .amend,
-            .enrol, .recoverAlone, .identify:
+            .enrol, .recoverAlone, .record, .identify:
             nil
         }
     }

@@ -63,6 +63,9 @@ extension ReplicatedState {
         case .identify(let nodes): return identify(command, nodes)
         case .invite(let node, let token): return invite(command, node, token)
         case .revoke(let node): return revoke(command, node)
+        case .record(let order):
+            note(command, .ordered, text: "the operator orders \(order)")
+            return nil
         }
     }
 
@@ -369,7 +372,7 @@ extension ReplicatedState {
         ledger.append(
             LedgerEvent(
                 sequence: nextSequence, time: command.time, kind: kind, node: node, group: group,
-                generation: generation, text: text, logTail: logTail))
+                generation: generation, text: text, logTail: logTail, askedBy: command.askedBy))
         nextSequence += 1
         if kind.isChatter, ledger.count(where: { $0.kind == kind }) > Self.chatterLimit,
             let oldest = ledger.firstIndex(where: { $0.kind == kind })

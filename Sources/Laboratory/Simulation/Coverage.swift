@@ -30,9 +30,8 @@ public struct Coverage: Sendable {
             "node \($0.rawValue)"
         }
         states += [MemberState.alive, .suspect, .dead, .left].map { "member \($0.rawValue)" }
-        // `recovered` is excluded, because simulated operators never recover a cluster by hand.
-        // Simulated nodes have no keys, and none of them lies.
-        let unreached: [LedgerEvent.Kind] = [.recovered, .invited, .identified, .revoked, .skipped]
+        // Simulated operators never recover a cluster or use the control API. Simulated nodes have no keys, and never lie.
+        let unreached: [LedgerEvent.Kind] = [.recovered, .ordered, .invited, .identified, .revoked, .skipped]
         states += LedgerEvent.Kind.allCases.filter { !unreached.contains($0) }.map {
             "ledger \($0.rawValue)"
         }

@@ -18,7 +18,9 @@ struct ShutOut: Equatable, Sendable {
 extension Directory {
     /// Each node can have only one other node shut out. So a node that was taken over cannot cut all connections.
     mutating func shutOut(_ node: NodeID, by asker: NodeID) {
-        guard node != local, nodes.contacts.contains(node) else { return }
+        guard node != local, nodes.contacts.contains(node),
+            asker != local || view.refusal(toRevoke: node) == nil
+        else { return }
         if shutOuts[asker]?.node != node {
             log(.warning, "\(asker) revokes \(node): this node refuses it from now on")
         }

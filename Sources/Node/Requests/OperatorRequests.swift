@@ -9,9 +9,9 @@ import WireProtocol
 import YAML
 
 extension Requests {
-    mutating func operate(_ id: RequestID, _ request: OperatorRequest, seeing view: NodeView)
-        -> [Output]
-    {
+    mutating func operate(
+        _ id: RequestID, _ request: OperatorRequest, by name: String? = nil, seeing view: NodeView
+    ) -> [Output] {
         let forLeader: PeerRequest
         switch request {
         case .apply:
@@ -22,8 +22,12 @@ extension Requests {
             }
             forLeader = .propose(Command(.deploy(wanted), at: view.wall))
         case .propose(let action): forLeader = .propose(Command(action, at: view.wall))
-        case .members(.revoke(let node)) where node == view.leader?.node:
-            return [.act(.answer(id, .refused(.unavailable, "no other node leads yet")))]
+        case .members(.revoke(let node)):
+            if let refusal = view.refusal(toRevoke: node) { return [.act(.answer(id, refusal))] }
+            guard node != view.leader?.node else {
+                return [.act(.answer(id, .refused(.unavailable, "no other node leads yet")))]
+            }
+            forLeader = .members(.revoke(node))
         case .members(let order): forLeader = .members(order)
         case .confirm: forLeader = .confirm
         case .inventory(let node): forLeader = .inventory(node)
@@ -34,7 +38,7 @@ extension Requests {
             return readLog(id, name, lastLines: lastLines, from: from, seeing: view)
         }
         guard let leader = view.leader?.node else { return [.lacksLeader(id)] }
-        return ask(leader, forLeader, id, seeing: view)
+        return ask(leader, forLeader, id, by: name, seeing: view)
     }
 
     private mutating func examine(
