@@ -188,6 +188,13 @@ let commandLine = join(
             path: path("glm-agent", in: "CommandLine"), swiftSettings: strict)
     ])
 
+let fuzzed: [Target.Dependency] = [
+    "Base", "CBOR", "YAML", "Ascend", "Diagnosis", "Profiles", "Planning", "Doctor", "Supervision",
+    "Consensus", "ClusterState", "WireProtocol", "Node", "EventLoop", "HTTP", "Transport",
+    "Storage",
+    "Host", "Engines", "ControlAPI", "AgentRuntime", "Simulation",
+]
+
 // Tests of the program and of the repository, and the programs that tests need.
 let tests: [Target] = [
     .testTarget(
@@ -209,6 +216,11 @@ let tests: [Target] = [
     .executableTarget(
         name: "EnginesTestHelper", dependencies: ["Engines", "CSystem"],
         path: "Tests/EnginesTestHelper", swiftSettings: strict),
+    // Everything that reads foreign bytes, for the fuzzers.
+    .target(
+        name: "Fuzz", dependencies: fuzzed, path: "Tests/Fuzz", exclude: ["run", "Recipes"],
+        swiftSettings: whole),
+    .testTarget(name: "FuzzTests", dependencies: ["Fuzz"] + fuzzed, swiftSettings: oneBatch),
     // A directory that looks like a node with NPUs.
     .target(
         name: "PretendNode", dependencies: ["Base", "EventLoop"], path: "Tests/PretendNode",

@@ -21,7 +21,7 @@ from concurrent.futures import ThreadPoolExecutor
 # These suites only compute. They have a low priority, so that they do not delay the suites that measure times.
 COMPUTING = re.compile(
     "(Base|CBOR|YAML|Ascend|Diagnosis|Profiles|Planning|Doctor|Supervision|Membership|Consensus|ClusterState"
-    "|WireProtocol|Node|Simulation|Tidy)Tests")
+    "|WireProtocol|Node|Simulation|Tidy|Fuzz)Tests")
 # These suites use fixed ports, or the first free addresses as `glm-agent rehearse` does.
 FIXED_PORTS = re.compile("(AgentCLI|AgentRuntime)Tests|.*Rehears.*")
 # How many suites of each kind run at once. All other suites mostly wait, and have addresses of their own.

@@ -2,6 +2,7 @@
 
 import Base
 import Doctor
+import EventLoop
 import PretendNode
 import Testing
 
@@ -120,6 +121,25 @@ struct DoctorCommandTests {
         #expect(!measured.contains("memory: 0 to 0 MB/s"))
         let machine = try findings(quiet.out, of: 13).compactMap { $0["evidence"]?.stringValue }
         #expect(machine.contains("this is a virtual machine (qemu)"))
+    }
+
+    @Test(arguments: ["npu-smi", "hccn_tool"])
+    func `output of a tool that makes no sense is one line for each question`(tool: String) throws {
+        let node = try PretendNode()
+        let script = "#!/bin/sh\nprintf 'nonsense \\033[2J\\377\\n'; seq 20000\n"
+        let places = ["bin", "Ascend/driver/tools"].map {
+            "\(node.directory)/usr/local/\($0)/\(tool)"
+        }
+        for path in places where Files.exists(path) {
+            try Files.replace(path, with: Array(script.utf8), permissions: 0o755)
+        }
+        let (code, printed) = runLine("doctor --root \(node.directory) --model /data/glm-5.1")
+        let lines = printed.out.split(separator: "\n").filter { $0.contains("nonsense") }
+        // The doctor uses two answers of hccn_tool: the virtual NIC and the TLS switch.
+        #expect(lines.count == (tool == "npu-smi" ? 1 : 2), "\(printed.out)")
+        #expect(
+            lines.allSatisfy { $0.hasPrefix("unknown [") && $0.contains(tool) && $0.count < 200 })
+        #expect(code == .success && !printed.out.contains("\u{1B}"))
     }
 
     @Test func `without npu-smi the checks of the dies have an unknown result`() throws {

@@ -117,24 +117,25 @@ public struct LoadsAnswer: Decodable {
 
     /// The number of running and waiting requests. Nil if no rank has reported.
     public var requestCount: Int? {
-        loads.isEmpty ? nil : loads.reduce(0) { $0 + $1.numRunningReqs + $1.numWaitingReqs }
+        loads.isEmpty ? nil : loads.reduce(0) { $0 &+ $1.numRunningReqs &+ $1.numWaitingReqs }
     }
 
     var sum: EngineLoad? {
         guard !loads.isEmpty else { return nil }
+        // An absurd number gives an absurd load, and no overflow.
         return loads.reduce(into: EngineLoad()) { sum, rank in
             let expected = rank.disaggregation?.decodeTransferQueueReqs ?? 0
             let steps = rank.decodeMoments?.first.flatMap { Int(exactly: $0) }
-            sum.computing += rank.numRunningReqs + rank.queues.waiting
-            sum.waiting += rank.numWaitingReqs - expected
-            sum.transferring += expected + (rank.disaggregation?.prefillInflightQueueReqs ?? 0)
+            sum.computing &+= rank.numRunningReqs &+ rank.queues.waiting
+            sum.waiting &+= rank.numWaitingReqs &- expected
+            sum.transferring &+= expected &+ (rank.disaggregation?.prefillInflightQueueReqs ?? 0)
             if let all = rank.disaggregation?.decodePreallocQueueReqs,
                 rank.queues.preallocReady == 0
             {
-                sum.inHandshake += all
+                sum.inHandshake &+= all
             }
-            sum.usedTokens += rank.numUsedTokens
-            sum.work += (rank.totalPrefillUncachedTokens ?? 0) + (steps ?? 0)
+            sum.usedTokens &+= rank.numUsedTokens
+            sum.work &+= (rank.totalPrefillUncachedTokens ?? 0) &+ (steps ?? 0)
         }
     }
 }

@@ -42,7 +42,8 @@ extension ShardID {
     public init?(directoryName name: String) {
         let parts = name.split(separator: ".", omittingEmptySubsequences: false)
         let group = parts.dropLast(2).joined(separator: ".")
-        guard !group.isEmpty, let generation = UInt64(parts[parts.count - 2].dropFirst()),
+        guard !group.isEmpty, !group.utf8.contains(UInt8(ascii: "/")),
+            let generation = UInt64(parts[parts.count - 2].dropFirst()),
             let rank = Int(parts[parts.count - 1].dropFirst())
         else { return nil }
         self.init(

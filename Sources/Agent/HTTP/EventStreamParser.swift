@@ -56,7 +56,8 @@ public struct EventStreamParser: Hashable, Sendable {
         guard ended[..<colon].elementsEqual("data".utf8) else { return nil }
         var value = ended[colon...].dropFirst()
         if value.first == UInt8(ascii: " ") { value = value.dropFirst() }
-        data = data.map { $0 + [Self.lineFeed] + value } ?? Array(value)
+        if data == nil { data = [] } else { data?.append(Self.lineFeed) }
+        data?.append(contentsOf: value)
         return nil
     }
 }

@@ -80,6 +80,9 @@ enum WriteAheadLog {
         guard recovery.recordCount > 0 else {
             throw .damaged(path: path, offset: magic.count, reason: "its first record is missing")
         }
+        guard recovery.state.isInOrder else {
+            throw .damaged(path: path, offset: magic.count, reason: "its entries are not in order")
+        }
         return recovery
     }
 
@@ -123,6 +126,15 @@ enum WriteAheadLog {
 }
 
 extension DurableState {
+    /// Whether the entries follow the snapshot without a gap, in terms that never fall.
+    fileprivate var isInOrder: Bool {
+        var last = (index: snapshot?.index ?? .zero, term: snapshot?.term ?? .zero)
+        return entries.allSatisfy { entry in
+            defer { last = (entry.index, entry.term) }
+            return entry.index == last.index.next && entry.term >= last.term
+        }
+    }
+
     fileprivate var lastTerm: Term {
         entries.last?.term ?? snapshot?.term ?? .zero
     }

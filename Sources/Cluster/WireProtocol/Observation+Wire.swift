@@ -23,6 +23,13 @@ extension EndTime: CBORWrapper {
     public init(wrapped: Int64) { self.init(microsecondsSinceEpoch: wrapped) }
 }
 
+extension CBORReader {
+    /// The first 256 elements of a list. No node sends more, and the receiver compares the elements with one another.
+    fileprivate mutating func nextShortened<Element: CBORCodable>() throws(CBORError) -> [Element] {
+        Array((try next() as [Element]).prefix(256))
+    }
+}
+
 extension NodeReport: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(node, applied, Bits(deploymentDigest), shards, notes, metrics)
@@ -31,7 +38,8 @@ extension NodeReport: CBORRecord {
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             node: fields.next(), applied: fields.next(), deploymentDigest: fields.bits(),
-            shards: fields.next(), notes: fields.next(), metrics: fields.next())
+            shards: fields.nextShortened(), notes: fields.nextShortened(),
+            metrics: fields.nextShortened())
     }
 }
 
@@ -56,7 +64,8 @@ extension NodeLogFindings: CBORRecord {
     public func write(to output: inout CBORWriter) { output.record(node, shards, newestCommand) }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(node: fields.next(), shards: fields.next(), newestCommand: fields.next())
+        try self.init(
+            node: fields.next(), shards: fields.nextShortened(), newestCommand: fields.next())
     }
 }
 
@@ -64,7 +73,7 @@ extension ShardLogFindings: CBORRecord {
     public func write(to output: inout CBORWriter) { output.record(shard, findings) }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(shard: fields.next(), findings: fields.next())
+        try self.init(shard: fields.next(), findings: fields.nextShortened())
     }
 }
 
@@ -128,7 +137,8 @@ extension GroupSummary: CBORRecord {
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
-            group: fields.next(), condition: fields.next(), why: fields.next(), gate: fields.next(),
+            group: fields.next(), condition: fields.next(), why: fields.next(),
+            gate: fields.nextShortened(),
             serves: fields.next(), launchAt: fields.next())
         needsOperator = try fields.next()
     }

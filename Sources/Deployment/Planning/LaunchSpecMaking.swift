@@ -99,6 +99,15 @@ extension Plan {
 }
 
 extension Profile {
+    /// Whether a launch of this group can be made from this profile.
+    public func describes(_ group: PlannedGroup) -> Bool {
+        switch group.role {
+        case .router: router != nil
+        case .store: store?.process == .standalone
+        case .mixed, .prefill, .decode: group.index < role(group.role)?.groups ?? 0
+        }
+    }
+
     /// The benchmark command for that service. Nil if the profile has no benchmark.
     public func benchmarkArguments(modelPath: String, service: Endpoint) -> [String]? {
         let values = benchmarkValues(modelPath, service)

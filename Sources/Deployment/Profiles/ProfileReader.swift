@@ -112,6 +112,10 @@ extension YAMLReader {
         let environment = fields["environment"]?.readEnvironment() ?? []
         let arguments = fields["arguments"]?.readArguments() ?? []
         guard let groups, let nodes, let devices, let ports else { return nil }
+        guard groups * nodes <= 4096 else {
+            report("expected at most 4096 nodes in all groups, found \(groups * nodes)")
+            return nil
+        }
         return RoleProfile(
             role: role, groups: groups, nodes: nodes, devices: devices, ports: ports,
             environment: environment, arguments: arguments)

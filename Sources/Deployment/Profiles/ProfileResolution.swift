@@ -34,7 +34,12 @@ struct ProfileResolution {
         var result: YAMLNode?
         if let extends = document["extends"] {
             let field = YAMLReader(extends, field: "extends", log: log)
-            for base in field.list(of: "profile names") ?? [] {
+            let named = field.list(of: "profile names") ?? []
+            guard named.count <= 16 else {
+                field.report("expected at most 16 profile names")
+                return nil
+            }
+            for base in named {
                 guard let node = resolve(base: base, chain: chain) else { return nil }
                 result = merge(result, node, field: "")
             }

@@ -12,14 +12,11 @@ public struct Template: Hashable, Sendable {
     /// The names of the placeholders, in text order.
     public var placeholders: [String] { names.map(String.init) }
 
-    /// The text with all placeholders replaced. Every placeholder must have a value. The profile reader has checked
-    /// this.
+    /// The text with all placeholders replaced. A placeholder without a value stays as it is written.
     public func expanded(_ values: [String: String]) -> String {
         var (result, start) = ("", text.startIndex)
         for name in names {
-            guard let value = values[String(name)] else {
-                fatalError("no value for {\(name)} in \"\(text)\"")
-            }
+            guard let value = values[String(name)] else { continue }
             result += text[start..<text.utf8.index(before: name.startIndex)] + value
             start = text.utf8.index(after: name.endIndex)
         }

@@ -82,7 +82,7 @@ public struct EngineLoad: Hashable, Sendable {
 
     public init() {}
 
-    var isEmpty: Bool { computing + waiting + transferring == 0 }
+    var isEmpty: Bool { computing &+ waiting &+ transferring == 0 }
     var mayBeFull: Bool { waiting != inHandshake }
 
     /// A prompt that is computed in chunks is in no queue. Only its tokens show it.
@@ -96,6 +96,6 @@ public struct EngineLoad: Hashable, Sendable {
         let hasWork = hasWork(as: role)
         guard let before, work > 0 else { return hasWork }
         if hasWork { return work != before.work || usedTokens != before.usedTokens }
-        return work - before.work > (role == .prefill ? Self.ownTokens.computed : 0)
+        return work &- before.work > (role == .prefill ? Self.ownTokens.computed : 0)
     }
 }

@@ -67,10 +67,7 @@ struct LaunchComparison: Sendable {
     ) throws -> [LaunchSpec] {
         let profile = try profiles.of(deployment)
         // The profile of another deployment may lack this group.
-        guard profile.role(group.role) != nil || group.role == .router || group.role == .store,
-            group.role != .router || profile.router != nil,
-            group.role != .store || profile.store?.process == .standalone
-        else { return [] }
+        guard profile.describes(group) else { return [] }
         let launched = group.launched(in: generation, of: profile)
         return try group.ranks.indices.map { rank in
             var spec = try LaunchSpec.make(

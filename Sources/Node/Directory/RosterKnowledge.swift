@@ -96,7 +96,7 @@ extension Directory {
         var fences: [RosterNews.Fence] = []
         if !isForMembers {
             fences = state.groups.map { record in
-                let isRunning = record.phase == .running
+                let isRunning = record.phase == .running && record.generation > .none
                 return RosterNews.Fence(
                     group: record.name,
                     generation: Generation(record.generation.value - (isRunning ? 1 : 0)))

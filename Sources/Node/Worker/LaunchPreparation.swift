@@ -92,6 +92,9 @@ extension Worker {
         }
         do {
             let profile = try profiles.of(deployment)
+            guard profile.describes(group) else {
+                return drive(shard, .failed("\(profile.name) has no group \(group.name)"))
+            }
             try next(
                 &self, group.launched(in: shard.generation, of: profile), profile, deployment)
         } catch let refusal as DialectRefusal {

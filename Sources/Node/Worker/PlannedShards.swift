@@ -41,7 +41,8 @@ extension Worker {
             return []
         }
         return (state.plan?.groups ?? []).compactMap { planned in
-            guard let rank = planned.rank(of: local) else { return nil }
+            // The plan is that of an earlier profile until the leader has made a new one.
+            guard let rank = planned.rank(of: local), profile.describes(planned) else { return nil }
             let shard = nextShard(of: planned, rank)
             let group = planned.launched(in: shard.generation, of: profile)
             var spec = LaunchSpec.make(

@@ -86,7 +86,8 @@ extension Worker {
     /// knows. A shard of a newer generation is left alone until this node knows that generation.
     func launchedGroup(of shard: ShardID) -> PlannedGroup? {
         let record = state.record(of: shard.group)
-        return record.generation == shard.generation ? record.launched : nil
+        let hasRank = record.launched?.ranks.indices.contains(shard.rank.value) == true
+        return record.generation == shard.generation && hasRank ? record.launched : nil
     }
 
     private mutating func logChange(of shard: ShardID) {

@@ -19,7 +19,7 @@ public struct Backoff: Hashable, Sendable {
     ) -> Duration {
         guard attempt > 0 else { return .zero }
         var delay = initial
-        for _ in 1..<max(attempt, 1) where delay < limit {
+        for _ in 1..<min(attempt, 128) where delay < limit {
             delay *= 2
         }
         delay = min(delay, limit)

@@ -41,7 +41,7 @@ extension Duration {
         let limit: Int64 = 9_223_372_036
         let (seconds, attoseconds) = components
         let whole = min(max(seconds, -limit), limit) * 1_000_000_000
-        return seconds.magnitude > limit.magnitude ? whole : whole + attoseconds / 1_000_000_000
+        return seconds.magnitude >= limit.magnitude ? whole : whole + attoseconds / 1_000_000_000
     }
 
     /// The duration in milliseconds, rounded up for use in timers.

@@ -89,10 +89,10 @@ extension UInt64: CBORCodable {
     }
 }
 
-/// A count or an index. A negative number is written as 0.
+/// A count or an index. A negative number is written as 0. A number above 2^53 is read as 2^53, so adding to it is safe.
 extension Int: CBORWrapper {
     public var wrapped: UInt64 { UInt64(clamping: self) }
-    public init?(wrapped: UInt64) { self.init(exactly: wrapped) }
+    public init?(wrapped: UInt64) { self.init(Swift.min(wrapped, 1 << 53)) }
 }
 
 extension UInt16: CBORWrapper {

@@ -17,6 +17,8 @@ public func nearestName(
 
 /// All names with the smallest distance, if that distance is small enough.
 private func nearestNames(to name: String, in known: [String], atMost: Int = .max) -> [String] {
+    // The comparison takes quadratic time.
+    guard name.utf8.count <= 256 else { return [] }
     let limit = min(atMost, max(1, name.count / 3))
     var nearest: [String] = []
     var least = limit

@@ -8,6 +8,8 @@ extension YAMLNode {
     public static let maximumSize = 1 << 20
     /// The deepest accepted nesting of lists and maps.
     public static let maximumDepth = 32
+    /// The largest accepted number of members of a map. Members are searched one by one.
+    public static let maximumMembers = 1024
 
     /// Parses one document.
     ///
@@ -112,6 +114,10 @@ private final class TreeParser {
                 log.report("\"\(name)\" is given twice", at: key.location)
             }
             members.append(YAMLMember(name, at: key.location, value))
+            if members.count > YAMLNode.maximumMembers {
+                _ = stop(
+                    "expected at most \(YAMLNode.maximumMembers) names in a map", at: key.location)
+            }
         }
         return members
     }

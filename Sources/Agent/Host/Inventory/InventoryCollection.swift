@@ -8,8 +8,8 @@ import EventLoop
 
 /// The answers that the tools have given so far.
 final class InventoryCollection {
-    private let npu: VendorTool
-    private let fabric: VendorTool
+    private let npu: any ToolQuestions
+    private let fabric: any ToolQuestions
     private let request: InventoryRequest
     private let join: Join
     private var table: Fact<NPUTable> = .notAsked("npu-smi info")
@@ -26,7 +26,9 @@ final class InventoryCollection {
     private static let fabricPatience = Duration.seconds(35)
 
     /// Starts all calls. `join` ends with the last answer.
-    init(npu: VendorTool, fabric: VendorTool, _ request: InventoryRequest, _ join: Join) {
+    init(
+        npu: any ToolQuestions, fabric: any ToolQuestions, _ request: InventoryRequest, _ join: Join
+    ) {
         self.npu = npu
         self.fabric = fabric
         self.request = request
@@ -98,7 +100,8 @@ final class InventoryCollection {
         patience: Duration = InventoryCollection.fabricPatience
     ) {
         fabric.ask(
-            ["-i", "\(dies[index].id)", subject, "-g"], patience: patience, parse: parse,
+            ["-i", "\(dies[index].id)", subject, "-g"], maxAge: .zero, patience: patience,
+            parse: parse,
             completion: join.awaiting { self.dies[index].fabric[keyPath: field] = $0 })
     }
 }

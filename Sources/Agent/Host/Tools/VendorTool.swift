@@ -10,8 +10,15 @@ import Base
 import EventLoop
 import Glibc
 
+/// What an inventory needs of a tool. The fuzzers answer without a process.
+protocol ToolQuestions {
+    func ask<Value>(
+        _ arguments: [String], maxAge: Duration, patience: Duration?,
+        parse: @escaping Parser<Value>, completion: @escaping (Fact<Value>) -> Void)
+}
+
 /// Runs one tool. An agent has one of these for each tool.
-public final class VendorTool {
+public final class VendorTool: ToolQuestions {
     public enum Program: String, Sendable {
         case npuSMI = "npu-smi"
         case hccnTool = "hccn_tool"

@@ -134,5 +134,5 @@ public struct WeightsDigest: Codable, Hashable, Sendable {
         case configurationHash = "config_sha256"
     }
 
-    public var totalBytes: Int { files.reduce(0) { $0 + $1.bytes } }
+    public var totalBytes: Int { files.reduce(0) { $0 &+ $1.bytes } }
 }

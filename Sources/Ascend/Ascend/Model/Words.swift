@@ -16,14 +16,18 @@ public struct DieID: JSONScalar, Hashable, Comparable, Sendable, CustomStringCon
         guard name.hasPrefix("davinci"), let value = Int(name.dropFirst("davinci".count)) else {
             return nil
         }
-        self.value = value
+        self.init(scalar: value)
     }
 
     public static func < (left: DieID, right: DieID) -> Bool { left.value < right.value }
     public var description: String { String(value) }
 
     public var scalar: Int { value }
-    public init(scalar: Int) { self.init(scalar) }
+    /// Nil for a number that no die has.
+    public init?(scalar: Int) {
+        guard UInt16(exactly: scalar) != nil else { return nil }
+        self.init(scalar)
+    }
 }
 
 /// A die as npu-smi addresses it: `-i card -c chip`.

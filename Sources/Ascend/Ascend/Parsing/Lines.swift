@@ -79,7 +79,7 @@ struct Entries {
         guard let value = entries.first(where: { $0.name == folded })?.value else {
             throw ParseError(expected: "a line \"\(name) : …\"", line: firstLine(of: text))
         }
-        return value
+        return quotable(value)[...]
     }
 
     func integer(_ name: String) throws(ParseError) -> Int {

@@ -37,14 +37,15 @@ public enum NPUOutput {
         var chips: [ChipAddress: DieID] = [:]
         for row in rows[(header + 1)...] {
             let words = words(of: row)
-            guard words.count >= titles.count, let card = Int(words[0]), let chip = Int(words[1])
+            guard words.count >= max(2, titles.count), let card = Int(words[0]),
+                let chip = Int(words[1])
             else { throw ParseError(expected: "\(titles.joined(separator: ", "))", line: row) }
             func id(_ title: String) -> Int? {
                 titles.firstIndex(of: title).flatMap { Int(words[$0]) }
             }
             // A card that dropped off the bus has the ID -1. A management controller has no logic ID.
             guard card >= 0, let logicID = id("Chip Logic ID") else { continue }
-            chips[ChipAddress(card: card, chip: chip)] = DieID(id("Chip Phy-ID") ?? logicID)
+            chips[ChipAddress(card: card, chip: chip)] = DieID(scalar: id("Chip Phy-ID") ?? logicID)
         }
         return chips
     }
@@ -57,8 +58,8 @@ public enum NPUOutput {
         }
         let codes = words(of: entries.first { $0.name == "errorcode" }?.value ?? "")
         return HealthReport(
-            errorCodes: codes.filter { $0 != "NA" }.map(String.init),
-            information: information(entries))
+            errorCodes: codes.filter { $0 != "NA" }.prefix(codeLimit).map(quotable),
+            information: Array(information(entries).prefix(codeLimit)))
     }
 
     /// Parses `info -t spod-info -i N -c C`.
@@ -73,6 +74,9 @@ public enum NPUOutput {
             superPodID: try entries.integer("Super Pod ID"),
             serverIndex: try entries.integer("Server Index"), vnicAddress: SDID(sdid).vnicAddress)
     }
+
+    /// More error codes than these are left out.
+    private static let codeLimit = 32
 
     /// The sentences after "Error Information". The name is empty in the lines that continue it.
     private static func information(_ block: [Entry]) -> [String] {

@@ -29,9 +29,13 @@ extension NPUTable {
     /// Parses the output of `npu-smi info`.
     public init(parsing text: String) throws(ParseError) {
         var reader = TableReader()
-        for line in lines(of: text) {
-            if let cells = cells(of: line) { try reader.take(cells, line) }
+        let rows = lines(of: text).compactMap { line in cells(of: line).map { ($0, line) } }
+        // Every later question is asked for each die, and the doctor compares all processes.
+        guard rows.count <= 1024, rows.allSatisfy({ $1.utf8.count <= 512 }) else {
+            throw ParseError(
+                expected: "a table of at most 1024 rows of 512 bytes", line: firstLine(of: text))
         }
+        for (cells, line) in rows { try reader.take(cells, line) }
         self = try reader.finished(text)
     }
 }
@@ -97,7 +101,14 @@ private struct TableReader {
             return
         }
         self.upper = nil
-        dies.append(try die(upper, cells, line))
+        let new = try die(upper, cells, line)
+        let isRepeated = dies.contains {
+            $0.address == new.address || hasPhysicalIDs && $0.id == new.id
+        }
+        guard !isRepeated, dies.count < 64 else {
+            throw ParseError(expected: "at most 64 dies, each once", line: line)
+        }
+        dies.append(new)
     }
 
     private func die(
@@ -113,7 +124,8 @@ private struct TableReader {
         guard let health = cell("Health", of: upper, upperHeader), !health.isEmpty,
             let bus = cell("Bus-Id", of: lower, lowerHeader)
         else { throw ParseError(expected: "health and bus id of the die", line: line) }
-        guard let id = hasPhysicalIDs ? places.dropFirst().first.flatMap({ Int($0) }) : card else {
+        let number = hasPhysicalIDs ? places.dropFirst().first.flatMap { Int($0) } : card
+        guard let id = number.flatMap(DieID.init(scalar:)) else {
             throw ParseError(expected: "chip and physical id", line: line)
         }
         let sensors = figures(of: upper.last ?? "", under: upperHeader.last ?? "")
@@ -121,7 +133,7 @@ private struct TableReader {
         // The table of machines without HBM has only the `Memory-Usage` column.
         let memory = use["HBM-Usage"] ?? use["Memory-Usage"] ?? []
         return Die(
-            id: DieID(id), address: ChipAddress(card: card, chip: chip),
+            id: id, address: ChipAddress(card: card, chip: chip),
             name: names.dropFirst().joined(separator: " "), busID: String(bus),
             health: DieHealth(word: String(health)),
             temperatureCelsius: sensors["Temp"]?.first.flatMap { Int($0) },

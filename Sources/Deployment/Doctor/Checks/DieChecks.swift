@@ -205,12 +205,14 @@ extension Checker {
     /// On an A3 each die is a PCI function, and there are 16 dies.
     private mutating func checkCount(_ node: NodeID, _ inventory: NodeInventory, _ dies: [Die]) {
         let isA3 = (inventory.pciFunctions.value ?? []).contains { $0.device == "d803" }
-        let functions = (inventory.pciFunctions.value ?? []).reduce(0) { $0 + $1.count }
+        let functions = (inventory.pciFunctions.value ?? []).reduce(0) { $0 &+ $1.count }
         let expected = Swift.max(
             isA3 ? 16 : 0, functions, inventory.deviceFiles.count, inventory.cardCount.value ?? 0)
         guard dies.count < expected else { return }
         let listed = Set(dies.map(\.id))
-        let missing = (0..<expected).map { DieID($0) }.filter { !listed.contains($0) }
+        let missing = (0..<Swift.min(expected, 64)).map { DieID($0) }.filter {
+            !listed.contains($0)
+        }
         for die in missing {
             let isHidden = functions == expected && !inventory.deviceFiles.contains(die)
             report(

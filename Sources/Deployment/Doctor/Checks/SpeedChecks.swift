@@ -30,7 +30,7 @@ extension Checker {
         // For an even number of nodes this is the higher middle value. So with two nodes, the slower one is reported.
         let middle = sorted[sorted.count / 2]
         report(.ok, nil, "\(subject): \(slowest) to \(fastest) \(unit)")
-        for (node, value) in values where value * 5 < middle * 4 {
+        for (node, value) in values where Double(value) * 5 < Double(middle) * 4 {
             report(
                 .warning, node,
                 "\(subject): \(value) \(unit), while the median of all nodes is \(middle)",

@@ -20,12 +20,20 @@ extension Profile {
         let page = RecipePage(recipe)
         func report(_ line: Int, _ message: String) {
             let text = page.lines.indices.contains(line - 1) ? page.lines[line - 1] : ""
-            let words = text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+            let words = text.prefix(400).split(whereSeparator: \.isWhitespace).joined(
+                separator: " ")
             remarks.report(
                 "\(message): \(words.prefix(80))",
                 at: SourceLocation(file: file, line: line, column: 1), as: .warning)
         }
         let findings = ScriptFindings(page, report: report)
+        guard !findings.budget.isUsedUp else {
+            remarks.report(
+                "this script does too much to be followed: copy the commands of one deployment into a file, "
+                    + "and import that file",
+                at: SourceLocation(file: file, line: 1, column: 1))
+            return try remarks.result(nil)
+        }
         guard let engine = findings.commands.first(where: { $0.program == .engine }) else {
             remarks.report(
                 "there is no command that starts SGLang, such as python3 -m sglang.launch_server",

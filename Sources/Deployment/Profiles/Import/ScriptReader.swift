@@ -6,6 +6,19 @@ import Base
 /// Receives a line of the page and why a person must look at it.
 typealias RecipeReport = (_ line: Int, _ message: String) -> Void
 
+/// The work that is left for all passes over a script, so that every script ends soon.
+final class ScriptBudget {
+    private var left = 4_000_000
+
+    var isUsedUp: Bool { left < 0 }
+
+    /// Counts one command or word, and the bytes or variables that it copies. Returns whether the script may go on.
+    func spend(copying count: Int) -> Bool {
+        left -= 40 + count
+        return !isUsedUp
+    }
+}
+
 /// What a script sets and starts on all nodes together.
 struct ScriptFindings {
     var commands: [FoundCommand] = []
@@ -15,13 +28,14 @@ struct ScriptFindings {
     var source: [String] = []
     /// The addresses with which the script compares the address of its node.
     var hosts: [String] = []
+    let budget = ScriptBudget()
 
     init(_ page: RecipePage, report: @escaping RecipeReport) {
         let listings = page.listings.map(ShellParser.statements)
         // A node with any other address finds the first addresses, and the commands that need no address.
         let others = follow(listings, on: nil, report)
         var done = 0
-        while done < min(hosts.count, 1024) {
+        while done < hosts.count, !budget.isUsedUp {
             commands += follow(listings, on: hosts[done], report)
             done += 1
         }
@@ -57,8 +71,6 @@ struct ScriptReader {
     var exported: [String] = []
     /// What the last `echo` has printed.
     var output = ""
-    /// The number of commands that may still be followed, so that every script ends.
-    var stepsLeft = 100_000
 
     private enum Flow { case next, leaveLoop, end }
 
@@ -73,8 +85,7 @@ struct ScriptReader {
 
     private mutating func follow(_ statements: [ShellStatement]) -> Flow {
         for statement in statements {
-            stepsLeft -= 1
-            guard stepsLeft > 0 else { return .end }
+            guard findings.budget.spend(copying: exported.count) else { return .end }
             let flow =
                 switch statement {
                 case .command(let command): follow(command)
@@ -210,7 +221,10 @@ struct ScriptReader {
 
     /// One comparison: `A == B`, `-z A` or `! -f A`. Files are taken as existing.
     private mutating func isTrue(_ term: [String]) -> Bool {
-        if term.first == "!" { return !isTrue(Array(term.dropFirst())) }
+        let negations = term.prefix { $0 == "!" }.count
+        if negations > 0 {
+            return isTrue(Array(term.dropFirst(negations))) == negations.isMultiple(of: 2)
+        }
         guard term.count == 3 else {
             let isEmpty = term.last?.isEmpty ?? true
             return term.first == "-z" ? isEmpty : !isEmpty
@@ -251,8 +265,9 @@ struct ScriptReader {
             let part = parts.first(in: rest, isQuoted: isQuoted)
             rest = rest[part.endIndex...]
             for (index, value) in values(of: part, isQuoted: isQuoted).enumerated() {
+                guard findings.budget.spend(copying: value.utf8.count) else { return [] }
                 if index > 0, let done = current.take() { complete.append(done) }
-                current = (current ?? "") + value
+                current = (current.take() ?? "") + value
             }
         }
         return complete + (current.map { [$0] } ?? [])

@@ -3,6 +3,8 @@
 
 /// Nil if the text is no such calculation, or if a variable has no number. `$i`, `${i}` and `i` are the same here.
 func shellNumber(_ text: Substring, variable: (String) -> Int?) -> Int? {
+    // The length limits the depth of the recursion.
+    guard text.utf8.count <= 200 else { return nil }
     let text = String(text).filter { !$0.isWhitespace && !"${}".contains($0) }
     // The last operator of the lowest rank is calculated last.
     for signs in ["+-", "*/%"] {

@@ -17,7 +17,7 @@ struct ShellCommand {
 /// Divides a word into parts: quoted text, `$NAME`, `${NAME[0]}`, `$((1 + 2))`, `$(hostname -I)`, and plain text.
 struct ShellParts {
     private let part =
-        /[^'"`$<\\\s;&|>]+|'[^'\n]*'|"(?:\\.|[^"\\\n])*"|\$\(\(.*?\)\)|\$\((?:\([^()\n]*\)|[^()\n])*\)|`[^`\n]*`|\$\{(?:\$\{[^}\n]*\}|[^}\n])*\}|\$\w+|<[A-Za-z][^<>\n]*>|\\.|./
+        /[^'"`$<\\\s;&|>]+|'[^'\n]*'|"(?:\\.|[^"\\\n])*"|\$\(\(.*?\)\)|\$\((?:\([^()\n]*\)|[^()\n])*\)|`[^`\n]*`|\$\{(?:\$\{[^{}\n]*\}|[^}\n])*\}|\$\w+|<[A-Za-z][^<>\n]*>|\\.|./
 
     /// Inside double quotes, other quotes are ordinary characters.
     func first(in text: Substring, isQuoted: Bool = false) -> Substring {

@@ -10,6 +10,8 @@ indirect enum ShellStatement {
 
 struct ShellParser {
     var rest: ArraySlice<ShellCommand>
+    /// The depth of the recursion. At its limit, `if` and `for` are read as ordinary commands.
+    var depth = 0
 
     static func statements(in listing: RecipePage.Listing) -> [ShellStatement] {
         var parser = ShellParser(
@@ -21,6 +23,8 @@ struct ShellParser {
     private mutating func block(until ends: [String]) -> (
         statements: [ShellStatement], end: String?
     ) {
+        depth += 1
+        defer { depth -= 1 }
         var statements: [ShellStatement] = []
         while let command = rest.popFirst() {
             if ends.contains(command.keyword) { return (statements, command.keyword) }
@@ -38,6 +42,8 @@ struct ShellParser {
     /// Nil if this is a sentence that begins with "if".
     private mutating func choice() -> ShellStatement? {
         guard let condition = skip(to: "then") else { return nil }
+        depth += 1
+        defer { depth -= 1 }
         let (body, end) = block(until: ["elif", "else", "fi"])
         var otherwise = end == "else" ? block(until: ["fi"]).statements : []
         if end == "elif", let next = choice() { otherwise = [next] }
@@ -46,7 +52,8 @@ struct ShellParser {
 
     /// The commands before that keyword. A condition has only a few.
     private mutating func skip(to keyword: String) -> [ShellCommand]? {
-        guard let end = rest.prefix(8).firstIndex(where: { $0.keyword == keyword }) else {
+        guard depth < 128, let end = rest.prefix(8).firstIndex(where: { $0.keyword == keyword })
+        else {
             return nil
         }
         defer { rest = rest[(end + 1)...] }

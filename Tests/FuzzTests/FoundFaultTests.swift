@@ -1,0 +1,211 @@
+// Inputs that once ended the process, or kept it busy for minutes.
+
+import Ascend
+import Base
+import CBOR
+import Consensus
+import Doctor
+import Planning
+import Profiles
+import Supervision
+import Testing
+import WireProtocol
+import YAML
+
+@testable import ClusterState
+@testable import Fuzz
+@testable import HTTP
+@testable import Node
+@testable import Storage
+
+private func read(_ name: String, _ text: String) throws {
+    try #require(FuzzedDecoder.all.first { $0.name == name }).read(Array(text.utf8))
+}
+
+private func repeated(_ text: String, _ count: Int) -> String {
+    String(repeating: text, count: count)
+}
+
+@Suite(.serialized, .timeLimit(.minutes(1))) struct FoundFaultTests {
+    // MARK: Output of tools
+
+    @Test func `a map of chips with one column leaves the dies as the table has them`() throws {
+        let found = try ToolOutput.examination(answering: "-m", with: "NPU ID\n0\n")
+        #expect(found.inventory.dies.value?.map(\.id.value) == Array(0..<8))
+    }
+
+    @Test(arguments: ["-1", "9223372036854775807", "1"])
+    func `a table with an impossible or repeated die is unreadable`(id: String) throws {
+        let table = try Repository.fixtures("info-a3-25").joined()
+            .replacing(/\| 0 +0 +\| 0000/, with: "| 0 \(id) | 0000", maxReplacements: 1)
+        try read("info", table)
+        let found = try ToolOutput.examination(answering: "info", with: table)
+        #expect(found.inventory.dies.gap?.kind == .unreadable)
+    }
+
+    @Test func `long output of a tool does not make a long inventory`() throws {
+        let long = repeated("x ", 100_000)
+        let table = try Repository.fixtures("info-a3-25").joined()
+        for (word, text) in [
+            ("info", table.replacing("| OK ", with: "| \(long)")),
+            ("info", table + repeated("| 0 0 | 7 | python | 300 |\n", 5000)),
+            ("health", "Health : OK\nError Code : \(long)"),
+            ("-link", "link status: \(long)"),
+        ] {
+            let found = try ToolOutput.examination(answering: word, with: text)
+            #expect(found.inventory.json.compact.utf8.count < 100_000, "\(word)")
+        }
+    }
+
+    // MARK: Messages of peers
+
+    @Test(arguments: [
+        "id", "cards", "count", "bytes", "used_megabytes", "million_steps_per_second",
+    ])
+    func `the doctor survives the largest number in the answer of a node`(field: String) throws {
+        let number = try Regex("\"\(field)\":[0-9]+")
+        let text = try DoctorAnswers().json.compact
+        try #require(text.contains(number))
+        try? read("examination", text.replacing(number, with: "\"\(field)\":\(Int.max)"))
+    }
+
+    /// Installs a changed copy of the agreed state, kills engines, and lets another node lead.
+    private func install(_ change: (inout ReplicatedState) throws -> Void) throws {
+        var state = try ServingCluster.start.machine(0).state
+        try change(&state)
+        try Step.run([
+            Step(kind: .snapshot, value: state.encoded), .newLeader, Step(kind: .kill, node: 1),
+            Step(kind: .kill, node: 2),
+        ])
+    }
+
+    @Test func `a snapshot with the largest counters ends no agent`() throws {
+        try install { state in
+            for index in state.groups.indices {
+                state.groups[index].failures = .max
+                state.groups[index].restarts = .max
+            }
+        }
+    }
+
+    @Test func `a snapshot in which generation 0 runs ends no agent`() throws {
+        try install { $0.groups[0].generation = .none }
+    }
+
+    @Test func `a plan without the ports of its profile ends no agent`() throws {
+        let state = try ServingCluster.start.machine(0).state
+        var groups = state.plan?.groups ?? []
+        for index in groups.indices { groups[index].distInit = nil }
+        try Step.run([.agreed(.plan(Plan(epoch: state.epoch.next, groups: groups, spares: [])))])
+    }
+
+    @Test func `a profile that lacks the roles of the plan ends no agent`() throws {
+        let profile = try ProfileCatalog.profile(named: "glm-5.1-w4a8-16p-in3k5-out1k5-50ms")
+        let mixed = Deployment(
+            profileName: profile.name, profileYAML: profile.yaml, modelPath: "/w", engine: .sglang)
+        try Step.run([.agreed(.apply(mixed, atOnce: true))])
+    }
+
+    @Test func `a finding about the largest die ends no agent`() throws {
+        let finding = GateFinding(.unknown, .dies, node: nil, dies: [DieID(.max)], evidence: "")
+        let group = GroupSummary(
+            group: GroupName("decode-0"), condition: .ready, why: "", gate: [finding])
+        let view = WireMessage.view(LeaderView(groups: [group], reports: [], voters: 4))
+        try Step.run([Step(kind: .frame, node: 1, value: view.frame)])
+    }
+
+    @Test func `a duration at the limit of nanoseconds is cut off`() {
+        #expect(Duration.milliseconds(9_223_372_036_900).nanoseconds == 9_223_372_036_000_000_000)
+    }
+
+    @Test func `a report is read only up to its limits`() throws {
+        let report = NodeReport(
+            node: NodeID("a"), applied: .zero, deploymentDigest: 0, shards: [],
+            notes: (0..<5000).map { .text("\($0)") })
+        #expect(try NodeReport(decoding: report.encoded).notes.count == 256)
+    }
+
+    // MARK: Files of the agent
+
+    @Test(arguments: [(2, 1), (9, 1)])
+    func `a log whose terms fall is damaged`(terms: (UInt64, UInt64)) throws {
+        let entries = [terms.0, terms.1].enumerated().map {
+            LogEntry(index: LogIndex(UInt64($0 + 1)), term: Term($1), payload: .leadership)
+        }
+        let request = PersistRequest(
+            token: PersistToken(0), entries: entries,
+            hardState: HardState(term: Term(5), votedFor: nil))
+        #expect(throws: StorageError.self) {
+            try startFromLog(logFile([WriteAheadLogRecord(request)]))
+        }
+    }
+
+    // MARK: Answers of engines
+
+    @Test func `the largest loads of an engine end no agent`() throws {
+        let rank = """
+            {"num_running_reqs":\(Int.max),"num_waiting_reqs":\(Int.max),"num_used_tokens":\(Int.max),\
+            "queues":{"waiting":1},"total_prefill_uncached_tokens":\(Int.max)}
+            """
+        try read("loads", "{\"loads\":[\(rank),\(rank)]}")
+    }
+
+    @Test func `an event of many lines is read in linear time`() throws {
+        var parser = EventStreamParser()
+        let started = ContinuousClock.now
+        let events = try parser.take(Array((repeated("data:12345678\n", 200_000) + "\n").utf8))
+        #expect(
+            events.first?.utf8.count == 1_799_999 && ContinuousClock.now - started < .seconds(30))
+    }
+
+    // MARK: Profiles
+
+    private let published = "profile: p\nextends: [glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms]\n"
+
+    @Test(arguments: [
+        "paths: {weights: /w}\nrouter: {host: \"{weights}\"}",
+        "router: {arguments: {--decode: \"{prefill_url}{decode_url}\"}}",
+        "deviations: {benchmark argument --x: {published: a, ours: \"{nope}\", why: b}}",
+    ])
+    func `a placeholder without a value ends nothing`(change: String) throws {
+        try read("profile", published + change)
+    }
+
+    @Test func `a profile that would keep the agent busy is refused`() {
+        let base = "glm-5.1-w4a8"
+        let members = (0..<50_000).map { "a\($0): b" }.joined(separator: ",")
+        for (text, message) in [
+            ("extends: [\(repeated("\(base),", 20_000))]", "expected at most"),
+            (published + "notes: {\(members)}", "expected at most"),
+            (published + "roles: {decode: {groups: 256, nodes: 1024}}", "expected at most"),
+        ] {
+            let error = #expect(throws: ConfigurationError.self) { try readProfile(text) }
+            #expect(error?.description.contains(message) == true)
+        }
+    }
+
+    @Test func `a very long name gets no suggestion`() {
+        let name = repeated("a", 100_000)
+        #expect(nearestName(to: name + "b", in: [name + "c"]) == nil)
+    }
+
+    // MARK: Recipes
+
+    private let engine = "\npython -m sglang.launch_server --model-path /w\n"
+
+    @Test(arguments: 0..<3)
+    func `a deeply nested recipe does not exhaust the stack`(kind: Int) {
+        let scripts = [
+            repeated("if a; then\n", 20_000), "A=$((\(repeated("1+", 20_000))1))",
+            "if [ \(repeated("! ", 20_000)) a ]; then b; fi",
+        ]
+        try? read("recipe", scripts[kind] + engine)
+    }
+
+    @Test(arguments: ["A=$A$A", "A=(${A[@]} ${A[@]})"])
+    func `a recipe that doubles a variable in a loop is refused`(step: String) {
+        let script = "A=a\nfor i in \(repeated("1 ", 64)); do \(step); done" + engine
+        let error = #expect(throws: ConfigurationError.self) { try read("recipe", script) }
+        #expect(error?.description.contains("too much") == true)
+    }
+}
