@@ -135,10 +135,10 @@ struct DoctorCommandTests {
         }
         let (code, printed) = runLine("doctor --root \(node.directory) --model /data/glm-5.1")
         let lines = printed.out.split(separator: "\n").filter { $0.contains("nonsense") }
-        // The doctor uses two answers of hccn_tool: the virtual NIC and the TLS switch.
-        #expect(lines.count == (tool == "npu-smi" ? 1 : 2), "\(printed.out)")
+        // Without its table, npu-smi gets no further question. hccn_tool gets four for each die.
+        #expect(lines.count == (tool == "npu-smi" ? 1 : 4), "\(printed.out)")
         #expect(
-            lines.allSatisfy { $0.hasPrefix("unknown [") && $0.contains(tool) && $0.count < 200 })
+            lines.allSatisfy { $0.contains(tool) && $0.count < 200 })
         #expect(code == .success && !printed.out.contains("\u{1B}"))
     }
 

@@ -13,6 +13,7 @@ import WireProtocol
 import YAML
 
 @testable import ClusterState
+@testable import Engines
 @testable import Fuzz
 @testable import HTTP
 @testable import Node
@@ -41,6 +42,14 @@ private func repeated(_ text: String, _ count: Int) -> String {
         try read("info", table)
         let found = try ToolOutput.examination(answering: "info", with: table)
         #expect(found.inventory.dies.gap?.kind == .unreadable)
+    }
+
+    @Test(arguments: ToolOutput.questions.map(\.word))
+    func `each answer that makes no sense is one finding`(question: String) throws {
+        let found = try ToolOutput.examination(answering: question, with: "nonsense")
+        let cluster = ClusterExamination(nodes: [ExaminedNode(NodeID("a"), .told(found))])
+        let findings = Diagnosis(of: cluster).findings.map(\.evidence)
+        #expect(findings.filter { $0.contains("nonsense") }.uniqued.count == 1)
     }
 
     @Test func `long output of a tool does not make a long inventory`() throws {
@@ -125,6 +134,10 @@ private func repeated(_ text: String, _ count: Int) -> String {
         #expect(try NodeReport(decoding: report.encoded).notes.count == 256)
     }
 
+    @Test func `a peer cannot ask for a log outside the directory of shards`() {
+        #expect(ShardID(directoryName: "../../other/decode-0.g1.r0") == nil)
+    }
+
     // MARK: Files of the agent
 
     @Test(arguments: [(2, 1), (9, 1)])
@@ -140,7 +153,21 @@ private func repeated(_ text: String, _ count: Int) -> String {
         }
     }
 
-    // MARK: Answers of engines
+    // MARK: Requests, and answers of engines
+
+    /// The agent converts the seconds to 32 bits.
+    @Test func `a drill freezes the asked agent itself for at most a minute`() throws {
+        var machine = try ServingCluster.start.machine(1)
+        var actions: [NodeAction] = []
+        let drill = OperatorRequest.examine(
+            machine.configuration.local, .inject(.freezeAgent(seconds: 1 << 40)))
+        machine.step(
+            .operate(RequestID(1), drill), at: machine.now, wall: machine.wall, into: &actions)
+        let questions = actions.compactMap {
+            if case .examine(_, let question) = $0 { question } else { nil }
+        }
+        #expect(questions == [.inject(.freezeAgent(seconds: 60))])
+    }
 
     @Test func `the largest loads of an engine end no agent`() throws {
         let rank = """

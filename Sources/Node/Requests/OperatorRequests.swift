@@ -39,7 +39,7 @@ extension Requests {
         _ id: RequestID, _ node: NodeID, _ question: NodeQuestion, seeing view: NodeView
     ) -> [Output] {
         guard node != view.configuration.local else {
-            return [.act(.examine(.local(id), question))]
+            return [.act(.examine(.local(id), question.bounded))]
         }
         let request = PeerRequest.examine(question)
         guard view.absentSince(node) == nil else {

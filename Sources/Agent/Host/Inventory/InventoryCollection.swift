@@ -15,6 +15,7 @@ final class InventoryCollection {
     private var table: Fact<NPUTable> = .notAsked("npu-smi info")
     private var cardCount: Fact<Int> = .notAsked("npu-smi info -l")
     private var dies: [Die] = []
+    private var unreadMap: [Gap] = []
 
     /// The place of a die does not change while the host runs.
     private static let placeMaxAge = Duration.seconds(3600)
@@ -40,7 +41,8 @@ final class InventoryCollection {
     func complete(_ inventory: inout NodeInventory) {
         inventory.toolVersion = table.map(\.version)
         inventory.dies = table.map { _ in dies.sorted { $0.id < $1.id } }
-        inventory.unreadProcesses = (table.value?.unreadRows ?? []).map { Gap("npu-smi info", $0) }
+        inventory.unreadProcesses =
+            (table.value?.unreadRows ?? []).map { Gap("npu-smi info", $0) } + unreadMap
         inventory.cardCount = table.flatMap { _ in cardCount }
     }
 
@@ -52,6 +54,7 @@ final class InventoryCollection {
         ask(["-l"], maxAge: maxAge, NPUOutput.cardCount) { self.cardCount = $0 }
         if table.hasPhysicalIDs { return dies.indices.forEach(askDie) }
         ask(["-m"], maxAge: Self.placeMaxAge, NPUOutput.chips) { [self] chips in
+            if let gap = chips.gap, gap.kind == .unreadable { unreadMap = [gap] }
             for (index, die) in dies.enumerated() {
                 dies[index].id = chips.value?[die.address] ?? die.id
                 askDie(index)

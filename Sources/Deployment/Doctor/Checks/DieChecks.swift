@@ -149,6 +149,7 @@ extension Checker {
         }
         checkCount(node, inventory, dies)
         for die in dies { checkMemoryErrors(node, die) }
+        reportUnreadable(node, inventory)
         for die in dies where die.health == .ok {
             guard let codes = die.errorCodes.value, !codes.isEmpty else { continue }
             let told = (codes + die.errorInformation).joined(separator: ", ")
@@ -190,6 +191,22 @@ extension Checker {
         case .unknown(let gap) where gap.kind == .notAsked: break
         case .unknown(let gap):
             report(.info, node, die: die.id, "ECC counts are unknown: \(gap.detail)")
+        }
+    }
+
+    /// No check needs these answers. They are reported only if they make no sense.
+    private mutating func reportUnreadable(_ node: NodeID, _ inventory: NodeInventory) {
+        var answers = [("the number of cards", DieID?.none, inventory.cardCount.gap)]
+        for die in inventory.dies.value ?? [] {
+            answers += [
+                ("the error code", die.id, die.errorCodes.gap),
+                ("the RoCE link", die.id, die.fabric.link.gap),
+                ("the RoCE health", die.id, die.fabric.netHealth.gap),
+            ]
+        }
+        for case (let subject, let die, let gap?) in answers where gap.kind == .unreadable {
+            let tool = gap.subject.prefix { $0 != " " }
+            report(.info, node, die: die, "\(subject) is unknown: \(tool): \(gap.detail)")
         }
     }
 
