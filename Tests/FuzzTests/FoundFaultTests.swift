@@ -123,6 +123,23 @@ private func repeated(_ text: String, _ count: Int) -> String {
         try Step.run([Step(kind: .frame, node: 1, value: view.frame)])
     }
 
+    @Test(arguments: [7, UInt64(Int64.max)])
+    func `a reported generation is taken over only if it has successors`(generation: UInt64) throws
+    {
+        var cluster = ServingCluster.start
+        let sender = try cluster.machine(1)
+        let shard = ShardID(
+            group: GroupName("g"), generation: Generation(generation), rank: .master)
+        let report = NodeReport(
+            node: sender.configuration.local, applied: sender.appliedIndex, deploymentDigest: 0,
+            shards: [ShardReport(shard: shard, state: .stopped, processID: nil, since: sender.wall)]
+        )
+        cluster.send(WireMessage.report(report).frame, from: 1, to: 0)
+        cluster.pass(.milliseconds(200))
+        let agreed = try cluster.machine(0).state.record(of: shard.group).generation
+        #expect(agreed.value == (generation == 7 ? 7 : 0))
+    }
+
     @Test func `a duration at the limit of nanoseconds is cut off`() {
         #expect(Duration.milliseconds(9_223_372_036_900).nanoseconds == 9_223_372_036_000_000_000)
     }

@@ -39,7 +39,8 @@ extension Controller {
                     return nil
                 }
                 // An engine of another cluster never replaces one that was launched in this cluster.
-                guard shard.generation > record.generation,
+                // No group has had so many launches, and the next generations must fit into a command.
+                guard shard.generation.value < 1 << 53, shard.generation > record.generation,
                     report.formerCluster == nil || record.launched == nil
                 else { continue }
                 if shard.generation > newest?.generation ?? .none {
