@@ -9,6 +9,7 @@ import Profiles
 import Supervision
 import WireProtocol
 
+@testable import AgentRuntime
 @testable import ControlAPI
 @testable import Diagnosis
 @testable import Engines
@@ -72,6 +73,7 @@ func logFile(_ records: [WriteAheadLogRecord]) -> [UInt8] {
 
 func startFromLog(_ bytes: [UInt8]) throws {
     let disk = try WriteAheadLog.recover(bytes, path: "log").state
+    try disk.checkSnapshot(path: "log")
     var cluster = ServingCluster.start
     cluster.restart(1, with: disk)
     cluster.pass(.seconds(2))

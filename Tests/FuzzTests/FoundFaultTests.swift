@@ -170,6 +170,14 @@ private func repeated(_ text: String, _ count: Int) -> String {
         }
     }
 
+    @Test func `a log whose snapshot is no state is damaged`() {
+        let request = PersistRequest(
+            token: PersistToken(0), snapshot: Snapshot(index: LogIndex(1), term: .zero, state: [1]))
+        #expect(throws: StorageError.self) {
+            try startFromLog(logFile([WriteAheadLogRecord(request)]))
+        }
+    }
+
     // MARK: Requests, and answers of engines
 
     /// The agent converts the seconds to 32 bits.

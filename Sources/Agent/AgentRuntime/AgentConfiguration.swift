@@ -4,6 +4,7 @@
 
 public import Base
 public import ClusterState
+import Consensus
 public import Doctor
 import EventLoop
 import Glibc
@@ -26,8 +27,12 @@ public struct AgentConfiguration: Sendable {
     /// The network interface for HCCL and Gloo, if the file gives it; otherwise the interface with the node's address
     /// is used.
     public var interface: String?
-    /// The secret key of the cluster.
+    /// The secret of the cluster, or the join token of this node.
     public var secret: [UInt8]
+    /// The directory of the secret file.
+    var secretDirectory: String
+    /// What a deployment may use, besides what this file's own deployment uses.
+    var allowed: [Allowance.Kind: [String]]
     public var stateDirectory: String
     public var controlSocket: String
     public var peerPort: UInt16
@@ -66,9 +71,11 @@ public struct AgentConfiguration: Sendable {
 
     /// Opens the Raft state of this node.
     func openStore(of node: NodeID, on loop: Loop) throws -> DurableStore.Opened {
-        try DurableStore.open(
+        let opened = try DurableStore.open(
             directory: "\(stateDirectory)/consensus", node: node, cluster: cluster,
             machine: MachineNumber.lasting(root), on: loop)
+        try opened.state.checkSnapshot(path: "\(opened.store.directory)/log")
+        return opened
     }
 
     /// The operator's deployment in its replicated form.

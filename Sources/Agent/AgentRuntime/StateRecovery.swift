@@ -84,3 +84,16 @@ public final class StateRecovery {
         if case .failure(let error) = outcome { throw AgentError(error) }
     }
 }
+
+extension DurableState {
+    /// The store does not know what a snapshot contains. So the agent checks it before it starts from it.
+    func checkSnapshot(path: String) throws(StorageError) {
+        do {
+            if let snapshot { _ = try ReplicatedState(decoding: snapshot.state) }
+        } catch {
+            throw .damaged(
+                path: path, offset: 0,
+                reason: "its snapshot is invalid, or is of a newer version (\(error))")
+        }
+    }
+}
