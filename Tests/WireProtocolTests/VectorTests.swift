@@ -4,7 +4,6 @@
 import Base
 import CBOR
 import ClusterState
-import ClusterState
 import Testing
 import WireProtocol
 
@@ -79,10 +78,11 @@ import WireProtocol
     @Test(arguments: Sample.all) func `every missing element causes an error`(sample: Sample) throws
     {
         for shorter in shortened(try CBORValue(decoding: sample.bytes)) {
-            // An array of values of the same kind may be shorter, but a record may not.
-            if let value = try? sample.read(shorter.encoded) {
-                #expect(value.bytes == shorter.encoded, "\(shorter)")
-            }
+            // An array of values of the same kind may be shorter.
+            guard let bytes = try? sample.read(shorter.encoded).bytes, bytes != shorter.encoded else { continue }
+            // A record may lack only a field that was added later. That is then null, or an empty credential.
+            #expect([1, 4].contains(bytes.count - shorter.encoded.count), "\(shorter)")
+            #expect(shortened(try CBORValue(decoding: bytes)).contains(shorter), "\(shorter)")
         }
     }
 
@@ -109,9 +109,7 @@ import WireProtocol
                 return .array(copy)
             }
         }
-        // A roster from before node keys has no credentials.
-        let isOptional = elements.last.flatMap { try? Credential(decoding: $0.encoded) } != nil
-        return isOptional ? inner : [.array(elements.dropLast())] + inner
+        return [.array(elements.dropLast())] + inner
     }
 
     private func mutated(_ bytes: [UInt8], using generator: inout SeededGenerator) -> [UInt8] {

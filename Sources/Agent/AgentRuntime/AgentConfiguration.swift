@@ -4,6 +4,7 @@
 
 public import Base
 public import ClusterState
+import Consensus
 import ControlAPI
 public import Doctor
 import EventLoop
@@ -72,9 +73,11 @@ public struct AgentConfiguration: Sendable {
 
     /// Opens the Raft state of this node.
     func openStore(of node: NodeID, on loop: Loop) throws -> DurableStore.Opened {
-        try DurableStore.open(
+        let opened = try DurableStore.open(
             directory: "\(stateDirectory)/consensus", node: node, cluster: cluster,
             machine: MachineNumber.lasting(root), on: loop)
+        try opened.state.checkSnapshot(path: "\(opened.store.directory)/log")
+        return opened
     }
 
     /// The operator's deployment in its replicated form.

@@ -3,6 +3,7 @@
 
 import Base
 import CBOR
+import ClusterState
 
 /// The identity of the agent at the other end of a stream.
 struct Hello: Hashable {
@@ -76,6 +77,6 @@ extension Hello: CBORRecord {
         let reason: String? = try fields.next()
         let isTwin: Bool = try fields.next()
         refusal = reason.map { Refusal(isTwin: isTwin, reason: $0) }
-        if !fields.isAtEnd { proofs = try (fields.next() as [ByteString]).map(\.bytes) }
+        proofs = try (fields.added() as [ByteString]?)?.map(\.bytes) ?? []
     }
 }

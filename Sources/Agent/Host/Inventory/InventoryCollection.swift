@@ -8,13 +8,14 @@ import EventLoop
 
 /// The answers that the tools have given so far.
 final class InventoryCollection {
-    private let npu: VendorTool
-    private let fabric: VendorTool
+    private let npu: any ToolQuestions
+    private let fabric: any ToolQuestions
     private let request: InventoryRequest
     private let join: Join
     private var table: Fact<NPUTable> = .notAsked("npu-smi info")
     private var cardCount: Fact<Int> = .notAsked("npu-smi info -l")
     private var dies: [Die] = []
+    private var unreadMap: [Gap] = []
 
     /// The place of a die does not change while the host runs.
     private static let placeMaxAge = Duration.seconds(3600)
@@ -26,7 +27,9 @@ final class InventoryCollection {
     private static let fabricPatience = Duration.seconds(35)
 
     /// Starts all calls. `join` ends with the last answer.
-    init(npu: VendorTool, fabric: VendorTool, _ request: InventoryRequest, _ join: Join) {
+    init(
+        npu: any ToolQuestions, fabric: any ToolQuestions, _ request: InventoryRequest, _ join: Join
+    ) {
         self.npu = npu
         self.fabric = fabric
         self.request = request
@@ -38,7 +41,8 @@ final class InventoryCollection {
     func complete(_ inventory: inout NodeInventory) {
         inventory.toolVersion = table.map(\.version)
         inventory.dies = table.map { _ in dies.sorted { $0.id < $1.id } }
-        inventory.unreadProcesses = (table.value?.unreadRows ?? []).map { Gap("npu-smi info", $0) }
+        inventory.unreadProcesses =
+            (table.value?.unreadRows ?? []).map { Gap("npu-smi info", $0) } + unreadMap
         inventory.cardCount = table.flatMap { _ in cardCount }
     }
 
@@ -50,6 +54,7 @@ final class InventoryCollection {
         ask(["-l"], maxAge: maxAge, NPUOutput.cardCount) { self.cardCount = $0 }
         if table.hasPhysicalIDs { return dies.indices.forEach(askDie) }
         ask(["-m"], maxAge: Self.placeMaxAge, NPUOutput.chips) { [self] chips in
+            if let gap = chips.gap, gap.kind == .unreadable { unreadMap = [gap] }
             for (index, die) in dies.enumerated() {
                 dies[index].id = chips.value?[die.address] ?? die.id
                 askDie(index)
@@ -98,7 +103,8 @@ final class InventoryCollection {
         patience: Duration = InventoryCollection.fabricPatience
     ) {
         fabric.ask(
-            ["-i", "\(dies[index].id)", subject, "-g"], patience: patience, parse: parse,
+            ["-i", "\(dies[index].id)", subject, "-g"], maxAge: .zero, patience: patience,
+            parse: parse,
             completion: join.awaiting { self.dies[index].fabric[keyPath: field] = $0 })
     }
 }

@@ -87,7 +87,7 @@ extension LedgerEvent: CBORRecord {
         try self.init(
             sequence: fields.next(), time: fields.next(), kind: fields.next(), node: fields.next(),
             group: fields.next(), generation: fields.next(), text: fields.next(),
-            logTail: fields.next(), askedBy: fields.next())
+            logTail: fields.next(), askedBy: fields.added())
     }
 }
 
@@ -166,7 +166,7 @@ extension Roster.Entry: CBORRecord {
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(fields.next(), mayVote: fields.next())
-        if !fields.isAtEnd { credential = try fields.next() }
+        credential = try fields.added() ?? Credential()
     }
 }
 
@@ -175,6 +175,6 @@ extension Roster.Departure: CBORRecord {
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(fields.next(), serial: fields.next())
-        if !fields.isAtEnd { credential = try fields.next() }
+        credential = try fields.added() ?? Credential()
     }
 }

@@ -149,6 +149,7 @@ extension Checker {
         }
         checkCount(node, inventory, dies)
         for die in dies { checkMemoryErrors(node, die) }
+        reportUnreadable(node, inventory)
         for die in dies where die.health == .ok {
             guard let codes = die.errorCodes.value, !codes.isEmpty else { continue }
             let details = (codes + die.errorInformation).joined(separator: ", ")
@@ -193,6 +194,22 @@ extension Checker {
         }
     }
 
+    /// No check needs these answers. They are reported only if they make no sense.
+    private mutating func reportUnreadable(_ node: NodeID, _ inventory: NodeInventory) {
+        var answers = [("the number of cards", DieID?.none, inventory.cardCount.gap)]
+        for die in inventory.dies.value ?? [] {
+            answers += [
+                ("the error code", die.id, die.errorCodes.gap),
+                ("the RoCE link", die.id, die.fabric.link.gap),
+                ("the RoCE health", die.id, die.fabric.netHealth.gap),
+            ]
+        }
+        for case (let subject, let die, let gap?) in answers where gap.kind == .unreadable {
+            let tool = gap.subject.prefix { $0 != " " }
+            report(.info, node, die: die, "\(subject) is unknown: \(tool): \(gap.detail)")
+        }
+    }
+
     private static let deviceFileRemedy =
         "in a container, add the missing device files with --device: /dev/davinci*, /dev/devmm_svm and "
         + "/dev/hisi_hdc. On a host, look in dmesg for the reason why the driver did not make them"
@@ -205,12 +222,14 @@ extension Checker {
     /// On an A3 each die is a PCI function, and there are 16 dies.
     private mutating func checkCount(_ node: NodeID, _ inventory: NodeInventory, _ dies: [Die]) {
         let isA3 = (inventory.pciFunctions.value ?? []).contains { $0.device == "d803" }
-        let functions = (inventory.pciFunctions.value ?? []).reduce(0) { $0 + $1.count }
+        let functions = (inventory.pciFunctions.value ?? []).reduce(0) { $0 &+ $1.count }
         let expected = Swift.max(
             isA3 ? 16 : 0, functions, inventory.deviceFiles.count, inventory.cardCount.value ?? 0)
         guard dies.count < expected else { return }
         let listed = Set(dies.map(\.id))
-        let missing = (0..<expected).map { DieID($0) }.filter { !listed.contains($0) }
+        let missing = (0..<Swift.min(expected, 64)).map { DieID($0) }.filter {
+            !listed.contains($0)
+        }
         for die in missing {
             let isHidden = functions == expected && !inventory.deviceFiles.contains(die)
             report(
