@@ -618,11 +618,12 @@ components:
       type: object
       required: [order, node]
       properties:
-        order: {enum: [add, remove, promote, demote, lead]}
+        order: {enum: [add, remove, promote, demote, lead, invite, revoke]}
         node: {type: string}
-        address: {type: string, description: "An IPv4 or IPv6 address. `add` needs it."}
-        super_pod: {type: string, description: "Only for `add`."}
+        address: {type: string, description: "An IPv4 or IPv6 address. `add` needs it, and `invite` for a new node."}
+        super_pod: {type: string, description: "Only for `add` and `invite`."}
         force: {type: boolean, description: "Only for `remove`."}
+        lifetime_seconds: {type: integer, description: "Only for `invite`: how long the join token is valid. The default is 3600."}
     DeploymentOrder:
       type: object
       properties:
@@ -644,6 +645,7 @@ components:
         text:
           type: string
           description: Tells people what follows. It also names absent agents whose version could not read the order.
+        token: {type: [string, "null"], description: "The join token of an `invite`."}
     Difference:
       type: object
       required: [profile, from, groups, restart_with_the_store, store_owner]

@@ -201,7 +201,10 @@ struct DoctorAnswers: Codable {
         let sound = try DoctorAnswers()
         let diagnosis = Diagnosis(
             of: ClusterExamination(
-                nodes: [ExaminedNode(node, .told(facts)), ExaminedNode(other, .told(sound.facts))],
+                nodes: [
+                    ExaminedNode(node, .examined(facts)),
+                    ExaminedNode(other, .examined(sound.facts)),
+                ],
                 dials: reach.dials, pings: reach.pings,
                 speeds: [NodeFact(node, .known(speed)), NodeFact(other, .known(sound.speed))]))
         _ = diagnosis.gate().map(\.text)

@@ -94,7 +94,7 @@ private func serve(_ bytes: [UInt8]) throws {
     let agent = SimulatedAgent()
     let path = "/tmp/glm-fuzz-\(getpid()).sock"
     let server = try ControlServer(
-        loop, listen: .unix(path: path, mode: 0o600), source: agent, takesOrders: true)
+        loop, listen: .unix(path: path, mode: 0o600), source: agent, access: AccessPolicy())
     var (isAnswered, isClosed, turns) = (false, false, 0)
     let client = try StreamConnection.connect(loop, to: .unix(path), within: .seconds(60)) {
         if case .received = $0 { isAnswered = true }
@@ -132,7 +132,9 @@ private final class SimulatedAgent: ControlSource {
     let httpPort: UInt16? = 7601
     let webhooks: [WebhookStatus] = []
 
-    func operate(_ request: OperatorRequest, completion: @escaping (PeerAnswer) -> Void) {
+    func operate(
+        _ request: OperatorRequest, by name: String?, completion: @escaping (PeerAnswer) -> Void
+    ) {
         let id = cluster.simulation.ask(index, request)
         for _ in 0..<10 where cluster.simulation.answers[id] == nil {
             cluster.pass(.milliseconds(100))

@@ -47,7 +47,7 @@ private func repeated(_ text: String, _ count: Int) -> String {
     @Test(arguments: ToolOutput.questions.map(\.word))
     func `each answer that makes no sense is one finding`(question: String) throws {
         let found = try ToolOutput.examination(answering: question, with: "nonsense")
-        let cluster = ClusterExamination(nodes: [ExaminedNode(NodeID("a"), .told(found))])
+        let cluster = ClusterExamination(nodes: [ExaminedNode(NodeID("a"), .examined(found))])
         let findings = Diagnosis(of: cluster).findings.map(\.evidence)
         #expect(findings.filter { $0.contains("nonsense") }.uniqued.count == 1)
     }

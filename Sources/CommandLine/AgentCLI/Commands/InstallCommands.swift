@@ -77,7 +77,7 @@ private func configurationToInstall(
     return shared
 }
 
-/// Agents with different secrets cannot talk to each other. So the secret of a node is never replaced.
+/// A node with another secret cannot join. So the secret of a node is never replaced.
 private func complete(
     _ shared: inout SharedConfiguration, _ nodes: [RemoteNode], _ current: [SharedConfiguration?]
 ) throws {
@@ -86,7 +86,7 @@ private func complete(
     let secrets = try zip(nodes, current).map { node, current -> [NodeFile] in
         let path = try shared.text.adapted(to: current?.text).path("secret_file")
         let named = try path.flatMap { try node.files([$0])[$0] }
-        return [current?.secret, named].compactMap { $0 }
+        return [current?.secret, named].compactMap { $0 }.filter { !$0.isJoinToken }
     }
     shared.secret = shared.secret ?? secrets.joined().first
     let key = shared.secret?.key

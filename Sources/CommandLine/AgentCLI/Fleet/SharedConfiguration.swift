@@ -3,6 +3,7 @@
 
 import AgentRuntime
 import Base
+import ClusterState
 import EventLoop
 import YAML
 
@@ -82,6 +83,13 @@ struct SharedConfiguration {
     var text: ConfigurationText
     var secret: NodeFile?
     var profile: NodeFile?
+    /// The secret file of a node that has joined with a token. It belongs to that node alone.
+    private var token: NodeFile?
+
+    init(text: ConfigurationText, secret: NodeFile? = nil, profile: NodeFile? = nil) {
+        (self.text, self.profile) = (text, profile)
+        if secret?.isJoinToken == true { token = secret } else { self.secret = secret }
+    }
 
     /// The files that a node should have, by their paths. `current` is what the node has now.
     func files(replacing current: SharedConfiguration?, adding lines: [String] = []) throws
@@ -91,7 +99,7 @@ struct SharedConfiguration {
         for line in lines { own.set(line) }
         var files = [defaultConfiguration: NodeFile(own.lines.text.utf8, mode: "640")]
         for (field, file, mode) in [
-            ("secret_file", secret, "600"), ("profile_file", profile, "640"),
+            ("secret_file", current?.token ?? secret, "600"), ("profile_file", profile, "640"),
         ] {
             if let file, let path = try own.path(field) {
                 files[path] = NodeFile(file.bytes, mode: mode)
@@ -106,7 +114,8 @@ struct SharedConfiguration {
         let inProfile = changedLines(from: node.profile?.text ?? "", to: profile?.text ?? "")
         return changedLines(from: node.text.lines.text, to: text.adapted(to: node.text).lines.text)
             + (inProfile.isEmpty ? [] : ["in the profile file:"] + inProfile)
-            + (node.secret?.key == secret?.key ? [] : ["the secret is different"])
+            + (node.secret?.key == secret?.key || token != nil || node.token != nil
+                ? [] : ["the secret is different"])
     }
 
     /// Takes the files that this machine does not have from the first node that has them.
@@ -167,6 +176,8 @@ extension RemoteNode {
 }
 
 extension NodeFile {
+    var isJoinToken: Bool { text.hasPrefix(JoinToken.prefix) }
+
     /// The content as a secret. The agent ignores white space around it.
     var key: [ArraySlice<UInt8>] { bytes.split { " \t\r\n".utf8.contains($0) } }
 }
