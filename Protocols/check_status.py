@@ -1,6 +1,6 @@
 """Checks that the recorded status documents fit Protocols/status.schema.json, and that the schema is
 strict: every change that should be refused is refused. Swift tests record the documents from the
-real types, so a change of either side is noticed. Files named as arguments are checked too: a status, or
+real types, so a change of either side is noticed. Files named as arguments are checked instead: a status, or
 the report of a rehearsal, which holds one (`glm-agent rehearse --once --json`)."""
 
 import copy
@@ -50,8 +50,8 @@ def main():
     schema = json.loads((HERE / "status.schema.json").read_text())
     jsonschema.Draft202012Validator.check_schema(schema)
     validator = jsonschema.Draft202012Validator(schema)
-    documents = sorted((HERE / "vectors" / "status").glob("*.json"))
-    documents += [pathlib.Path(argument) for argument in sys.argv[1:]]
+    named = [pathlib.Path(argument) for argument in sys.argv[1:]]
+    documents = named or sorted((HERE / "vectors" / "status").glob("*.json"))
     wrong = [] if documents else ["there is no recorded status"]
     refused = 0
     for path in documents:
