@@ -12,6 +12,7 @@ import os
 import pathlib
 import re
 import resource
+import select
 import socket
 import ssl
 import sys
@@ -48,6 +49,12 @@ PEER = {"silent": (b"", b""), "slow handshakes": (client_hello()[:100], b"x"), "
         "garbage": (os.urandom(2000), None)}
 
 
+def has_ended(connection):
+    poll = select.poll()
+    poll.register(connection, select.POLLRDHUP)
+    return bool(poll.poll(0))
+
+
 async def attack(target, first, later, counts):
     loop = asyncio.get_running_loop()
     for _ in range(ROUNDS):
@@ -65,7 +72,8 @@ async def attack(target, first, later, counts):
                 for _ in range(0 if later is None else SECONDS):
                     await asyncio.sleep(1)
                     await loop.sock_sendall(connection, later)
-                    connection.send(b"")
+                    if has_ended(connection):
+                        break
         await asyncio.sleep(0.5)
 
 
@@ -108,16 +116,18 @@ class Floods(Lab):
                   for node in self.nodes]
         for process in floods:
             process.start()
+            self.addCleanup(process.join)
         checks = {
             "answer": lambda node: ask(f"{self.router}/generate", {"text": "a", "sampling_params": {"max_new_tokens": 2}})[0] == 200,
             "probe": lambda node: ask(f"http://{NODES[node]}:7601/readyz")[0] == 200,
             "order": lambda node: self.glm("start", "--no-wait", check=False).returncode == 0,
         }
-        times, uses = collections.defaultdict(list), []
+        times, uses, failed = collections.defaultdict(list), [], []
         while any(process.is_alive() for process in floods):
             for check, passes in checks.items():
                 start = time.monotonic()
-                self.assertTrue(passes(list(self.nodes)[len(uses) % 4]), check)
+                if not passes(list(self.nodes)[len(uses) % 4]):
+                    failed.append(check)
                 times[check].append(time.monotonic() - start)
             uses.append(self.use())
             if len(uses) == 3:
@@ -128,6 +138,7 @@ class Floods(Lab):
         print(f"\n    {name}: {connections} connections; {len(uses)} rounds, the slowest "
               + ", ".join(f"{check} {max(seconds):.2f} s" for check, seconds in times.items())
               + f"; {files} files, {memory} MB", end="", flush=True)
+        self.assertEqual(failed, [])
         self.assertGreaterEqual(connections, 4 * CLIENTS)
         self.assertLess(max(map(max, times.values())), 3)
         self.assertLess(files, 400)

@@ -85,7 +85,8 @@ import WireProtocol
         cluster.settle()
         let (leader, sender) = (try #require(cluster.leader), cluster.follower)
         let claimed = Requester(name: "user root", node: NodeID(cluster.name(leader)))
-        let command = Command(.stop(nil), at: cluster.simulation.wall(of: sender), askedBy: claimed)
+        let command = Command(
+            .start(nil), at: cluster.simulation.wall(of: sender), askedBy: claimed)
         let message = WireMessage.request(RequestID(1), .propose(command), by: "user\nbob")
         cluster.simulation.give(
             .frame(message.frame, from: NodeID(cluster.name(sender))), to: leader)
