@@ -11,6 +11,10 @@ public final class StreamListener {
 
     private let handle: Handle
     private let onConnection: (StreamConnection) -> Void
+    /// libuv would accept all waiting connections at once, and a flood would delay everything else on the loop.
+    private static let acceptsPerMillisecond = 8
+    private var recentAccepts = 0
+    private var pause: LoopTimer?
 
     /// Listens on a TCP port. Port 0 lets the system choose one.
     /// - Parameters:
@@ -76,9 +80,23 @@ public final class StreamListener {
         guard let raw = handle.raw(as: uv_stream_t.self) else { return }
         let result = uv_listen(raw, 511) { raw, status in
             guard status >= 0 else { return }
-            Handle.owner(of: raw, as: StreamListener.self)?.accept()
+            Handle.owner(of: raw, as: StreamListener.self)?.acceptInTurn()
         }
         try check(result, "listen on", name)
+    }
+
+    /// libuv holds a connection that is not accepted, and offers no further one until then.
+    private func acceptInTurn() {
+        recentAccepts += 1
+        if recentAccepts == 1 {
+            pause = handle.loop?.after(.milliseconds(1)) { [weak self] in
+                guard let self else { return }
+                let isHeld = recentAccepts > Self.acceptsPerMillisecond
+                recentAccepts = 0
+                if isHeld { accept() }
+            }
+        }
+        if recentAccepts <= Self.acceptsPerMillisecond { accept() }
     }
 
     private func accept() {
