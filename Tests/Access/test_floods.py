@@ -40,7 +40,7 @@ def client_hello():
 HTTP = {
     "silent": (b"", b""),
     "slow headers": (b"GET / HTTP/1.1\r\nHost: a\r\nX: ", b"x"),
-    "slow bodies": (b"POST /v1/stop HTTP/1.1\r\nHost: a\r\nContent-Length: 250000\r\n\r\n" + b"x" * 200_000, b"x"),
+    "slow bodies": (b"POST /v1/stop HTTP/1.1\r\nHost: a\r\nContent-Length: 250000\r\n\r\n" + b"x" * 20_000, b"x"),
     "unread answers": (STATUS * 100, b""),
     "followers": (b"GET /v1/events?follow=1 HTTP/1.1\r\nHost: a\r\n\r\n", b""),
     "ask and leave": (STATUS, None),

@@ -18,6 +18,7 @@ public final class ControlServer {
     private var followers: [EventFollower] = []
     /// The steps of requests that wait for their turn, the oldest first.
     private var waiting: [(exchange: Exchange, step: () throws -> Void)] = []
+    private var lastClient = ""
     private lazy var pause = LoopTimer(loop) { [weak self] in self?.takeTurn() }
 
     /// Starts to listen.
@@ -69,7 +70,10 @@ public final class ControlServer {
     private func takeTurn() {
         waiting.removeAll { $0.exchange.responder.isClosed }
         guard !waiting.isEmpty else { return }
-        let (exchange, step) = waiting.removeFirst()
+        // No client has two turns in a row while another one waits.
+        let next = waiting.firstIndex { $0.exchange.request.peer.client != lastClient } ?? 0
+        let (exchange, step) = waiting.remove(at: next)
+        lastClient = exchange.request.peer.client
         pause.arm(after: .milliseconds(1))
         exchange.attempt(step)
     }

@@ -11,6 +11,14 @@ public enum HTTPPeer: Hashable, Sendable {
     /// A client of a Unix socket, with the credentials that it had when it connected.
     case process(id: Int32, user: UInt32, groups: [UInt32])
 
+    /// The host or the user. All its connections share one part of the server.
+    public var client: String {
+        switch self {
+        case .host(let address): address
+        case .process(_, let user, _): "\(user)"
+        }
+    }
+
     init(socket: Int32) {
         func option(_ name: Int32, count: Int) -> [UInt32] {
             var values = [UInt32](repeating: 0, count: count)
@@ -33,17 +41,13 @@ public enum HTTPPeer: Hashable, Sendable {
 
 /// The open connections of a server. A client that opens too many of them displaces only its own.
 struct ConnectionTable {
-    /// The oldest comes first. A client is a host or a user.
+    /// The oldest comes first.
     private var open: [(socket: Int32, client: String)] = []
     private var counts: [String: Int] = [:]
 
     /// Adds a connection. Above the limit, this ends the oldest connection of the client that has the most.
     mutating func add(_ socket: Int32, limit: Int) {
-        let client =
-            switch HTTPPeer(socket: socket) {
-            case .host(let address): address
-            case .process(_, let user, _): "\(user)"
-            }
+        let client = HTTPPeer(socket: socket).client
         open.append((socket, client))
         counts[client, default: 0] += 1
         guard open.count > limit, let most = counts.values.max(),
