@@ -40,8 +40,8 @@ extension Sample {
                                 ),
                                 LogFinding(
                                     kind: "of-tomorrow", line: "",
-                                    time: TimeSpan(earliest: 0, latest: 0), worldRank: .max,
-                                    die: .max),
+                                    time: TimeSpan(earliest: 0, latest: 0), worldRank: largestCount,
+                                    die: largestCount),
                             ]),
                     ]))),
     ]

@@ -19,6 +19,7 @@ extension Sample {
 
     /// The largest counter that is accepted.
     static let largest = UInt64(Int64.max)
+    static let largestCount = 1 << 53
 
     // MARK: - Membership
 

@@ -104,7 +104,7 @@ extension Sample {
                         LoadingProgress(
                             phase: .graphs, steps: .init(done: 0, total: 12), moves: 40),
                         LoadingProgress(phase: .warmup, moves: 53),
-                        LoadingProgress(phase: .ready, moves: .max),
+                        LoadingProgress(phase: .ready, moves: largestCount),
                     ].map { progress in
                         var report = shard(.loading, process: 4711)
                         report.progress = progress
@@ -118,7 +118,7 @@ extension Sample {
                     ShardReport(
                         shard: ShardID(
                             group: GroupName(""), generation: Generation(largest),
-                            rank: NodeRank(.max)),
+                            rank: NodeRank(largestCount)),
                         state: .loading, processID: 1, since: WallTime(millisecondsSinceEpoch: 1))
                 ]))),
     ]

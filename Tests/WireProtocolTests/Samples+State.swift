@@ -33,7 +33,7 @@ extension Sample {
         http: endpoint("fd00::3", 65535), bootstrap: nil, store: nil)
 
     private static let mixed = PlannedGroup(
-        name: GroupName("mixed-0"), role: .mixed, index: .max, ranks: [], distInit: nil,
+        name: GroupName("mixed-0"), role: .mixed, index: largestCount, ranks: [], distInit: nil,
         http: endpoint("", 0), bootstrap: nil, store: nil)
 
     private static let router = PlannedGroup(

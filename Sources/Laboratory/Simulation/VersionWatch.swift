@@ -1,5 +1,5 @@
-// An agent ends when it must apply a command that it cannot read. So a leader must not propose such a command while an
-// agent of an older version is present. An agent that was absent at that time must be upgraded before it returns.
+// An agent skips a command that it cannot read, and its state is then wrong. So a leader must not propose such a command
+// while an agent of an older version is present. The simulator ends an agent that meets one, until it is upgraded.
 
 import Base
 import ClusterState
