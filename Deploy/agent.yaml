@@ -63,9 +63,9 @@ model_path: /data/glm-5.1-w4a8
 #     host: 0.0.0.0
 
 # What the deployment of the cluster may use on this node. Always allowed is what this file and the published
-# profiles use, other tags of the same image, and the directory that contains model_path. An entry of programs
-# is the beginning of a command, or a script. The list settings has names of kernel parameters, names of
-# variables that load code, and docker_options.
+# profiles use, other tags of the same image, weights beside model_path, and the variables of SGLang and HCCL.
+# An entry of programs is the beginning of a command, a script, or sglang for SGLang without a container. The
+# list settings has names of other variables, names of kernel parameters, and docker_options.
 # allow:
 #   programs: [/opt/venv/bin/python3 -m sglang.launch_server]
 #   directories: [/mnt/weights]

@@ -235,6 +235,7 @@ public struct NodeMachine: Sendable {
         switch senders.verdict(on: message, from: sender, consensus, directory, at: now) {
         case .accept: return receive(message, from: sender)
         case .hold: senders.hold(message, from: sender, at: now)
+        case .ignore: break
         case .drop(let reason): dropped(from: sender, because: reason)
         }
         return .routine

@@ -12,6 +12,8 @@ struct SenderRules: Sendable {
         case accept
         /// The message may be right, but nothing confirms it yet.
         case hold
+        /// A removed node sends such messages until it knows of its removal.
+        case ignore
         case drop(String)
     }
 
@@ -40,7 +42,12 @@ struct SenderRules: Sendable {
         on message: WireMessage, from sender: NodeID, _ consensus: Raft, _ directory: Directory,
         at now: Instant
     ) -> Verdict {
+        let isRemoved = !directory.nodes.contacts.contains(sender)
         switch message {
+        case .raft where isRemoved, .roster where isRemoved, .memory where isRemoved:
+            return isLongWithoutLeader(consensus, at: now) ? .accept : .ignore
+        case .raft(let raft) where raft.isTransfer:
+            return isSuccessor(sender, consensus, directory.memories) ? .accept : .hold
         case .raft(let raft) where raft.kind.isFromLeader && sender != consensus.leader:
             let isHarmless = raft.term < consensus.term || consensus.participants.cluster == nil
             return isHarmless || isElected(sender, in: raft.term, consensus, directory.memories)
@@ -71,6 +78,13 @@ struct SenderRules: Sendable {
         let voters = consensus.quorum.voters
         return consensus.term == term && consensus.vote == node || voters == [node]
             || voters.contains { $0 != node && memories.reported[$0]?.leader == node }
+    }
+
+    /// Whether the leader has handed over to that node. A leader that has done so reports that it no longer leads.
+    private func isSuccessor(_ node: NodeID, _ consensus: Raft, _ memories: MemorySurvey) -> Bool {
+        guard let leader = consensus.leader, leader != node else { return true }
+        return leader == consensus.local
+            ? consensus.successor == node : memories.reported[leader]?.leader != leader
     }
 
     private func isLongWithoutLeader(_ consensus: Raft, at now: Instant) -> Bool {
@@ -109,4 +123,10 @@ struct SenderRules: Sendable {
 
 extension WireMessage {
     var isRaft: Bool { if case .raft = self { true } else { false } }
+}
+
+extension RaftMessage {
+    fileprivate var isTransfer: Bool {
+        if case .voteRequest(_, _, isTransfer: true) = kind { true } else { false }
+    }
 }

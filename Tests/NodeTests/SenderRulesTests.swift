@@ -67,6 +67,35 @@ import WireProtocol
         }
     }
 
+    @Test mutating func `a node gets no vote by claiming that the leader has handed over`() throws {
+        let raft = try cluster.machine(victim).consensus
+        let request = RaftMessage(
+            term: raft.term.next,
+            .voteRequest(lastIndex: LogIndex(9999), lastTerm: raft.term, isTransfer: true),
+            cluster: raft.participants.cluster)
+        lie(.raft(request), to: [victim, leader])
+        #expect(try cluster.machine(victim).consensus.term == raft.term)
+    }
+
+    @Test mutating func `a forged roster counts only until the node follows the leader`() throws {
+        var news = try RosterNews(
+            serial: 1 << 60, nodes: cluster.machine(victim).members, fences: [])
+        news.credentials = [liar: Credential(key: NodeKey("second key"))]
+        cluster.simulation.restartAgent(victim)
+        cluster.simulation.give(.frame(WireMessage.roster(news).frame, from: liar), to: victim)
+        #expect(try !cluster.machine(victim).credentials.isEmpty)
+        cluster.settle()
+        #expect(try cluster.machine(victim).credentials.isEmpty)
+    }
+
+    @Test mutating func `a node that is shut out can no longer keep another node out`() throws {
+        let honest = NodeID(cluster.name(leader))
+        cluster.simulation.give(.frame(WireMessage.shutOut(honest).frame, from: liar), to: victim)
+        #expect(try Array(cluster.machine(victim).credentials.keys) == [honest])
+        cluster.simulation.give(.operate(RequestID(1), .members(.revoke(liar))), to: victim)
+        #expect(try Array(cluster.machine(victim).credentials.keys) == [liar])
+    }
+
     @Test mutating func `a node cannot ask for a command that only the leader decides on`() throws {
         let end = Command.Action.dismiss(NodeID(cluster.name(victim)))
         lie(.request(RequestID(1), .propose(Command(end, at: time))), to: [leader])

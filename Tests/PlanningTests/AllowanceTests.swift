@@ -8,7 +8,7 @@ import Testing
 
 @Suite struct AllowanceTests {
     private static func deployment(
-        _ engine: EngineKind = .sglang, model: String = "/data/glm",
+        _ engine: EngineKind = .rehearsal, model: String = "/data/glm",
         _ change: (inout Profile) -> Void = { _ in }
     ) -> Deployment {
         var profile = ProfileCatalog.published[0]
@@ -35,7 +35,10 @@ import Testing
     }
 
     @Test func `every published profile, other weights and another tag need no setting`() {
-        let published = ProfileCatalog.published.map { profile in Self.deployment { $0 = profile } }
+        let image = Self.image("hub:5000/sglang:1").engine
+        let published = ProfileCatalog.published.map { profile in
+            Self.deployment(image) { $0 = profile }
+        }
         let changed = [
             Self.deployment(model: "/data/glm-2"), Self.image("hub:5000/sglang:2"),
             Self.variable("HCCL_BUFFSIZE", "900"),
@@ -44,6 +47,17 @@ import Testing
     }
 
     private static let refused: [(Deployment, Allowance.Kind, String)] = [
+        (deployment(.sglang), .programs, "sglang"),
+        (variable("http_proxy", "10.0.0.66:8080"), .settings, "http_proxy"),
+        (image("hub:5000/sglang:1", mounts: ["/data/other"]), .directories, "/data"),
+        (
+            deployment {
+                $0.roles[0].arguments =
+                    $0.roles[0].arguments.filter { $0.flag != "--served-model-name" } + [
+                        Argument("--served-model-name", ["/etc"])
+                    ]
+            }, .directories, "/etc"
+        ),
         (deployment(.command(["sh", "-c", "id"])), .programs, "sh"),
         (deployment { $0.command = ["python3", "-c", "pass"] }, .programs, "python3 -c"),
         (deployment { $0.router?.command = ["nc", "-l"] }, .programs, "nc"),
@@ -54,7 +68,7 @@ import Testing
             deployment { $0.arguments.append(Argument("--tokenizer-path", ["/tmp/t"])) },
             .directories, "/tmp"
         ),
-        (variable("ASCEND_CUSTOM_OPP_PATH", "/data/a:/tmp/b"), .directories, "/tmp/b"),
+        (variable("ASCEND_CUSTOM_OPP_PATH", "/data/glm/a:/tmp/b"), .directories, "/tmp/b"),
         (variable("LD_PRELOAD", "x.so"), .settings, "LD_PRELOAD"),
         (variable("PYTHONPATH", "{model}"), .settings, "PYTHONPATH"),
         (
@@ -75,7 +89,9 @@ import Testing
         #expect(objection(to: deployment, [kind: [entry]]) == nil)
     }
 
-    @Test(arguments: ["{model}/../../etc", "someone/remote-code", "http://host/code"])
+    @Test(arguments: [
+        "{model}/../../etc", "someone/remote-code", "http://data/glm", "{model}/.{store}./etc",
+    ])
     func `a path cannot leave the allowed directories`(path: String) {
         let deployment = Self.deployment {
             $0.arguments.append(Argument("--tokenizer-path", [path]))

@@ -88,7 +88,9 @@ extension TransportTests {
             #expect(throws: PlainError.self) { try client.open(record) }
         }
 
-        @Test func `an agent from before node keys connects with the secret as a pre-shared key`() throws {
+        @Test func `an agent from before node keys connects with the secret as a pre-shared key`()
+            throws
+        {
             let (old, time) = (try context("old"), WallTime(millisecondsSinceEpoch: 0))
             SSL_CTX_set_psk_use_session_callback(old.raw) { ssl, _, name, length, session in
                 guard let secret = try? key(5) else { return 0 }

@@ -79,7 +79,8 @@ import WireProtocol
     {
         for shorter in shortened(try CBORValue(decoding: sample.bytes)) {
             // An array of values of the same kind may be shorter.
-            guard let bytes = try? sample.read(shorter.encoded).bytes, bytes != shorter.encoded else { continue }
+            guard let bytes = try? sample.read(shorter.encoded).bytes, bytes != shorter.encoded
+            else { continue }
             // A record may lack only a field that was added later. That is then null, or an empty credential.
             #expect([1, 4].contains(bytes.count - shorter.encoded.count), "\(shorter)")
             #expect(shortened(try CBORValue(decoding: bytes)).contains(shorter), "\(shorter)")

@@ -455,7 +455,8 @@ public final class Agent: ControlSource {
         if refusing.count == machine.contacts.count {
             status.reasons.insert(
                 "all other agents reject the secret of this node: copy the secret of the cluster to this "
-                    + "node (or correct `cluster`), and restart this agent", at: 0)
+                    + "node, or a new join token (or correct `cluster`), and restart this agent",
+                at: 0)
             status.ready = false
         } else {
             // If these peers are needed, the status reports that separately.

@@ -14,7 +14,7 @@ extension Command.Action {
         switch self {
         case .plan(let plan): plan.flaw
         case .adopt(let group, let generation, _, _):
-            group.flaw ?? (generation.value < countLimit ? nil : "a generation is too high")
+            group.flaw ?? (generation.value < countLimit / 2 ? nil : "a generation is too high")
         case .enrol(let nodes): nodes.firstFlaw(\.flaw)
         case .admit(let node), .recoverAlone(let node), .invite(let node, _): node.flaw
         default: nil

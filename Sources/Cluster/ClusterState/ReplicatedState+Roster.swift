@@ -19,8 +19,10 @@ extension ReplicatedState {
     {
         if let refusal = reasonNotToAdmit(new, hasToken: hasToken) { return refusal }
         var entry = Roster.Entry(new)
-        // A removed node may come back with another key, so only a revoked key is kept.
-        if let old = roster.credentials[new.node], old.isRevoked { entry.credential = old }
+        // A removed node may come back with another key and the secret. A node with a token does not have the secret.
+        if let old = roster.credentials[new.node], old.isRevoked || old.token != nil {
+            entry.credential = old
+        }
         roster.serial += 1
         roster.entries.append(entry)
         roster.departures.removeAll { $0.node.node == new.node }
@@ -153,8 +155,11 @@ extension ReplicatedState {
         roster.entries.removeAll { $0.node.node == node.node }
         roster.departures.removeAll { $0.node.node == node.node }
         roster.departures.append(departure)
-        let surplus = roster.departures.count - Roster.departureLimit
-        if surplus > 0 { roster.departures.removeFirst(surplus) }
+        if roster.departures.count(where: { !$0.credential.isRevoked }) > Roster.departureLimit,
+            let oldest = roster.departures.firstIndex(where: { !$0.credential.isRevoked })
+        {
+            roster.departures.remove(at: oldest)
+        }
         present.removeAll { $0 == node.node }
         cordons.removeAll { $0.node == node.node }
     }

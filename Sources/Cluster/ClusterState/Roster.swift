@@ -60,7 +60,7 @@ public struct Roster: Hashable, Sendable {
     public internal(set) var serial: UInt64
     /// In the operator's order. Nodes that were added later are at the end.
     public internal(set) var entries: [Entry] = []
-    /// The nodes that were removed last, oldest first, at most ``departureLimit``.
+    /// The nodes that were removed last, oldest first: all revoked ones, and at most ``departureLimit`` others.
     public internal(set) var departures: [Departure] = []
 
     public static let departureLimit = 32

@@ -155,6 +155,8 @@ extension Raft {
     public var term: Term { hardState.term }
     /// The node that this node has voted for in this term.
     public var vote: NodeID? { hardState.votedFor }
+    /// The node to which this leader hands over.
+    public var successor: NodeID? { transfer?.target }
     public var lastIndex: LogIndex { log.lastIndex }
     /// The snapshot replaces the log up to this index; 0 without a snapshot.
     public var snapshotIndex: LogIndex { log.snapshotIndex }

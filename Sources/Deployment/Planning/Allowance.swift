@@ -39,9 +39,14 @@ public struct Allowance: Sendable {
         }
         let known = knownUses
         let uses = deployment.engine.uses + profile.uses(modelPath: deployment.modelPath)
-        guard let use = uses.first(where: { !known.contains($0) && !isListed($0) }) else {
-            return nil
+        // Other weights usually lie beside the present ones.
+        let parent = own.modelPath.split(separator: "/").dropLast()
+        let weights = ([deployment.modelPath] + profile.paths.map(\.value)).filter {
+            !parent.isEmpty && $0.split(separator: "/").dropLast() == parent
         }
+        let directories = (lists[.directories] ?? []) + [own.modelPath] + weights
+        guard let use = uses.first(where: { !known.contains($0) && !isListed($0, directories) })
+        else { return nil }
         return "the file of \(node) does not allow `\(use.shownText)`. Add it to "
             + "`allow.\(use.kind.rawValue)` in the files of all nodes, with `glm-agent config push`"
     }
@@ -49,12 +54,14 @@ public struct Allowance: Sendable {
     private var knownUses: Set<Use> {
         let profiles = ProfileCatalog.published + [try? own.parsed()].compactMap { $0 }
         let commands = SGLang.known.routers.map(\.command) + [StoreProfile.standardCommand]
+        // The rehearsal engine stands for SGLang on the host.
+        let engine = own.engine == .rehearsal ? .sglang : own.engine
         return Set(
-            profiles.flatMap { $0.uses(modelPath: own.modelPath) } + own.engine.uses
+            profiles.flatMap { $0.uses(modelPath: own.modelPath) } + engine.uses
                 + commands.map(Use.program) + [.dockerOptions(own.engine.image?.dockerOptions)])
     }
 
-    private func isListed(_ use: Use) -> Bool {
+    private func isListed(_ use: Use, _ directories: [String]) -> Bool {
         let list = lists[use.kind] ?? []
         switch use.kind {
         case .programs: return list.contains { "\(use.text) ".hasPrefix("\($0) ") }
@@ -62,13 +69,11 @@ public struct Allowance: Sendable {
         case .settings: return list.contains(use.shownText)
         case .directories:
             let parts = use.text.split(separator: "/")
-            // Other weights usually lie beside the present ones.
-            let model = own.modelPath.split(separator: "/")
-            let beside = model.count > 1 ? Array(model.dropLast()) : model
-            return use.text.hasPrefix("/") && !parts.contains("..")
-                && (list.map { $0.split(separator: "/") } + [beside]).contains {
-                    parts.starts(with: $0)
-                }
+            // Two slashes begin the host of a URL. A placeholder could stand for a dot.
+            let isPlain =
+                !use.text.hasPrefix("//") && !use.text.contains("{") && !parts.contains("..")
+            return use.text.hasPrefix("/") && isPlain
+                && directories.contains { parts.starts(with: $0.split(separator: "/")) }
         }
     }
 }
@@ -79,7 +84,7 @@ extension Allowance.Use {
     }
 
     fileprivate static func dockerOptions(_ options: [String]?) -> Self {
-        Self(kind: .settings, text: "docker_options=\(options as Any)")
+        Self(kind: .settings, text: "docker_options" + (options.map { "=\($0)" } ?? ""))
     }
 
     /// The paths in a value. A value may be a list of paths, or JSON.
@@ -104,7 +109,8 @@ extension Deployment {
 extension EngineKind {
     fileprivate var uses: [Allowance.Use] {
         switch self {
-        case .sglang, .rehearsal: return []
+        case .rehearsal: return []
+        case .sglang: return [.program(["sglang"])]
         case .command(let words): return [.program(words)]
         case .container(let image):
             // Another tag of the same repository is an ordinary upgrade.
@@ -119,31 +125,39 @@ extension EngineKind {
 }
 
 extension Profile {
-    /// The beginnings of the names of variables that make a shell, Python, a compiler or the dynamic loader run code.
-    private static let loaderVariables = [
-        "LD_", "PYTHON", "PATH", "BASH", "ENV=", "SHELL", "PS4", "IFS", "HOME", "GCONV_", "GLIBC_",
-        "OPENSSL_", "PERL", "CC=", "CXX", "BROWSER", "DOCKER_", "CONTAINER",
+    /// The variables of these programs may have any value. Others can make a shell, Python or the dynamic loader run code.
+    private static let variableFamilies = [
+        "SGLANG_", "HCCL_", "ASCEND_", "GLOO_", "GLM_REHEARSAL_",
     ]
 
     fileprivate func uses(modelPath: String) -> [Allowance.Use] {
         let commands = [command, router?.command, store?.command].compactMap { $0 }
         let variables = roles.flatMap(environment(of:))
-        let arguments = (roles.flatMap(arguments(of:)) + (router?.arguments ?? []))
-            .filter { $0.flag != "--served-model-name" }
-        let loaders = variables.map { "\($0.name)=\($0.value)" }.filter { text in
-            Self.loaderVariables.contains { text.hasPrefix($0) }
-        }
+        let settings = variables.filter { variable in
+            Int16(variable.value) == nil
+                && !Self.variableFamilies.contains { variable.name.hasPrefix($0) }
+        }.map { "\($0.name)=\($0.value)" }
+        let arguments = roles.flatMap(arguments(of:)) + (router?.arguments ?? [])
+        let words = arguments.filter { !$0.isModelName }.flatMap { [$0.flag] + $0.values }
         let directories = directories(modelPath)
-        // All other placeholders stand for addresses and numbers.
-        let values = (variables.map(\.value) + arguments.flatMap { [$0.flag] + $0.values })
-            .map(Template.init).map { template in
-                template.expanded(
-                    directories.merging(template.placeholders.map { ($0, "0") }) { path, _ in path }
-                )
-            }
+        let values = (variables.map(\.value) + words + [router?.host ?? ""]).map { text in
+            let template = Template(text)
+            let others = template.placeholders.map { ($0, "{\($0)}") }
+            return template.expanded(directories.merging(others) { path, _ in path })
+        }
         var uses = (commands + source.map { [$0] }).map(Allowance.Use.program)
-        uses += (loaders + sysctl.map(\.name)).map { .init(kind: .settings, text: $0) }
+        uses += (settings + sysctl.map(\.name)).map { .init(kind: .settings, text: $0) }
         uses += ([modelPath] + paths.map(\.value)).map { .init(kind: .directories, text: $0) }
         return uses + values.flatMap(Allowance.Use.paths)
+    }
+}
+
+extension Argument {
+    /// Whether this only names the model, as in `zai/glm-5`. That looks like a path, but is none.
+    fileprivate var isModelName: Bool {
+        flag == "--served-model-name" && values.count == 1
+            && values[0].split(separator: "/", omittingEmptySubsequences: false).allSatisfy {
+                String($0).isSafeName
+            }
     }
 }

@@ -31,7 +31,9 @@ public struct Coverage: Sendable {
         }
         states += [MemberState.alive, .suspect, .dead, .left].map { "member \($0.rawValue)" }
         // Simulated operators never recover a cluster or use the control API. Simulated nodes have no keys, and never lie.
-        let unreached: [LedgerEvent.Kind] = [.recovered, .ordered, .invited, .identified, .revoked, .skipped]
+        let unreached: [LedgerEvent.Kind] = [
+            .recovered, .ordered, .invited, .identified, .revoked, .skipped,
+        ]
         states += LedgerEvent.Kind.allCases.filter { !unreached.contains($0) }.map {
             "ledger \($0.rawValue)"
         }

@@ -16,11 +16,11 @@ struct ShutOut: Equatable, Sendable {
 }
 
 extension Directory {
-    /// Each node can have only one other node shut out. So a node that was taken over cannot cut all connections.
+    /// This node refuses at most one node for each asker, and none for an asker that is shut out itself. So a node that
+    /// was taken over cannot prevent its revocation in this way.
     mutating func shutOut(_ node: NodeID, by asker: NodeID) {
-        guard node != local, nodes.contacts.contains(node),
-            asker != local || view.refusal(toRevoke: node) == nil
-        else { return }
+        guard node != local, nodes.contacts.contains(node) else { return }
+        shutOuts[node] = nil
         if shutOuts[asker]?.node != node {
             log(.warning, "\(asker) revokes \(node): this node refuses it from now on")
         }
@@ -38,18 +38,20 @@ extension Directory {
 }
 
 extension NodeView {
-    /// Why this node does not begin to revoke a node. Nil if it does.
+    /// Why the revocation of a node cannot be agreed now. Nil if it can.
     func refusal(toRevoke node: NodeID) -> PeerAnswer? {
         guard node != configuration.local else {
             return .refused(.unsafe, "a node cannot revoke itself. Run this on another node")
         }
         let voters = participants.quorum
         let others = voters.voters.count { $0 != node && (isLive($0) || $0 == configuration.local) }
-        guard others < voters.size else { return nil }
+        guard others < voters.size else {
+            return node == leader?.node ? .refused(.unavailable, "no other node leads yet") : nil
+        }
         return .refused(
-            .unsafe,
+            .unavailable,
             "without \(node), \(others) of the voters answer, and \(voters.size) are needed. "
-                + "Nothing was changed",
+                + "\(node) is shut out for \(ShutOut.duration.wholeSeconds) only",
             advice: "bring the missing voters back, or see `glm-agent recover --help`")
     }
 }

@@ -19,6 +19,9 @@ struct RosterKnowledge: Equatable, Sendable {
     var news: RosterNews?
     /// The newest received roster that does not contain this node.
     var dismissal: RosterNews?
+    /// The nodes that have sent `news` and `dismissal`.
+    var newsSender: NodeID?
+    var dismissalSender: NodeID?
     /// The last generation of each group that is over, according to other nodes.
     var fences: [GroupName: Generation] = [:]
     /// When each removed node was last told of its removal, because it still sent SWIM messages.
@@ -130,18 +133,18 @@ extension Directory {
     mutating func heard(_ news: RosterNews, from sender: NodeID) {
         guard news.serial > 0, news.serial >= state.roster.serial else { return }
         if news.nodes.contains(where: { $0.node == local }) {
-            heardOfMembers(news)
+            heardOfMembers(news, from: sender)
         } else if !state.roster.contains(local) || news.serial > state.roster.serial {
             heardOfDismissal(news, from: sender)
         }
     }
 
-    private mutating func heardOfMembers(_ news: RosterNews) {
+    private mutating func heardOfMembers(_ news: RosterNews, from sender: NodeID) {
         if let dismissal = nodes.roster.dismissal, news.serial > dismissal.serial {
             nodes.roster.dismissal = nil
         }
         guard news.serial > max(state.roster.serial, nodes.roster.news?.serial ?? 0) else { return }
-        nodes.roster.news = news
+        (nodes.roster.news, nodes.roster.newsSender) = (news, sender)
     }
 
     private mutating func heardOfDismissal(_ news: RosterNews, from sender: NodeID) {
@@ -154,17 +157,30 @@ extension Directory {
                 : "this node waits to be taken into the cluster, of which it has found \(sender)"
             log(.warning, text)
         }
-        nodes.roster.dismissal = news
+        (nodes.roster.dismissal, nodes.roster.dismissalSender) = (news, sender)
         for fence in news.fences {
             nodes.roster.fences[fence.group] = max(
                 nodes.roster.fences[fence.group] ?? .none, fence.generation)
         }
     }
 
+    /// Whether a roster from that node no longer counts. It may be forged, with a serial that the log never reaches.
+    private func isOverruled(_ sender: NodeID?) -> Bool {
+        let followsAnother = view.leader.map { $0.node != sender && $0.term == view.agreed.term }
+        return followsAnother == true || shutOuts.values.contains { $0.node == sender }
+    }
+
     /// Discards received rosters once the log has the same or a newer one.
     private mutating func forgetOldNews() {
-        if let news = nodes.roster.news, news.serial <= state.roster.serial {
+        if let news = nodes.roster.news,
+            news.serial <= state.roster.serial || isOverruled(nodes.roster.newsSender)
+        {
             nodes.roster.news = nil
+        }
+        if let dismissal = nodes.roster.dismissal, dismissal.serial > state.roster.serial,
+            isOverruled(nodes.roster.dismissalSender)
+        {
+            (nodes.roster.dismissal, nodes.roster.fences) = (nil, [:])
         }
         if let dismissal = nodes.roster.dismissal, state.roster.serial > dismissal.serial,
             state.roster.contains(local)

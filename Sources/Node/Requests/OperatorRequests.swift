@@ -24,9 +24,6 @@ extension Requests {
         case .propose(let action): forLeader = .propose(Command(action, at: view.wall))
         case .members(.revoke(let node)):
             if let refusal = view.refusal(toRevoke: node) { return [.act(.answer(id, refusal))] }
-            guard node != view.leader?.node else {
-                return [.act(.answer(id, .refused(.unavailable, "no other node leads yet")))]
-            }
             forLeader = .members(.revoke(node))
         case .members(let order): forLeader = .members(order)
         case .confirm: forLeader = .confirm

@@ -30,7 +30,7 @@ struct ReportReader: Sendable {
     mutating func asks(_ nodes: [NodeID]) { silent = Set(nodes) }
 
     /// Only the leader may pass on the reports of other nodes.
-    mutating func take(_ changes: ReportChanges, from node: NodeID, isLeader: Bool = true) {
+    mutating func take(_ changes: ReportChanges, from node: NodeID, isLeader: Bool) {
         guard silent.remove(node) != nil else { return }
         guard isLeader else {
             if let own = changes.reports.first(where: { $0.node == node }) { reports[node] = own }
