@@ -31,7 +31,7 @@ import WireProtocol
             reader.asks([leader])
             #expect(isToAsk)
             let changes = table.changes(after: reader.mark)
-            reader.take(changes, from: leader)
+            reader.take(changes, from: leader, isLeader: true)
             let answered = reader.settled(at: .zero)
             #expect(answered == [RequestID(1)])
             return changes.reports.map(\.node.name)
@@ -97,7 +97,7 @@ import WireProtocol
         for node in ["a", "b"] {
             let changes = ReportChanges(
                 mark: nil, isWhole: false, reports: [Self.report(node, 1)])
-            reader.take(changes, from: NodeID(node))
+            reader.take(changes, from: NodeID(node), isLeader: false)
         }
         let (early, late) = (reader.settled(at: .zero), reader.settled(at: limit))
         #expect(early == [] && late == [RequestID(1), RequestID(2)])
@@ -108,7 +108,7 @@ import WireProtocol
     @Test func `a late answer to an old request changes nothing`() {
         var bench = Bench()
         bench.report("a", 1)
-        bench.reader.take(bench.table.changes(after: nil), from: bench.leader)
+        bench.reader.take(bench.table.changes(after: nil), from: bench.leader, isLeader: true)
         #expect(bench.reader.reports.isEmpty)
     }
 }

@@ -62,6 +62,8 @@ struct Directory: NodePart, Sendable {
 
     /// How the deployment in this node's file differs from the agreed one. Nil if they are the same.
     var deploymentDifference: String?
+    /// How the nodes in this node's file differ from the agreed ones.
+    var nodesDifference: String?
 
     /// The memories of the other nodes.
     var memories = MemorySurvey()

@@ -9,7 +9,8 @@ extension Directory {
     var notes: [NodeNote] {
         [
             deploymentDifference.map { .deploymentDifference($0) },
-            nodesDifference.map { .nodesDifference($0) }, settingsDifference,
+            view.agreed.isCaughtUp ? nodesDifference.map { .nodesDifference($0) } : nil,
+ settingsDifference,
         ].compactMap { $0 }
     }
 
@@ -21,10 +22,9 @@ extension Directory {
         }
     }
 
-    private var nodesDifference: String? {
-        guard view.agreed.isCaughtUp, state.roster.isAgreed, state.roster.contains(local),
-            state.roster.nodes != configuration.nodes
-        else { return nil }
+    /// Compares the nodes in the file with the agreed ones. This takes long in a large cluster.
+    func compareNodes() -> String? {
+        guard state.roster.contains(local), state.roster.nodes != configuration.nodes else { return nil }
         var differences: [String] = []
         for listed in configuration.nodes {
             guard let known = state.roster.entry(of: listed.node)?.node else {

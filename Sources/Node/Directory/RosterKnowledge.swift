@@ -62,6 +62,7 @@ extension Directory {
             shutOut: Set(shutOuts.values.map(\.node)))
         guard current != sources else { return }
         let isFirst = sources == nil
+        if current.serial != sources?.serial { nodesDifference = compareNodes() }
         sources = current
         let before = nodes.contacts
         nodes.contacts = Contacts(
