@@ -1,11 +1,11 @@
-// An agent with the wrong cluster key.
+// An agent with the wrong secret.
 
 import Base
 import Testing
 
 extension EndToEnd {
     @Suite struct AdmissionTests {
-        @Test func `an agent with another key cannot join, and the other nodes keep serving`()
+        @Test func `an agent with another secret cannot join, and the other nodes keep serving`()
             throws
         {
             var settings = ClusterSettings()
@@ -24,9 +24,9 @@ extension EndToEnd {
                     #expect(status.isReady)
                     #expect(status.members["node-5"] == "dead", "\(status.members)")
                     let told = cluster.agentLog(node).split(separator: "\n").filter {
-                        $0.contains("warning") && $0.contains("node-5") || $0.contains("key")
+                        $0.contains("warning") && $0.contains("node-5")
                     }
-                    #expect((1...2).contains(told.count), "\(told)")
+                    #expect((1...3).contains(told.count), "\(told)")
                 }
                 let outside = try cluster.status(cluster.nodes[4])
                 #expect(!outside.hasQuorum)

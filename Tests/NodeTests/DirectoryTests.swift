@@ -21,7 +21,7 @@ import WireProtocol
     /// The nodes to which this node connects after an input. Nil if they have not changed.
     private mutating func dials(after input: Directory.Input?) -> [String]? {
         var actions: [NodeAction] = []
-        _ = directory.step(input, seeing: log.view, into: &actions)
+        _ = directory.step(input, seeing: log.viewOfFollower, into: &actions)
         for case .connect(let contacts, _) in actions { return contacts.map(\.node.name) }
         return nil
     }
@@ -39,7 +39,7 @@ import WireProtocol
         #expect(dials(after: nil) == ["node-2"])
     }
 
-    @Test mutating func `a node accepts a newer roster from any other node`() {
+    @Test mutating func `a node without a leader accepts a newer roster from any other node`() {
         #expect(
             dials(after: roster(["node-1", "node-2", "node-9"], serial: 5)) == ["node-2", "node-9"])
         #expect(!directory.nodes.isDismissed)

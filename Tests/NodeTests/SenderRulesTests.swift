@@ -81,7 +81,8 @@ import WireProtocol
         var news = try RosterNews(
             serial: 1 << 60, nodes: cluster.machine(victim).members, fences: [])
         news.credentials = [liar: Credential(key: NodeKey("second key"))]
-        cluster.simulation.restartAgent(victim)
+        cluster.simulation.crashAgent(victim)
+        cluster.simulation.startAgent(victim)
         cluster.simulation.give(.frame(WireMessage.roster(news).frame, from: liar), to: victim)
         #expect(try !cluster.machine(victim).credentials.isEmpty)
         cluster.settle()

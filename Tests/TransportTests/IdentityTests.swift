@@ -92,6 +92,7 @@ extension TransportTests {
             throws
         {
             let (old, time) = (try context("old"), WallTime(millisecondsSinceEpoch: 0))
+            SSL_CTX_set_session_id_context(old.raw, [], 0)
             SSL_CTX_set_psk_use_session_callback(old.raw) { ssl, _, name, length, session in
                 guard let secret = try? key(5) else { return 0 }
                 let bytes = secret.identity(cluster: "c")
