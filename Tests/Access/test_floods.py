@@ -65,8 +65,11 @@ async def attack(target, first, later, counts):
                 if connection.family == socket.AF_INET:
                     connection.setsockopt(socket.IPPROTO_IP, 24, 1)  # IP_BIND_ADDRESS_NO_PORT
                     connection.bind((ATTACKER, 0))
-                await loop.sock_connect(connection, target)
-                connection.getpeername()
+                    # The agent may have displaced the connection before this task continues.
+                    with contextlib.suppress(ConnectionResetError, BrokenPipeError):
+                        await loop.sock_connect(connection, target)
+                else:
+                    connection.connect(target)
                 counts["connections"] += 1
                 await loop.sock_sendall(connection, first)
                 for _ in range(0 if later is None else SECONDS):
@@ -143,7 +146,8 @@ class Floods(Lab):
         self.assertLess(max(map(max, times.values())), 3)
         self.assertLess(files, 400)
         self.assertLess(memory, 200)
-        wait_for("the release of all files", lambda: self.use()[0] < files_before + 10, seconds=30)
+        # A connection with an incomplete request may remain until the idle timeout of 60 seconds.
+        wait_for("the release of all files", lambda: self.use()[0] < files_before + 10, seconds=75)
         self.wait_until_ready()
         self.assertEqual([group["generation"] for group in self.status()["groups"]], generations)
         self.assertEqual(self.status()["term"], term)
