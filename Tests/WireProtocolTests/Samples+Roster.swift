@@ -64,7 +64,9 @@ extension Sample {
     ]
 
     private static let withRoster: ReplicatedState = {
-        let kinds: [LedgerEvent.Kind] = [.added, .removed, .promoted, .demoted, .recovered]
+        let kinds: [LedgerEvent.Kind] = [
+            .added, .removed, .promoted, .demoted, .recovered, .ordered,
+        ]
         return ReplicatedState(
             deployment: nil, deploymentSerial: 0, isWanted: true, plan: nil, epoch: .none,
             groups: [],
@@ -72,7 +74,7 @@ extension Sample {
                 LedgerEvent(
                     sequence: UInt64(index + 1), time: time, kind: kind, node: first.node,
                     group: nil, generation: nil, text: "the operator")
-            }, nextSequence: 6, electedTerm: 1, present: [first.node],
+            }, nextSequence: 7, electedTerm: 1, present: [first.node],
             rollout: Rollout(isAtOnce: true),
             roster: Roster(
                 serial: 7, entries: [.init(first), .init(second, mayVote: false)],
