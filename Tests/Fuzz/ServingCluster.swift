@@ -29,6 +29,8 @@ struct ServingCluster {
         guard simulation.advance(upTo: .seconds(60), until: { $0.hasConverged }),
             let leader = simulation.machines.firstIndex(where: { $0?.consensus.role == .leader })
         else { throw PlainError("the simulated cluster does not serve: \(simulation.missing)") }
+        // The invariants hold only among honest nodes. After the first violation the simulator checks no more.
+        simulation.invariants.broken("a node lies")
         self.simulation = simulation
         order = simulation.nodes.indices.map { (leader + $0) % simulation.nodes.count }
     }
@@ -41,7 +43,7 @@ struct ServingCluster {
         return machine
     }
 
-    /// Lets time pass. The invariants of the simulator are ignored, because they hold only among honest nodes.
+    /// Lets time pass. The simulator itself would stop at the violation.
     mutating func pass(_ duration: Duration) {
         let end = simulation.now + duration
         while let next = simulation.queue.next(until: end) {

@@ -236,6 +236,13 @@ private func repeated(_ text: String, _ count: Int) -> String {
         }
     }
 
+    @Test func `an empty path in the file of the agent is an error`() {
+        let text =
+            "cluster: c\nnodes: [10.0.0.1]\nsecret_file: s\nprofile_file: \"\"\nmodel_path: /w"
+        let error = #expect(throws: ConfigurationError.self) { try read("agent.yaml", text) }
+        #expect(error?.description.contains("profile_file: expected a path") == true)
+    }
+
     @Test func `a very long name gets no suggestion`() {
         let name = repeated("a", 100_000)
         #expect(nearestName(to: name + "b", in: [name + "c"]) == nil)

@@ -274,8 +274,7 @@ struct ConfigurationReader {
     }
 
     private func path(_ reader: YAMLReader) -> String? {
-        guard let text = reader.string(expected: "a path"), !text.isEmpty else { return nil }
-        return text.hasPrefix("/") ? text : "\(directory)/\(text)"
+        parse(reader, "a path") { $0.isEmpty ? nil : $0.hasPrefix("/") ? $0 : "\(directory)/\($0)" }
     }
 
     private func absolutePath(_ reader: YAMLReader) -> String? {

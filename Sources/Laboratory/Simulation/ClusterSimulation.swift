@@ -193,6 +193,7 @@ public struct ClusterSimulation {
             voters[index] = current
             disturbanceChanged()
         }
+        guard invariants.violation == nil else { return }
         if configuration.isolation != nil { invariants.noteContact(of: machine, index, at: now) }
         let isLeader = machine.consensus.role == .leader
         // Most steps change nothing that the other invariants read.
