@@ -123,23 +123,27 @@ struct DoctorCommandTests {
         #expect(machine.contains("this is a virtual machine (qemu)"))
     }
 
-    @Test(arguments: ["npu-smi", "hccn_tool"])
-    func `output of a tool that makes no sense is one line for each question`(tool: String) throws {
+    @Test(arguments: [
+        ("npu-smi", 3, "nonsense"), ("hccn_tool", 3, "nonsense"), ("npu-smi", 20_000, "2048 lines"),
+    ])
+    func `output of a tool that makes no sense is one line for each question`(
+        tool: String, length: Int, evidence: String
+    ) throws {
         let node = try PretendNode()
-        let script = "#!/bin/sh\nprintf 'nonsense \\033[2J\\377\\n'; seq 20000\n"
+        let script = "#!/bin/sh\nprintf 'nonsense \\033[2J\\377\\n'; seq \(length)\n"
         let places = ["bin", "Ascend/driver/tools"].map {
             "\(node.directory)/usr/local/\($0)/\(tool)"
         }
         for path in places where Files.exists(path) {
             try Files.replace(path, with: Array(script.utf8), permissions: 0o755)
         }
-        let (code, printed) = runLine("doctor --root \(node.directory) --model /data/glm-5.1")
-        let lines = printed.out.split(separator: "\n").filter { $0.contains("nonsense") }
+        let (_, printed) = runLine("doctor --root \(node.directory) --model /data/glm-5.1")
+        let lines = printed.out.split(separator: "\n").filter { $0.contains(evidence) }
         // Without its table, npu-smi gets no further question. hccn_tool gets four for each die.
         #expect(lines.count == (tool == "npu-smi" ? 1 : 4), "\(printed.out)")
         #expect(
             lines.allSatisfy { $0.contains(tool) && $0.count < 200 })
-        #expect(code == .success && !printed.out.contains("\u{1B}"))
+        #expect(!printed.out.contains("\u{1B}"))
     }
 
     @Test func `without npu-smi the checks of the dies have an unknown result`() throws {

@@ -7,5 +7,5 @@ export HCCL_SOCKET_IFNAME=<network-interface>
 export PATH=/opt/bin:$PATH
 WEIGHTS=${WEIGHTS:-/models/big}
 ASCEND_RT_VISIBLE_DEVICES=0,1,2,3 nohup python3 -m sglang.launch_server \
-  --model-path $WEIGHTS --host 127.0.0.1 --port 6000 --tp-size $((2 * (1 + 3))) --nnodes 2 > log 2>&1 &
+  --model-path $WEIGHTS --host 127.0.0.1 --port 6000 --tp-size $(((1 + 3) * 2)) --nnodes 2 > log 2>&1 &
 python -m sglang.bench_serving --host 127.0.0.1 --port 6000 --num-prompts 8

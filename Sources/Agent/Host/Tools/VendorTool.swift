@@ -149,6 +149,13 @@ public final class VendorTool: ToolQuestions {
     }
 
     private func answered(_ question: Question, call: Int, _ result: Result<CommandResult, Gap>) {
+        // Answers are parsed on the thread of the loop. No real answer is this long.
+        let result = result.flatMap { answer -> Result<CommandResult, Gap> in
+            answer.text.utf8.count(where: { $0 == 10 || $0 == 13 }) <= 2048
+                ? .success(answer)
+                : .failure(
+                    Gap(.unreadable, line(question.arguments), "printed more than 2048 lines"))
+        }
         if case .success(let result) = result {
             let isBusy = ToolComplaint(in: result.text)?.kind == .busy
             if isBusy, !question.isRepeated { return askAgain(question) }
