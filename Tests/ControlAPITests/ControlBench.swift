@@ -60,6 +60,7 @@ final class ControlBench {
 
 final class RememberingAgent: ControlSource {
     var state = ReplicatedState()
+    let distrust: [String] = []
     let ownDeployment = Deployment(
         profileName: "own", profileYAML: "profile: own", modelPath: "/m", engine: .rehearsal)
     var planNotes: [String] = []

@@ -70,6 +70,7 @@ extension EndToEnd {
                 try cluster.wait(for: "the note") {
                     $0.notes.contains { $0.contains("node-4 has another key") }
                 }
+                #expect(try cluster.ask(first, ["why"]).output.contains("join-token node-4"))
                 #expect(thief.connected.isEmpty && thief.messages.isEmpty)
                 thief.transport?.close()
 
@@ -144,7 +145,7 @@ extension EndToEnd {
                 let revoke = try cluster.ask(first, ["node", "revoke", taken.name])
                 #expect(revoke.code == 0, "\(revoke.output)")
                 try cluster.wait(for: "node-4 to know", on: taken) {
-                    $0.notes.contains("node-4 is revoked")
+                    $0.reasons.first == "node-4 is revoked"
                 }
                 #expect(
                     try cluster.ask(first, ["members", "add", taken.name, taken.address]).code == 1)

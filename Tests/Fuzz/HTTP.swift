@@ -130,6 +130,7 @@ private final class SimulatedAgent: ControlSource {
     var planNotes: [String] { machine.planNotes }
     var planExplanation: PlanExplanation? { machine.planExplanation }
     let httpPort: UInt16? = 7601
+    let distrust: [String] = []
     let webhooks: [WebhookStatus] = []
 
     func operate(

@@ -449,7 +449,10 @@ public final class Agent: ControlSource {
                 "two agents run as \(node): the cluster uses the one that was started first. Stop "
                     + "the other")
         }
-        if !machine.isOutside { status.notes += (transport?.distrust ?? []).map(\.printable) }
+        status.notes += distrust
+        if transport?.connected.isEmpty == true, !status.ready, !machine.isOutside {
+            status.reasons.insert(contentsOf: distrust.prefix(1), at: 0)
+        }
         let refusing = transport?.refusing ?? []
         guard !refusing.isEmpty else { return status }
         if refusing.count == machine.contacts.count {
@@ -468,6 +471,7 @@ public final class Agent: ControlSource {
         return status
     }
 
+    public var distrust: [String] { (transport?.distrust ?? []).map(\.printable) }
     public var state: ReplicatedState { machine.state }
     var failedGroups: [GroupName] { machine.failedGroups }
     func shardsOfPlan(sglang: Version? = nil) -> [ShardOfPlan] {

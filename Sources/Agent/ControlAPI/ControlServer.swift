@@ -169,7 +169,7 @@ public final class ControlServer {
     private func status(_ exchange: Exchange) { exchange.answer(source.status) }
 
     private func problems(_ exchange: Exchange) {
-        exchange.answer(ProblemsAnswer(source.status, source.state))
+        exchange.answer(ProblemsAnswer(source.status, source.state, distrust: source.distrust))
     }
 
     private func restarts(_ exchange: Exchange) {

@@ -24,6 +24,8 @@ public struct DoctorVisit: Hashable, Sendable {
 public protocol ControlSource: AnyObject {
     var status: ClusterStatus { get }
     var state: ReplicatedState { get }
+    /// Why this node and other nodes do not accept each other, with the remedies.
+    var distrust: [String] { get }
     /// The deployment in this node's configuration file.
     var ownDeployment: Deployment { get }
     /// The reasons why there is no plan or no new plan. Empty if there is no problem.

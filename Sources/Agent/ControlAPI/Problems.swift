@@ -12,8 +12,10 @@ public struct ProblemsAnswer: Codable, Sendable {
     /// Errors come first.
     public let problems: [Problem]
 
-    init(_ status: ClusterStatus, _ state: ReplicatedState) {
-        var all = Problem.ofCluster(status)
+    init(_ status: ClusterStatus, _ state: ReplicatedState, distrust: [String] = []) {
+        // A refused node looks like one that is stopped or cut off, so this comes first.
+        var all = distrust.map { Problem(severity: .error, title: "A node is refused", sentences: [$0]) }
+        all += Problem.ofCluster(status)
         let lacksEngine = status.groups.contains { $0.standing.serving == false }
         // If the whole deployment is stopped, the problem of the cluster explains all groups.
         for group in status.allGroups where status.wanted != "stopped" {

@@ -86,7 +86,8 @@ extension Controller {
     /// What a deployment would change, or why this cannot be determined.
     func preview(of new: Deployment) -> PeerAnswer {
         do {
-            return .document(try difference(to: new).json.compact)
+            let difference = try difference(to: new)
+            return notAllowed(new) ?? .document(difference.json.compact)
         } catch {
             return .refused(.unavailable, "\(new.profileName): \(error)")
         }

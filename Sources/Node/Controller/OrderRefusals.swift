@@ -28,12 +28,15 @@ extension Controller {
         case .cordon(let node, let kind):
             unknown(node, among: members) ?? (kind == .drain ? noSpare(for: node) : nil)
         case .uncordon(let node): unknown(node, among: members)
-        case .apply(let deployment, _), .deploy(let deployment):
-            configuration.allowance.objection(to: deployment, on: local).map {
-                .refused(.unsafe, $0)
-            }
+        case .apply(let deployment, _), .deploy(let deployment): notAllowed(deployment)
         case .restart(let group), .stop(let group?), .start(let group?): unknown(group)
         default: nil
+        }
+    }
+
+    func notAllowed(_ deployment: Deployment) -> PeerAnswer? {
+        configuration.allowance.objection(to: deployment, on: local).map {
+            .refused(.unsafe, $0, advice: "push the present file with this entry, and then repeat this command")
         }
     }
 

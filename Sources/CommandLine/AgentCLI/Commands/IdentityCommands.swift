@@ -43,7 +43,7 @@ extension CommandSpec {
         summary: "make a token with which one node can join once",
         discussion: """
             This command adds the node to the cluster, and prints its token. Write the token into the secret
-            file of that node, and start its agent. The node then does not need the secret of the cluster. A
+            file of that node, and start or restart its agent. The node then does not need the secret of the cluster. A
             node that was reinstalled or revoked has a new key, and can come back only with a token.
             """,
         options: [.socket, .lifetime, .superPod, .json],
