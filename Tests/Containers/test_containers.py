@@ -140,13 +140,13 @@ class Docker(EveryRuntime, unittest.TestCase):
 
     def test_another_image_is_rolled_out_by_apply(self):
         node, group = self.serve()
-        node.configure(engine={"image": "localhost/next:1"})
-        self.assertIn("the image localhost/next:1 is not available", node("apply", node.file))
-        self.runtime("tag", IMAGE, "localhost/next:1")
+        node.configure(engine={"image": "localhost/sglang:next"})
+        self.assertIn("the image localhost/sglang:next is not available", node("apply", node.file))
+        self.runtime("tag", IMAGE, "localhost/sglang:next")
         self.assertIn("every group runs the wanted deployment", node("apply", node.file, "--yes"))
         node.ready(after=group["generation"])
         self.expect_containers(2)
-        self.assertEqual(set(self.runtime("ps", "--format", "{{.Image}}").split()), {"localhost/next:1"})
+        self.assertEqual(set(self.runtime("ps", "--format", "{{.Image}}").split()), {"localhost/sglang:next"})
 
     def test_a_container_that_was_created_and_never_started_is_removed(self):
         node, group = self.serve()

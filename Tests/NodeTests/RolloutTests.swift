@@ -3,13 +3,14 @@
 
 import Base
 import ClusterState
-import Node
+import Consensus
 import Planning
 import Profiles
 import Supervision
 import Testing
 import WireProtocol
 
+@testable import Node
 @testable import Simulation
 
 @Suite struct RolloutTests {
@@ -197,14 +198,19 @@ import WireProtocol
         #expect(try JSONValue(parsing: text)["groups"]?[0]?["change"] == "none", "\(text)")
     }
 
-    @Test func `a comparison includes the operator's own command`() throws {
-        var cluster = try Cluster(.onePrefill, nodes: 4)
-        cluster.settle()
-        let old = try cluster.machine(0).configuration.deployment
+    @Test func `a comparison includes the operator's own command, if the file allows it`() throws {
+        var log = try AgreedLog()
+        _ = try log.plan()
+        let old = log.configuration.deployment
         let new = Deployment(
             profileName: old.profileName, profileYAML: old.profileYAML, modelPath: old.modelPath,
             engine: .command(["in-container"]))
-        guard case .document(let text) = try cluster.ask(0, .compare(new)) else {
+        func preview() -> PeerAnswer {
+            Controller(log.view, term: log.consensus.term, seed: 1).preview(of: new)
+        }
+        #expect(preview().refusal == .unsafe)
+        log.configuration.allowance = Allowance(own: old, lists: [.programs: ["in-container"]])
+        guard case .document(let text) = preview() else {
             Issue.record("no document")
             return
         }
