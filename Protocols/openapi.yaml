@@ -331,7 +331,8 @@ paths:
       summary: Show what a deployment would change, and change nothing
       description: >-
         The running generation is compared with the next one, so a dist-init port that changes with the generation differs
-        too. The change of a group is `none` if its launch is equal byte by byte at the same generation.
+        too. The change of a group is `none` if its launch is equal byte by byte at the same generation. A deployment that
+        the file of this node does not allow is refused.
       requestBody:
         content: {application/json: {schema: {$ref: "#/components/schemas/DeploymentOrder"}}}
       responses:

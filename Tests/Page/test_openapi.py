@@ -75,8 +75,10 @@ class OpenAPI(unittest.TestCase):
         self.check("/v1/events?after=x", expected=400)
 
         deployment = json.loads(self.check("/v1/deployment"))
-        for change in [{"model_path": "/other"}, {"engine": {"command": ["x"]}}, {"engine": {"image": "x", "mounts": []}}]:
-            self.check("/v1/diff", {"deployment": deployment | change})
+        self.check("/v1/diff", {"deployment": deployment | {"model_path": deployment["model_path"] + "/other"}})
+        # The files of the nodes do not allow these changes.
+        for change in [{"model_path": "/other/weights"}, {"engine": {"command": ["x"]}}, {"engine": {"image": "x", "mounts": []}}]:
+            self.check("/v1/diff", {"deployment": deployment | change}, expected=400)
         self.check("/v1/apply", {"deployment": deployment, "at_once": False})
         for order in ["cordon", "drain", "uncordon"]:
             self.check(f"/v1/{order}", {"node": "node-5"})
