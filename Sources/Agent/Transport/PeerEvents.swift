@@ -88,7 +88,7 @@ public struct TransportConfiguration {
     /// The limit of incoming connections that have not sent a hello. Beyond it, one of them is closed.
     public var halfOpenLimit = 128
     /// How many handshakes one peer's host may begin in a second. All other hosts together may begin as many.
-    public var handshakeRateLimit = 50
+    public var handshakeRateLimit = 10
 
     public init(
         node: NodeID, cluster: String, key: ClusterKey, identity: NodeIdentity, listen: Endpoint,
