@@ -181,7 +181,7 @@ let commandLine = join(
         [
             "Base", "YAML", "EventLoop", "HTTP", "ControlAPI", "AgentRuntime", "Host", "Engines",
             "RehearsalEngine", "Profiles", "Planning", "ClusterState", "Supervision", "Node",
-            "CSystem", "Ascend", "Doctor", "Diagnosis",
+            "CSystem", "Ascend", "Doctor", "Diagnosis", "COpenSSL",
         ], tests: ["PretendNode"],
         embedsFiles: true),
     [

@@ -7,6 +7,7 @@ import Profiles
 import Planning
 import Node
 import Base
+import COpenSSL
 import ControlAPI
 import EventLoop
 import Glibc
@@ -139,6 +140,14 @@ struct ControlClient {
         request.isExternal = socket.hasPrefix("https://")
         if isURL, let token = currentEnvironment()[tokenVariable] {
             request.headers.append("Authorization", "Bearer \(token)")
+        }
+        if !request.isExternal {
+            // libcurl starts OpenSSL even without HTTPS. Its full start would take a third of the time of a command.
+            let omitted =
+                OPENSSL_INIT_NO_LOAD_CONFIG | OPENSSL_INIT_NO_ATEXIT
+                | OPENSSL_INIT_NO_ADD_ALL_CIPHERS
+                | OPENSSL_INIT_NO_ADD_ALL_DIGESTS | OPENSSL_INIT_NO_LOAD_CRYPTO_STRINGS
+            OPENSSL_init_crypto(UInt64(omitted), nil)
         }
         let loop = try Loop()
         defer { loop.close() }
