@@ -1,7 +1,6 @@
 """Engines in containers, started by agents under their real unit. One node has Docker, and the other has Podman."""
 
 import json
-import re
 import shutil
 import unittest
 
@@ -46,7 +45,7 @@ class UnderSystemd(NodesTest):
     def containers(self):
         return [node.sh(f"{PATH}{runtime} ps --all --quiet") for node, runtime in self.runtimes.items()]
 
-    def test_docker_works_under_the_unit_and_podman_with_the_lines_of_the_page(self):
+    def test_docker_works_under_the_unit_and_install_lifts_its_restrictions_for_podman(self):
         docker, podman = self.nodes
         devices = [f"davinci{n}" for n in range(16)] + ["davinci_manager", "hisi_hdc"]
         options = ["--ipc=host", "--volume=/data/root/usr/local/Ascend/driver:/usr/local/Ascend/driver"]
@@ -55,11 +54,9 @@ class UnderSystemd(NodesTest):
             "profile": "glm-5.1-w4a8-16p-in3k5-out1k5-50ms", "nodes": [node.address for node in self.nodes],
             "engine": {"image": lab.IMAGE, "docker_options": options + [f"--device=/dev/null:/dev/{n}" for n in devices]}}
         self.glm("install", "-y", "--config", self.write("agent.yaml", json.dumps(settings)))
-        wait_until("Podman is refused", lambda: "operation not permitted" in docker.sh("glm-agent status", check=False))
-
-        lines = re.search(r"\[Service\].*?\n\n", (lab.REPOSITORY / "Deploy/privileges.md").read_text(), re.S)[0]
-        lab.write(podman.path("/etc/systemd/system/glm-agent.service.d/override.conf"), lines)
-        podman.sh("systemctl daemon-reload; systemctl restart glm-agent; glm-agent wait ready --timeout 2m")
+        podman.sh("glm-agent wait ready --timeout 2m")
+        for node, expected in [(docker, "yes"), (podman, "no")]:
+            self.assertEqual(node.sh("systemctl show --value --property NoNewPrivileges glm-agent").strip(), expected)
         running = self.containers()
         self.assertTrue(all(running))
         self.everywhere("systemctl restart glm-agent; glm-agent wait ready --timeout 2m")

@@ -103,7 +103,9 @@ extension ControlServer {
         let body: OrderBody = try exchange.body(help: "plan")
         // Without a deployment in the body, the deployment in this node's file is compared, as for `apply`.
         operate(.compare(body.deployment ?? source.ownDeployment), for: exchange) { answer in
-            if case .refused(_, let text, let advice) = answer { throw Rejection(.badRequest, text, advice) }
+            if case .refused(_, let text, let advice) = answer {
+                throw Rejection(.badRequest, text, advice)
+            }
             guard case .document(let text) = answer else { throw Rejection(answer) }
             exchange.answer(try JSONValue(parsing: text))
         }

@@ -14,7 +14,9 @@ public struct ProblemsAnswer: Codable, Sendable {
 
     init(_ status: ClusterStatus, _ state: ReplicatedState, distrust: [String] = []) {
         // A refused node looks like one that is stopped or cut off, so this comes first.
-        var all = distrust.map { Problem(severity: .error, title: "A node is refused", sentences: [$0]) }
+        var all = distrust.map {
+            Problem(severity: .error, title: "A node is refused", sentences: [$0])
+        }
         all += Problem.ofCluster(status)
         let lacksEngine = status.groups.contains { $0.standing.serving == false }
         // If the whole deployment is stopped, the problem of the cluster explains all groups.

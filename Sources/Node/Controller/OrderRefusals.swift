@@ -36,7 +36,9 @@ extension Controller {
 
     func notAllowed(_ deployment: Deployment) -> PeerAnswer? {
         configuration.allowance.objection(to: deployment, on: local).map {
-            .refused(.unsafe, $0, advice: "push the present file with this entry, and then repeat this command")
+            .refused(
+                .unsafe, $0,
+                advice: "push the present file with this entry, and then repeat this command")
         }
     }
 

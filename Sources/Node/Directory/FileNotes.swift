@@ -10,7 +10,7 @@ extension Directory {
         [
             deploymentDifference.map { .deploymentDifference($0) },
             view.agreed.isCaughtUp ? nodesDifference.map { .nodesDifference($0) } : nil,
- settingsDifference,
+            settingsDifference,
         ].compactMap { $0 }
     }
 
@@ -24,7 +24,9 @@ extension Directory {
 
     /// Compares the nodes in the file with the agreed ones. This takes long in a large cluster.
     func compareNodes() -> String? {
-        guard state.roster.contains(local), state.roster.nodes != configuration.nodes else { return nil }
+        guard state.roster.contains(local), state.roster.nodes != configuration.nodes else {
+            return nil
+        }
         var differences: [String] = []
         for listed in configuration.nodes {
             guard let known = state.roster.entry(of: listed.node)?.node else {

@@ -1,6 +1,7 @@
 // `glm-agent install`, `upgrade` and `config`: the commands that keep the files of all nodes the same.
 
 import Base
+import YAML
 import EventLoop
 
 func installNodes(_ invocation: Invocation) throws -> ExitCode {
@@ -30,6 +31,10 @@ func installNodes(_ invocation: Invocation) throws -> ExitCode {
             invocation.console.out("\(node.name) keeps the program of its package")
         } else {
             files.merge(try programs.files(for: node)) { $1 }
+        }
+        let usesDocker = node[.runtime].isEmpty || node[.runtime].hasSuffix("/docker")
+        if try shared.text.value("engine")?["image"] != nil, !usesDocker {
+            files.merge(ProgramFiles.rightsForContainers) { $1 }
         }
         return try NodeChange(node, wanted: files, installs: true)
     }

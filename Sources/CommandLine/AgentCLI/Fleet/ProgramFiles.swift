@@ -10,6 +10,24 @@ struct ProgramFiles {
     /// The place of the program in a .deb or an .rpm.
     static let packaged = "/usr/bin/glm-agent"
 
+    /// Podman and nerdctl create containers themselves, so they need the rights that the unit removes.
+    static let rightsForContainers = [
+        "\(unit).d/containers.conf": NodeFile(
+            """
+            [Service]
+            CapabilityBoundingSet=~
+            SystemCallFilter=
+            SystemCallArchitectures=
+            RestrictAddressFamilies=
+            RestrictNamespaces=no
+            RestrictSUIDSGID=no
+            NoNewPrivileges=no
+            LockPersonality=no
+            UMask=0022
+
+            """.utf8)
+    ]
+
     private let invocation: Invocation
     private var byArchitecture: [String: [String: NodeFile]] = [:]
 

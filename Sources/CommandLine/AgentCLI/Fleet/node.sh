@@ -40,6 +40,7 @@ survey() {
     printf '%s\n' "address=$address" "port=$port" "user=${SUDO_USER:-root}" "architecture=$(uname -m)" \
         "program=$(command -v glm-agent)" "version=$(glm-agent version)" "rsync=$(command -v rsync)" \
         "package=$(dpkg --status glm-agent &>/dev/null && echo deb || echo rpm)" \
+        "runtime=$(command -v docker podman nerdctl | head -n 1)" \
         "shims=$(grep -als 'shim./.*/shard[s]/' /proc/[0-9]*/cmdline | wc -l)"
     [ -d /run/systemd/system ] || return 0
     printf '%s\n' "unit=$(unit ActiveState)" "enabled=$(unit UnitFileState)" \
