@@ -352,6 +352,17 @@ paths:
           description: The fault was injected.
           content: {application/json: {schema: {$ref: "#/components/schemas/DrillResult"}}}
         default: {$ref: "#/components/responses/Refused"}
+  /v1/record:
+    post:
+      x-role: change
+      summary: Write a change into the events that the client makes by other means, with the name of the client
+      description: "`install`, `upgrade` and `config push` use it."
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, required: [text], properties: {text: {type: string, maxLength: 500}}}}}
+      responses:
+        "200": {$ref: "#/components/responses/Accepted"}
+        default: {$ref: "#/components/responses/Refused"}
   /v1/notify:
     post:
       x-role: change

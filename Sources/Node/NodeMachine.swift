@@ -212,7 +212,8 @@ public struct NodeMachine: Sendable {
             if case .members(.revoke(let node)) = request {
                 return .other(forDirectory: .shutOut(node, by: configuration.local))
             }
-        case .found(let recipient, let answer): actions.append(recipient.receive(answer))
+        case .found(let recipient, let answer):
+            actions.append(requests.found(answer, for: recipient))
         case .shard, .logFound, .sglangFound, .routerFound, .routerAnswered, .inherited, .noted,
             .measured, .masterProbed, .groupExamined, .canaryAnswered:
             break
@@ -402,6 +403,8 @@ public struct NodeMachine: Sendable {
         // The node is the authenticated sender, so no node can give an order in the name of another one.
         let node = if case .peer(let sender, _) = asker { sender } else { configuration.local }
         let requester = Requester(name: name?.printable.shortened(to: 100) ?? "nobody", node: node)
+        // The events have only the orders that are agreed.
+        if request.isOrder { log(.info, "an order arrives from \(requester.name) on \(node)") }
         switch request {
         // The ledger uses the clock of the leader, so only the action of the command counts.
         case .propose(let command): propose(command.action, for: asker, by: requester)
@@ -409,10 +412,13 @@ public struct NodeMachine: Sendable {
         // A replaced leader may not know yet that it no longer leads. Therefore a majority must confirm this leader.
         case .confirm: driveConsensus(.read(requests.newRead(for: asker)))
         case .inventory(let node): answer(asker, controller?.sentInventory(of: node) ?? deposed)
-        case .examine(let question): actions.append(.examine(asker, question.bounded))
+        case .examine(let question):
+            actions.append(requests.work(.examine(asker, question.bounded), for: asker))
         case .log(let shard, let lines, let from):
             // The answer must fit into one frame.
-            actions.append(.readLog(asker, shard: shard, lastLines: min(lines, 10_000), from: from))
+            let read = NodeAction.readLog(
+                asker, shard: shard, lastLines: min(lines, 10_000), from: from)
+            actions.append(requests.work(read, for: asker))
         }
     }
 
@@ -572,5 +578,4 @@ public struct NodeMachine: Sendable {
         }
         (leaderView.groups, leaderView.reports) = ([], [])
     }
-
 }

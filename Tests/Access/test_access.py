@@ -80,6 +80,13 @@ class Roles(Cluster):
             self.assertRegex(events, rf"{text}.* \(asked by token ci on {follower}\)")
         self.assertEqual(events.count("asked by"), 4, events)
 
+        self.assertEqual(self.command("stop --yes").returncode, 0)
+        for source, reason in (ELSEWHERE, "the cluster does not serve"), ("127.0.0.1", "stopped"):
+            connection = http.client.HTTPConnection(NODES["node-1"], 7601, timeout=60, source_address=(source, 0))
+            with contextlib.closing(connection):
+                connection.request("GET", "/readyz")
+                self.assertIn(reason, connection.getresponse().read().decode())
+
     def test_the_socket_gives_each_user_its_role_and_records_the_user(self):
         if len(pathlib.Path("/proc/self/uid_map").read_text().split()[2]) < 5:
             self.skipTest("only root can act as other users")
@@ -94,6 +101,11 @@ class Roles(Cluster):
             found = [self.command(line, **how) for line in ["status", "logs router", "start"]]
             self.assertEqual([done.returncode for done in found], expected, found)
             self.assertIn("permission denied", self.command("status", "node-2", **how).stdout)
+        [log] = self.directory.glob("node-4/shards/*/log/engine.log")
+        with log.open("ab") as file:
+            file.write((b"\xff" * 500 + b"\n") * 10000)
+        large = self.command("logs decode-0/1 -n 10000")
+        self.assertEqual((large.returncode, len(large.stdout) > 1000000), (0, True))
         self.assertRegex(self.command("events").stdout, r"started the deployment \(asked by user (\S+ as )?daemon on node-1\)")
 
 
@@ -134,6 +146,8 @@ class Secrets(Cluster):
         texts = {"drill": self.command("drill kill-shard decode-0/1 --yes", url, token).stdout}
         changed = json.loads((self.directory / "node-1.yaml").read_text().replace("PLANTED-api", "PLANTED-new-api"))
         (self.directory / "new.yaml").write_text(json.dumps(changed))
+        texts["difference"] = self.command("plan --diff new.yaml").stdout
+        self.assertIn("<secret>", texts["difference"])
         applied = self.command("apply new.yaml --yes --at-once")
         self.assertEqual(applied.returncode, 0, applied.stdout)
         self.wait_until_ready()

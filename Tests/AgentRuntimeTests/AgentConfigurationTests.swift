@@ -414,6 +414,15 @@ import YAML
         #expect(configuration.check(on: OwnNodeTests.host).errors.isEmpty)
     }
 
+    @Test(arguments: [
+        "engine: {command: [env]}\noverrides: {arguments: {--api-key: a}}",
+        "engine: {image: sglang, docker_options: [--env=HF_TOKEN=a]}",
+    ])
+    func `the check command warns about a secret that the process list would show`(lines: String) throws {
+        let found = try parse(Self.smallest + lines + "\n").check(on: OwnNodeTests.host).warnings
+        #expect(found.contains { $0.description.contains("`ps` shows a secret") }, "\(found)")
+    }
+
     @Test func `the check command warns if the host lacks something that SGLang needs`() throws {
         let configuration = try parse(Self.smallest + "host_root: /tmp\n")
         let found = configuration.check(on: OwnNodeTests.host).warnings.map(\.description)

@@ -104,6 +104,7 @@ extension EndToEnd {
                 try cluster.wait(for: "node-1 alone") {
                     roles(cluster, survivor) == ["node-1": "voter"]
                 }
+                #expect(try cluster.ask(survivor, ["events"]).output.contains("(asked by user "))
                 // The other server has lost the cluster's state but still has the record of its
                 // engine.
                 try Files.removeTree("\(reborn.directory)/consensus")

@@ -1,8 +1,10 @@
 // The secrets of a launch. `Tests/run access` plants secrets in a real cluster.
 
 import Base
+import EventLoop
 import Planning
 import Profiles
+import Supervision
 import Testing
 
 @testable import Engines
@@ -14,10 +16,31 @@ import Testing
             node: NodeID("a"), group: GroupName("g"), role: .mixed, rank: NodeRank(0),
             environment: [NamedValue("HF_TOKEN", "hf-value"), NamedValue("HOME", "/home/user")],
             unset: [], source: [], argv: open, host: .none)
-        #expect(spec.concealed == nil)
+        #expect(spec.concealed(searchPath: "") == nil)
         spec.argv += ["--api-key", "key-value", "--port", "1", "--admin-api-key=admin-value"]
         #expect(spec.words.open == open + ["--port", "1"])
         #expect(spec.secrets == ["key-value", "admin-value", "hf-value"])
+    }
+
+    @Test(arguments: [["python3", "-u", "-m", "serve"], ["serve.py"]])
+    func `a Python program gets its key, which the process list does not show`(command: [String]) throws {
+        let bench = try Workbench()
+        let directory = bench.pidFile + ".python"
+        let program = """
+            #!/usr/bin/env python3
+            import sys
+            print(__name__, sys.argv[1:] == ["--port", "1", "--api-key", "key-value"], sys.argv[-1])
+            print("key-value" in open("/proc/self/cmdline").read())
+            """
+        try Files.makeDirectories(directory, permissions: 0o700)
+        try Files.replace("\(directory)/serve.py", with: Array(program.utf8), permissions: 0o700)
+        var spec = bench.spec(command + ["--api-key", "key-value", "--port", "1"])
+        spec.environment += [
+            NamedValue("PATH", "\(directory):/usr/bin:/bin"), NamedValue("PYTHONPATH", directory),
+        ]
+        bench.host.launch(bench.shard, spec, .sglang)
+        #expect(bench.runToEnd())
+        #expect(bench.end == .exited(.code(0), logTail: ["__main__ True <secret>", "False"]))
     }
 
     @Test func `a secret is replaced wherever the output is divided`() {

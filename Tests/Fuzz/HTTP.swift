@@ -29,6 +29,14 @@ extension FuzzTarget {
                         + "Expect: 100-continue\r\n\r\n2\r\n{}\r\n0\r\n\r\n"
                     return [request("GET /healthz") + request("HEAD /"), Array(chunked.utf8)]
                 }, read: serve),
+            FuzzedDecoder(
+                "credentials", texts: { ["Basic YW55OnRva2Vu\nnode-1:7601", "Bearer a\n[::1]:7601"] }
+            ) {
+                let lines = $0.split(separator: "\n").map(String.init)
+                let headers: HTTPHeaders = ["Authorization": lines.first ?? "", "Host": lines.last ?? ""]
+                let caller = AccessPolicy().caller(.host("192.0.2.1"), headers)
+                guard caller.role == .monitor else { fatalError("a stranger has the role \(caller.role)") }
+            },
             FuzzedDecoder("metrics", texts: { [soundMetrics] }, read: readMetrics),
             FuzzedDecoder("loads", texts: { [soundLoads] }) {
                 let answer = try LoadsAnswer(json: JSONValue(parsing: $0))
@@ -79,7 +87,7 @@ private func soundRequests() throws -> [String] {
         "drain": #"{"node":"node-2","force":true}"#, "uncordon": #"{"node":"node-1"}"#,
         "members": #"{"order":"add","node":"node-9","address":"10.0.0.9","super_pod":"1"}"#,
         "members": #"{"order":"remove","node":"node-3","force":true}"#,
-        "members": #"{"order":"lead","node":"node-2"}"#, "notify": "",
+        "members": #"{"order":"lead","node":"node-2"}"#, "notify": "", "record": #"{"text":"a"}"#,
         "drill": #"{"what":"freeze-agent","target":"node-2","seconds":5}"#,
         "drill": #"{"what":"kill-shard","target":"decode-0/1"}"#,
         "apply": deployment.json.compact, "diff": deployment.json.compact,

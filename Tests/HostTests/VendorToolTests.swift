@@ -134,6 +134,16 @@ struct VendorToolTests {
         #expect(node.violations.isEmpty)
     }
 
+    @Test func `a pipe in place of the lock file does not block the agent`() throws {
+        let node = try PretendNode()
+        let loop = try Loop()
+        #expect(mkfifo("\(node.directory)/run/lock/glm-agent.npu-smi", 0o666) == 0)
+        let tool = tool(loop, node, limit: patience)
+        var answer: Result<String, Gap>?
+        tool.ask(["info"]) { answer = $0 }
+        #expect(loop.run(within: patience) { (try? answer?.get()) != nil })
+    }
+
     @Test func `no npu-smi call starts while the call of a dead agent still hangs`() throws {
         let node = try PretendNode()
         let loop = try Loop()

@@ -222,6 +222,7 @@ class ServingCluster(NodesTest):
         self.glm("config", "show", "node-3", says=[own, "node: node-3", "stop_grace: 21s"])
         self.assertEqual(self.everywhere(f"stat -c %a {FILE}"), ["640", "640", "600", "640"])
         self.assertFalse([old for old, new in zip(agents, self.agents()) if old == new])
+        self.assertRegex(first.sh("glm-agent events"), r"orders `config push` for node-.* \(asked by user .*root on node-1\)")
 
     def test_config_push_refuses_a_mistake_and_another_secret(self):
         before = self.everywhere(INSTALLED)

@@ -26,6 +26,11 @@ import Testing
                 + "roles.decode.arguments.--cuda-graph-bs: [1] instead of [1, 2], and 1 more")
     }
 
+    @Test func `a token and a URL with a password are hidden too`() {
+        let own = deployment("arguments: {--auth-token: a, --redis-url: 'redis://me:a@h'}")
+        #expect(own.difference(from: deployment("{}")) == "arguments.--auth-token, arguments.--redis-url")
+    }
+
     @Test func `for another profile the text names it, and for many differences their number`() {
         #expect(
             deployment("a: 1", name: "theirs").difference(from: deployment(agreed))

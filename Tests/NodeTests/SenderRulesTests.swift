@@ -110,6 +110,44 @@ import WireProtocol
         #expect(try cluster.machine(leader).rejectedMessages[liar] == 30)
     }
 
+    @Test mutating func `a node cannot fill the agreed state with groups or with large orders`() throws {
+        let names = ["../x"] + (0..<1100).map { "invented-\($0)" }
+        for start in stride(from: 0, to: names.count, by: 250) {
+            let shards = names[start...].prefix(250).map {
+                ShardReport(
+                    shard: ShardID(group: GroupName($0), generation: Generation(1), rank: .master),
+                    state: .stopped, processID: nil, since: time)
+            }
+            var report = try cluster.machine(leader).ownReport
+            report = NodeReport(
+                node: liar, applied: report.applied, deploymentDigest: report.deploymentDigest,
+                shards: shards, notes: [], metrics: [])
+            cluster.simulation.give(.frame(WireMessage.report(report).frame, from: liar), to: leader)
+            cluster.pass(.seconds(1))
+        }
+        let large = Command(.record(String(repeating: "x", count: 9000)), at: time)
+        lie(.request(RequestID(1), .propose(large)), to: [leader])
+        let state = try cluster.machine(leader).state
+        #expect(state.groups.count == Controller.groupLimit)
+        #expect(!state.ledger.contains { $0.kind == .skipped || $0.kind == .ordered })
+    }
+
+    @Test func `a node cannot make another node run many examinations at once`() throws {
+        var machine = try cluster.machine(victim)
+        func examinations(after inputs: [NodeInput]) -> Int {
+            var actions: [NodeAction] = []
+            for input in inputs {
+                machine.step(input, at: cluster.simulation.now, wall: time, into: &actions)
+            }
+            return actions.count { if case .examine = $0 { true } else { false } }
+        }
+        let questions = (1...100).map {
+            NodeInput.frame(WireMessage.request(RequestID($0), .examine(.speed)).frame, from: liar)
+        }
+        #expect(examinations(after: questions) == Requests.workLimit)
+        #expect(examinations(after: [.found(.peer(liar, RequestID(1)), .accepted(""))] + questions) == 1)
+    }
+
     @Test mutating func `a follower cannot tell another node that it was removed`() throws {
         let fences = ["prefill-0", "decode-0"].map {
             RosterNews.Fence(group: GroupName($0), generation: Generation(9))

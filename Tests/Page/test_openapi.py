@@ -89,6 +89,7 @@ class OpenAPI(unittest.TestCase):
         self.check("/readyz?local=1", expected=503)
         self.check("/v1/start", {})
         self.check("/v1/members", {"order": "demote", "node": "node-5"})
+        self.check("/v1/record", {"text": "a new driver for node-5"})
         # A rehearsal has no webhook.
         self.check("/v1/notify", {}, expected=404)
         self.assertEqual(self.checked, OPERATIONS)

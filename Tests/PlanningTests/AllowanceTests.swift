@@ -98,4 +98,11 @@ import Testing
         }
         #expect(objection(to: deployment)?.contains("allow.directories") == true)
     }
+
+    @Test func `a key with a slash is no path, and an objection shows no key`() {
+        let rotated = Self.deployment { $0.arguments.append(Argument("--api-key", ["ab/cd+e="])) }
+        #expect(objection(to: rotated) == nil)
+        let text = objection(to: Self.deployment(.command(["run", "--api-key", "PRIVATE"])))
+        #expect(text?.contains("`run --api-key <secret>`") == true)
+    }
 }

@@ -20,6 +20,14 @@ import Testing
         #expect(LaunchDifference(one, one).isEmpty)
     }
 
+    @Test func `a changed secret is a difference without its values`() {
+        let difference = LaunchDifference(
+            spec([("HF_TOKEN", "PRIVATE1")], ["x", "--api-key", "PRIVATE1"]),
+            spec([("HF_TOKEN", "PRIVATE2")], ["x", "--api-key", "PRIVATE2"]))
+        #expect(difference.environment.count == 1 && difference.arguments.count == 1)
+        #expect(!difference.json.compact.contains("PRIVATE"))
+    }
+
     @Test func `each changed, added or removed value is shown with the value before it`() {
         let old = spec([("A", "1"), ("B", "2")], ["x", "--size", "64", "--old", "--end"])
         let new = spec([("A", "1"), ("B", "3")], ["x", "--size", "128", "--end", "--new"])

@@ -194,6 +194,13 @@ extension AgentConfiguration {
     ) throws(ConfigurationError) -> AgentConfiguration {
         let log = DiagnosticLog()
         let document = try YAMLNode(parsing: text, file: file)
+        for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false)
+            .enumerated()
+        where line.prefix(while: { $0 != "#" }).contains(hiddenSecret) {
+            log.report(
+                "a value is hidden; copy the file with `config show --with-secrets`",
+                at: SourceLocation(file: file, line: index + 1, column: 1), field: "")
+        }
         let directory = file.split(separator: "/", omittingEmptySubsequences: false).dropLast()
         let reader = ConfigurationReader(
             root: YAMLReader(document, log: log),

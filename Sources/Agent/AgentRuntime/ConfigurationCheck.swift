@@ -74,6 +74,7 @@ extension AgentConfiguration {
             findings.obstacles.append(diagnostic("control_socket", problem))
         }
         checkEngine(&findings)
+        checkSecrets(&findings)
         checkModel(&findings)
         findings.warnings = warnings + findings.warnings
         return findings
@@ -187,6 +188,23 @@ extension AgentConfiguration {
             ]
             findings.warnings += missing.compactMap { $0 }.map { diagnostic("engine", $0) }
         }
+    }
+
+    /// Warns about the secrets that the agent cannot keep out of the arguments of a process.
+    private func checkSecrets(_ findings: inout ConfigurationFindings) {
+        var visible = engine.image?.dockerOptions ?? []
+        if case .command(let words) = engine {
+            let arguments = profile.roles.flatMap(profile.arguments(of:))
+            visible =
+                words
+                + (arguments + (profile.router?.arguments ?? [])).flatMap { [$0.flag] + $0.values }
+        }
+        guard visible.masked != visible else { return }
+        findings.warnings.append(
+            diagnostic(
+                "engine",
+                "`ps` shows a secret of this command to every user of the node. Pass it in "
+                    + "`overrides.environment`, or use `engine: sglang`"))
     }
 
     private func checkModel(_ findings: inout ConfigurationFindings) {

@@ -5,7 +5,9 @@ public import Base
 import CBOR
 import ClusterState
 public import Consensus
+import ControlAPI
 public import EventLoop
+import Glibc
 public import Host
 import Storage
 import WireProtocol
@@ -62,10 +64,12 @@ public final class StateRecovery {
     /// Writes the recovery.
     /// - Throws: ``AgentError`` if the disk refuses the write. Nothing changes then.
     public func perform() throws(AgentError) {
+        let requester = Requester(
+            name: requesterName(user: getuid(), process: getpid()), node: node)
         let commands = [
             // If the roster is replicated already, this command has no effect.
             Command(.enrol(listed), at: loop.wallTime),
-            Command(.recoverAlone(own), at: loop.wallTime),
+            Command(.recoverAlone(own), at: loop.wallTime, askedBy: requester),
         ]
         var entropy = SystemRandomNumberGenerator()
         let recovered = state.recovered(

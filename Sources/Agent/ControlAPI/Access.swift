@@ -115,26 +115,30 @@ struct Caller {
         return Caller(role: .view, identity: identity, remedy: "open the page of the agent itself")
     }
 
-    /// The name for the events. After `sudo`, it also has the user who logged in.
+    /// The name for the events.
     var name: String {
         switch identity {
-        case nil: return "a client without a token"
-        case .token(let name): return "token \(name)"
-        case .user(let user, let process):
-            let login = (try? Files.text("/proc/\(process)/loginuid")).flatMap { UInt32($0) }
-            guard let login, login != user, login != .max else { return "user \(Self.name(user))" }
-            return "user \(Self.name(login)) as \(Self.name(user))"
+        case nil: "a client without a token"
+        case .token(let name): "token \(name)"
+        case .user(let user, let process): requesterName(user: user, process: process)
         }
     }
+}
 
-    /// The name in /etc/passwd, or else the number. A directory service is not asked, because it could block the loop.
-    private static func name(_ user: UInt32) -> String {
-        let entries = ((try? Files.text("/etc/passwd")) ?? "").split(separator: "\n").lazy.map {
-            $0.split(separator: ":", omittingEmptySubsequences: false)
-        }
-        return entries.first { $0.count > 2 && UInt32($0[2]) == user }.map { String($0[0]) }
-            ?? "\(user)"
+/// The user of a process, for the events. After `sudo`, the name also has the user who logged in.
+public func requesterName(user: UInt32, process: Int32) -> String {
+    let login = (try? Files.text("/proc/\(process)/loginuid")).flatMap { UInt32($0) }
+    guard let login, login != user, login != .max else { return "user \(name(of: user))" }
+    return "user \(name(of: login)) as \(name(of: user))"
+}
+
+/// The name in /etc/passwd, or else the number. A directory service is not asked, because it could block the loop.
+private func name(of user: UInt32) -> String {
+    let entries = ((try? Files.text("/etc/passwd")) ?? "").split(separator: "\n").lazy.map {
+        $0.split(separator: ":", omittingEmptySubsequences: false)
     }
+    return entries.first { $0.count > 2 && UInt32($0[2]) == user }.map { String($0[0]) }
+        ?? "\(user)"
 }
 
 /// The value of the header `Authorization`. A browser sends the token as the password of the scheme Basic.

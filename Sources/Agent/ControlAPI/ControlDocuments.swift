@@ -122,6 +122,8 @@ public struct OrderBody: Codable, Sendable {
     public var force: Bool?
     public var deployment: Deployment?
     public var atOnce: Bool?
+    /// What the client changes by other means, for `/v1/record`.
+    public var text: String?
 
     public init(
         group: String? = nil, node: String? = nil, force: Bool? = nil,

@@ -18,6 +18,9 @@ extension ControlServer {
         case ("apply", _, _):
             let atOnce = body.atOnce ?? false
             order = body.deployment.map { .propose(.apply($0, atOnce: atOnce)) } ?? .apply
+        case ("record", _, _):
+            guard let text = body.text else { throw Rejection(.badRequest, "\"text\" is missing") }
+            order = .propose(.record(text))
         case ("stop", _, _): order = .propose(.stop(group))
         case ("start", _, _): order = .propose(.start(group))
         case ("restart", let group?, _): order = .propose(.restart(group))

@@ -32,8 +32,10 @@ extension ControlServer {
         let status = source.status
         // Without a leader, the state of the engines is unknown. They continue to serve, so they must keep their traffic.
         guard status.serving ?? !status.groups.isEmpty else {
+            // A reason may quote a log.
+            let reason = exchange.caller.role >= .view ? status.reasons.first : nil
             throw Rejection(
-                .serviceUnavailable, status.reasons.first ?? "the cluster does not serve",
+                .serviceUnavailable, reason ?? "the cluster does not serve",
                 "`glm-agent why` explains the problems")
         }
         if exchange["local"] == "1", !status.entryNodes.contains(status.node) {

@@ -112,7 +112,7 @@ public final class ControlServer {
             "/v1/restart": order, "/v1/stop": order, "/v1/start": order, "/v1/apply": order,
             "/v1/cordon": order, "/v1/uncordon": order, "/v1/drain": order,
             "/v1/members": orderMembers, "/v1/drill": drill, "/v1/diff": difference,
-            "/v1/notify": notify,
+            "/v1/notify": notify, "/v1/record": order,
         ]
     }
 

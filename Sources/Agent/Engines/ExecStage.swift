@@ -88,12 +88,13 @@ public enum ExecStage {
 
     private static func apply(_ launch: ShardLaunch) -> String {
         set(launch.environment)
-        if launch.engine.isSGLang, let concealed = launch.spec.concealed {
-            set([concealed.variable])
-        }
         set(launch.stamp)
         _ = fcntl(reportDescriptor, F_SETFD, FD_CLOEXEC)
-        return become(launch.argv)
+        let searchPath = getenv("PATH").map { String(cString: $0) } ?? ""
+        guard launch.engine.isSGLang, let concealed = launch.spec.concealed(searchPath: searchPath)
+        else { return become(launch.argv) }
+        set([concealed.variable])
+        return become(concealed.argv)
     }
 
     private static func set(_ variables: [NamedValue]) {

@@ -5,8 +5,8 @@ public import EventLoop
 
 /// The log of one shard.
 public struct LogReader: Sendable {
-    /// The size limit of an answer in bytes.
-    static let tailLimitBytes = 4 << 20
+    /// The size limit of an answer in bytes. It fits into a frame even if every byte is invalid and becomes three.
+    static let tailLimitBytes = 1 << 20
 
     private let directory: String
 

@@ -42,7 +42,8 @@ struct LogReading: Sendable {
         if let launch, launch.engine != .rehearsal {
             plog = PlogDirectory(
                 launch.environment, processID: processID,
-                world: .init(shape: shape, layout: layout, directory: directory))
+                world: .init(
+                    shape: shape, layout: layout, directory: directory, secrets: launch.secrets))
         }
     }
 

@@ -33,6 +33,8 @@ struct PlogDirectory: Hashable, Sendable {
         var layout: SchedulerLayout?
         /// The directory with the record of the schedulers.
         var directory: ShardDirectory?
+        /// The values that no finding may quote.
+        var secrets: [String] = []
     }
 
     /// - Parameters:
@@ -104,8 +106,10 @@ struct PlogDirectory: Hashable, Sendable {
             var reader = EngineLogReader(
                 shape: world.shape, speaker: speakers[file.process])
             do throws(UVError) {
+                var filter = SecretFilter(world.secrets)
+                let text = filter.pass(try Files.end(of: file.path, upTo: Self.fileBytes))
                 reader.read(
-                    try Files.end(of: file.path, upTo: Self.fileBytes),
+                    text + filter.held,
                     within: TimeSpan(earliest: 0, latest: now),
                     zone: zone)
             } catch {

@@ -2,45 +2,76 @@
 // Every user of a host can read the arguments of a process, and SGLang logs all its arguments.
 
 import Base
+import EventLoop
+import Glibc
 public import Planning
 import Profiles
 
 extension LaunchSpec {
-    /// Whether the name of a flag or of a variable announces a secret.
-    private static func isSecret(_ name: some StringProtocol) -> Bool {
-        let last = name.lowercased().split { $0 == "-" || $0 == "_" }.last ?? ""
-        return ["key", "keys", "token", "secret", "password"].contains(last)
-    }
-
     /// The words of the command, divided into the secret arguments and all others.
     public var words: (open: [String], secret: [String]) {
-        var words: (open: [String], secret: [String]) = ([], [])
-        var isSecret = false
-        for word in argv {
-            if word.hasPrefix("--") { isSecret = Self.isSecret(word.prefix { $0 != "=" }) }
-            if isSecret { words.secret.append(word) } else { words.open.append(word) }
+        let flags = argv.indices.filter { argv[$0].hasPrefix("--") } + [argv.count]
+        var words = (open: Array(argv[..<flags[0]]), secret: [String]())
+        for (start, end) in zip(flags, flags.dropFirst()) {
+            let argument = Array(argv[start..<end])
+            if argument.masked == argument {
+                words.open += argument
+            } else {
+                words.secret += argument
+            }
         }
         return words
     }
 
     /// The secret values. Short ones are left out, because they would match ordinary text.
     var secrets: [String] {
-        let variables = environment.filter { Self.isSecret($0.name) }.map(\.value)
+        let variables = environment.filter { $0.masked != $0 }.map(\.value)
         return (Argument.list(words.secret).flatMap(\.values) + variables).filter { $0.count >= 8 }
     }
 
     /// A command with the same effect that takes the secret arguments from a variable, which other users cannot read.
-    /// Nil if the command has no secret, or does not start a Python module.
-    var concealed: (argv: [String], variable: NamedValue)? {
+    /// Nil if the command has no secret, or starts no Python program. `searchPath` is the value of `PATH`.
+    func concealed(searchPath: String) -> (argv: [String], variable: NamedValue)? {
         let (open, secret) = words
-        guard !secret.isEmpty, open.count > 2, open[1] == "-m" else { return nil }
+        guard !secret.isEmpty else { return nil }
         let name = "GLM_AGENT_SECRET_ARGUMENTS"
-        let program =
-            "import json, os, runpy, sys; sys.argv += json.loads(os.environ.pop('\(name)')); "
-            + "runpy.run_module(sys.argv.pop(1), run_name='__main__', alter_sys=True)"
-        return (
-            [open[0], "-c", program] + open.dropFirst(2), NamedValue(name, secret.json.compact)
-        )
+        func program(_ call: String) -> [String] {
+            let arguments = "json.loads(os.environ.pop('\(name)'))"
+            return ["-c", "import json, os, runpy, sys; sys.argv += \(arguments); runpy.\(call)"]
+        }
+        let variable = NamedValue(name, secret.json.compact)
+        if let module = open.prefix(while: { !$0.hasPrefix("--") }).lastIndex(of: "-m") {
+            let run = program("run_module(sys.argv.pop(1), run_name='__main__', alter_sys=True)")
+            return (open[..<module] + run + open[(module + 1)...], variable)
+        }
+        guard let script = open.first.flatMap({ pythonScript($0, searchPath: searchPath) })
+        else { return nil }
+        let run = program("run_path(sys.argv.pop(1), run_name='__main__')")
+        return (script.interpreter + run + [script.path] + open.dropFirst(), variable)
+    }
+}
+
+/// Finds a program as a shell does. Nil unless it is a Python script, as pip installs them for `sglang serve`.
+private func pythonScript(
+    _ program: String, searchPath: String
+) -> (path: String, interpreter: [String])? {
+    let paths =
+        program.contains("/")
+        ? [program] : searchPath.split(separator: ":").map { "\($0)/\(program)" }
+    guard let path = paths.first(where: { access($0, X_OK) == 0 }),
+        let start = try? OpenFile(path, .read).read(at: 0, count: 256)
+    else { return nil }
+    let line = String(decoding: start.prefix { $0 != UInt8(ascii: "\n") }, as: UTF8.self)
+    guard line.hasPrefix("#!"), line.contains("python") else { return nil }
+    return (path, line.dropFirst(2).split(separator: " ").map(String.init))
+}
+
+extension ShardLaunch {
+    /// The secret values of the launch, and of the environment from which it starts.
+    var secrets: [String] {
+        var whole = spec
+        whole.environment += base?.wrappedValue ?? []
+        return whole.secrets
     }
 }
 
@@ -62,7 +93,7 @@ struct SecretFilter {
             !secrets.contains(where: { $0.starts(with: rest) && $0.count > rest.count })
         {
             if let secret = secrets.first(where: { rest.starts(with: $0) }) {
-                passed += "<secret>".utf8
+                passed += hiddenSecret.utf8
                 rest.removeFirst(secret.count)
             } else {
                 passed.append(byte)

@@ -37,7 +37,9 @@ enum ShardExamination: Sendable {
         }
         // The shim is dead, so the status file no longer changes.
         let status = ShimStatus.read(from: directory)
-        let logTail = (try? LogReader(directory).tail(lines: Self.logTailLines)) ?? []
+        let lines = (try? LogReader(directory).tail(lines: Self.logTailLines)) ?? []
+        // The lines become part of a command in the agreed log, and Raft refuses a large command.
+        let logTail = lines.map { $0.shortened(to: 2000) }
         if let status, status.phase == .ended {
             self = .ended(status, logTail: logTail)
             return

@@ -39,7 +39,7 @@ public struct ShardLaunch: JSONInlined, Hashable, Sendable {
     /// The command line of the engine.
     var argv: [String] {
         switch engine {
-        case .sglang, .container: spec.concealed?.argv ?? spec.argv
+        case .sglang, .container: spec.argv
         case .rehearsal: launcher + ["rehearsal-engine"] + spec.words.open
         case .command(let prefix): prefix + spec.argv
         }

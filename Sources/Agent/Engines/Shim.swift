@@ -65,7 +65,7 @@ final class Shim {
             throw UVError(errno: errno, operation: "become a child subreaper")
         }
         log = try RotatingLog(directory: directory.logDirectory, limits: launch.logLimits)
-        filter = SecretFilter(launch.spec.secrets)
+        filter = SecretFilter(launch.secrets)
         status = ShimStatus(since: loop.wallTime)
         sweepTimer = LoopTimer(loop) { [weak self] in self?.sweep() }
         graceTimer = LoopTimer(loop) { [weak self] in self?.beginSweeping() }

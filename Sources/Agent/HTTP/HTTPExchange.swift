@@ -143,7 +143,7 @@ final class HTTPExchange {
     func write(_ bytes: [UInt8]) -> Bool {
         invariant(!isFinished, "written to the finished stream of \(path)")
         guard !isEnded else { return false }
-        guard outgoing.count + bytes.count <= daemon.limits.streamBytes else {
+        guard outgoing.isEmpty || outgoing.count + bytes.count <= daemon.limits.streamBytes else {
             abort()
             return false
         }

@@ -84,9 +84,9 @@ public struct ProcessEntry: Hashable, Sendable {
         (ProcFile.bytes("/proc/\(processID)/\(file)") ?? [])[...].fields(separatedBy: 0)
     }
 
-    /// The command line as printable text, shortened to fit into a message.
+    /// The command line as printable text without secrets, shortened to fit into a message.
     public var commandLine: String {
-        let words = arguments
+        let words = arguments.masked
         let line = words.isEmpty ? "[\(name)]" : words.joined(separator: " ")
         return line.printable.shortened(to: 120)
     }

@@ -128,7 +128,8 @@ final class PeerLink {
                 node,
                 isProven
                     ? reason
-                    : .lost(because: "the peer closed the connection during the TLS handshake")
+                    : .lost(
+                        because: "the peer closed the connection without an answer to the hello")
             ))
     }
 

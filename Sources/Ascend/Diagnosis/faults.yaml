@@ -1505,7 +1505,8 @@ agent-away:
   role: unknown
   meaning: the node runs, but its agent was out of reach, so no agent saw how the engine ended
   remedy: >-
-    start the agent of that node (`systemctl start glm-agent` there): it reports how the engine ended
+    start the agent of that node (`systemctl start glm-agent` there): it reports how the engine ended. If
+    the agent runs, `glm-agent why` tells whether the other nodes refuse it
   source: glm-agent
 
 node-lost:

@@ -2,7 +2,7 @@
 // connects, and from then on only that key counts. The secret or a join token is needed only for this first connection.
 
 public import Base
-public import CBOR
+import CBOR
 
 /// The public key of a node: Ed25519, as 64 hexadecimal digits.
 public struct NodeKey: Hashable, Sendable, CustomStringConvertible {
@@ -26,7 +26,9 @@ public struct JoinToken: Hashable, Sendable, CustomStringConvertible {
     public private(set) var expires: WallTime
     /// A used token admits nobody. The other nodes still prove themselves with it if its node loses the roster.
     public internal(set) var isUsed = false
+}
 
+extension JoinToken {
     /// - Parameters:
     ///   - generator: must be unpredictable, except in tests.
     ///   - expires: when the token stops admitting its node.
@@ -104,38 +106,5 @@ public struct KeyedNode: Hashable, Sendable {
     public init(_ node: NodeID, key: NodeKey) {
         self.node = node
         self.key = key
-    }
-}
-
-// MARK: - Encoding
-
-extension NodeKey: CBORWrapper {
-    public var wrapped: String { digits }
-    public init(wrapped: String) { self.init(wrapped) }
-}
-
-extension JoinToken: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(text, expires, isUsed) }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        text = try fields.next()
-        expires = try fields.next()
-        isUsed = try fields.next()
-    }
-}
-
-extension Credential: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(key, token, isRevoked) }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(key: fields.next(), token: fields.next(), isRevoked: fields.next())
-    }
-}
-
-extension KeyedNode: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(node, key) }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(fields.next(), key: fields.next())
     }
 }

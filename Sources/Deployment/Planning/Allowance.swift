@@ -94,9 +94,10 @@ extension Allowance.Use {
         }
     }
 
-    /// A setting is shown without its value, which may be a secret.
+    /// The text without secrets. A setting is shown without its value.
     fileprivate var shownText: String {
-        kind == .settings ? String(text.prefix { $0 != "=" }) : text
+        guard kind != .settings else { return String(text.prefix { $0 != "=" }) }
+        return text.split(separator: " ").map(String.init).masked.joined(separator: " ")
     }
 }
 
@@ -138,9 +139,13 @@ extension Profile {
                 && !Self.variableFamilies.contains { variable.name.hasPrefix($0) }
         }.map { "\($0.name)=\($0.value)" }
         let arguments = roles.flatMap(arguments(of:)) + (router?.arguments ?? [])
-        let words = arguments.filter { !$0.isModelName }.flatMap { [$0.flag] + $0.values }
+        // A key in Base64 may contain slashes, but it is no path.
+        let words = arguments.filter { !$0.isModelName }.flatMap {
+            [$0.flag] + ($0.flag.isSecretName ? [] : $0.values)
+        }
+        let open = variables.filter { !$0.name.isSecretName }
         let directories = directories(modelPath)
-        let values = (variables.map(\.value) + words + [router?.host ?? ""]).map { text in
+        let values = (open.map(\.value) + words + [router?.host ?? ""]).map { text in
             let template = Template(text)
             let others = template.placeholders.map { ($0, "{\($0)}") }
             return template.expanded(directories.merging(others) { path, _ in path })

@@ -10,7 +10,8 @@ public struct WordChange: Codable, Hashable, Sendable {
     public let old: [String]
     public let new: [String]
 
-    /// The changes that turn one list into the other, from the first to the last.
+    /// The changes that turn one list into the other, from the first to the last. A secret that has changed
+    /// appears as a change, but without its values.
     static func between(_ old: [String], _ new: [String]) -> [WordChange] {
         var removed: Set<Int> = []
         var inserted: Set<Int> = []
@@ -20,6 +21,7 @@ public struct WordChange: Codable, Hashable, Sendable {
             case .insert(let offset, _, _): inserted.insert(offset)
             }
         }
+        let (shownOld, shownNew) = (old.masked, new.masked)
         var changes: [WordChange] = []
         var (left, right) = (0, 0)
         var common: String?
@@ -28,10 +30,10 @@ public struct WordChange: Codable, Hashable, Sendable {
             while removed.contains(left) { left += 1 }
             while inserted.contains(right) { right += 1 }
             if (left, right) != start {
-                let (gone, added) = (old[start.left..<left], new[start.right..<right])
+                let (gone, added) = (shownOld[start.left..<left], shownNew[start.right..<right])
                 changes.append(WordChange(after: common, old: Array(gone), new: Array(added)))
             } else {
-                common = old[left]
+                common = shownOld[left]
                 left += 1
                 right += 1
             }

@@ -238,7 +238,8 @@ struct Controller: NodePart, Sendable {
     // MARK: - Steps
 
     mutating func propose(_ action: Command.Action, about subject: Subject) {
-        guard !underway.contains(subject), notUnderstood(action) == nil else { return }
+        guard !underway.contains(subject), notUnderstood(action) == nil, action.flaw == nil
+        else { return }
         underway.insert(subject)
         steps.append(.propose(action, about: subject))
     }

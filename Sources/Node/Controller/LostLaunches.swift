@@ -59,11 +59,17 @@ extension Controller {
     /// The groups for which nodes report newer generations than the agreed state, by name.
     var forgottenGroups: [GroupName] {
         let reported = reports.all.values.flatMap(\.shards).map(\.shard)
-        return Set(
-            reported.filter { $0.generation > state.record(of: $0.group).generation }.map(\.group)
-        )
-        .sorted()
+        let newer = reported.filter { $0.generation > state.record(of: $0.group).generation }
+        let names = Set(newer.map(\.group)).filter(\.name.isSafeName).sorted()
+        // The agreed state keeps each group forever, and a node can invent names.
+        let known = Set(state.groups.map(\.name) + (state.plan?.groups ?? []).map(\.name))
+        let unknown = names.filter { !known.contains($0) }
+        let admitted = unknown.prefix(max(0, Self.groupLimit - state.groups.count))
+        return names.filter { known.contains($0) || admitted.contains($0) }
     }
+
+    /// Reports add no group to the agreed state once it has this many.
+    static let groupLimit = 1000
 
     /// The current plan, changed so that every forgotten group has its ranks where they run. The next plan then leaves
     /// them there.

@@ -2,6 +2,7 @@
 // reason, so it also gives the remedy. The kind of a refusal alone would not be enough.
 
 public import Base
+import CBOR
 import ClusterState
 import Membership
 import Planning
@@ -28,10 +29,19 @@ extension Controller {
         case .cordon(let node, let kind):
             unknown(node, among: members) ?? (kind == .drain ? noSpare(for: node) : nil)
         case .uncordon(let node): unknown(node, among: members)
-        case .apply(let deployment, _), .deploy(let deployment): notAllowed(deployment)
+        case .apply(let deployment, _), .deploy(let deployment):
+            tooLarge(action, limitBytes: 256 << 10) ?? notAllowed(deployment)
+        case .record: tooLarge(action, limitBytes: 2000)
         case .restart(let group), .stop(let group?), .start(let group?): unknown(group)
         default: nil
         }
+    }
+
+    /// Every node keeps the last orders in its memory and in its snapshot.
+    private func tooLarge(_ action: Command.Action, limitBytes: Int) -> PeerAnswer? {
+        let bytes = action.encoded.count
+        guard bytes > limitBytes else { return nil }
+        return .refused(.unsafe, "the order has \(bytes) bytes, and the limit is \(limitBytes)")
     }
 
     func notAllowed(_ deployment: Deployment) -> PeerAnswer? {

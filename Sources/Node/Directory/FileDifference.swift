@@ -21,7 +21,8 @@ extension Deployment {
             let old = theirs.first { $0.place == place }?.value
             let new = own.first { $0.place == place }?.value
             guard old != new else { return nil }
-            return Self.mayBeSecret(place)
+            let hasPassword = [old, new].contains { $0?.hasURLWithPassword == true }
+            return hasPassword || Self.mayBeSecret(place)
                 ? place : "\(place): \(new ?? "nothing") instead of \(old ?? "nothing")"
         }
         guard !differences.isEmpty else { return "the way in which the profile is written" }
@@ -34,7 +35,7 @@ extension Deployment {
     private static func mayBeSecret(_ place: String) -> Bool {
         let names = place.split(separator: ".")
         return place == "engine" || names.dropLast().last == "environment"
-            || ["key", "secret", "password"].contains { names.last?.contains($0) == true }
+            || names.last?.isSecretName == true
     }
 
     private typealias Line = (place: String, value: String)

@@ -22,7 +22,11 @@ extension Directory {
         guard node != local, nodes.contacts.contains(node) else { return }
         shutOuts[node] = nil
         if shutOuts[asker]?.node != node {
-            log(.warning, "\(asker) revokes \(node): this node refuses it from now on")
+            let time = ShutOut.duration.wholeSeconds
+            log(
+                .warning,
+                "\(asker) revokes \(node): it is refused for \(time), until the revocation is agreed"
+            )
         }
         shutOuts[asker] = ShutOut(node: node, until: now + ShutOut.duration)
         if asker == local { send(.shutOut(node), to: otherNames.filter { $0 != node }) }

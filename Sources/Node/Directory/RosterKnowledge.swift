@@ -13,15 +13,17 @@ import WireProtocol
 
 /// The knowledge of a node about the roster, besides the applied log.
 struct RosterKnowledge: Equatable, Sendable {
+    struct Received: Equatable, Sendable {
+        let roster: RosterNews
+        let sender: NodeID
+    }
+
     /// The roster on disk at the start, committed or not. Nil once this node has caught up.
     var onDisk: Roster?
     /// The newest roster received from another node, if it is newer than the applied one.
-    var news: RosterNews?
+    var news: Received?
     /// The newest received roster that does not contain this node.
-    var dismissal: RosterNews?
-    /// The nodes that have sent `news` and `dismissal`.
-    var newsSender: NodeID?
-    var dismissalSender: NodeID?
+    var dismissal: Received?
     /// The last generation of each group that is over, according to other nodes.
     var fences: [GroupName: Generation] = [:]
     /// When each removed node was last told of its removal, because it still sent SWIM messages.
@@ -57,7 +59,7 @@ extension Directory {
         let current = Sources(
             serial: state.roster.serial, serialOnDisk: nodes.roster.onDisk?.serial,
             participants: view.participants, agreedParticipants: view.agreedParticipants,
-            news: nodes.roster.news,
+            news: nodes.roster.news?.roster,
             leads: view.leader.flatMap { $0.node == local ? $0.term : nil },
             shutOut: Set(shutOuts.values.map(\.node)))
         guard current != sources else { return }
@@ -66,7 +68,7 @@ extension Directory {
         sources = current
         let before = nodes.contacts
         nodes.contacts = Contacts(
-            file: configuration.nodes, roster: ownRoster, news: nodes.roster.news,
+            file: configuration.nodes, roster: ownRoster, news: current.news,
             participants: [current.participants, current.agreedParticipants])
         for node in current.shutOut {
             nodes.contacts.credentials[node] = Credential(isRevoked: true)
@@ -141,15 +143,17 @@ extension Directory {
     }
 
     private mutating func heardOfMembers(_ news: RosterNews, from sender: NodeID) {
-        if let dismissal = nodes.roster.dismissal, news.serial > dismissal.serial {
+        if let dismissal = nodes.roster.dismissal, news.serial > dismissal.roster.serial {
             nodes.roster.dismissal = nil
         }
-        guard news.serial > max(state.roster.serial, nodes.roster.news?.serial ?? 0) else { return }
-        (nodes.roster.news, nodes.roster.newsSender) = (news, sender)
+        guard news.serial > max(state.roster.serial, nodes.roster.news?.roster.serial ?? 0) else {
+            return
+        }
+        nodes.roster.news = .init(roster: news, sender: sender)
     }
 
     private mutating func heardOfDismissal(_ news: RosterNews, from sender: NodeID) {
-        guard news.serial >= nodes.roster.dismissal?.serial ?? 0 else { return }
+        guard news.serial >= nodes.roster.dismissal?.roster.serial ?? 0 else { return }
         if nodes.roster.dismissal == nil {
             let text =
                 hasTakenPart
@@ -158,7 +162,7 @@ extension Directory {
                 : "this node waits to be taken into the cluster, of which it has found \(sender)"
             log(.warning, text)
         }
-        (nodes.roster.dismissal, nodes.roster.dismissalSender) = (news, sender)
+        nodes.roster.dismissal = .init(roster: news, sender: sender)
         for fence in news.fences {
             nodes.roster.fences[fence.group] = max(
                 nodes.roster.fences[fence.group] ?? .none, fence.generation)
@@ -166,7 +170,7 @@ extension Directory {
     }
 
     /// Whether a roster from that node no longer counts. It may be forged, with a serial that the log never reaches.
-    private func isOverruled(_ sender: NodeID?) -> Bool {
+    private func isOverruled(_ sender: NodeID) -> Bool {
         let followsAnother = view.leader.map { $0.node != sender && $0.term == view.agreed.term }
         return followsAnother == true || shutOuts.values.contains { $0.node == sender }
     }
@@ -174,16 +178,16 @@ extension Directory {
     /// Discards received rosters once the log has the same or a newer one.
     private mutating func forgetOldNews() {
         if let news = nodes.roster.news,
-            news.serial <= state.roster.serial || isOverruled(nodes.roster.newsSender)
+            news.roster.serial <= state.roster.serial || isOverruled(news.sender)
         {
             nodes.roster.news = nil
         }
-        if let dismissal = nodes.roster.dismissal, dismissal.serial > state.roster.serial,
-            isOverruled(nodes.roster.dismissalSender)
+        if let dismissal = nodes.roster.dismissal, dismissal.roster.serial > state.roster.serial,
+            isOverruled(dismissal.sender)
         {
             (nodes.roster.dismissal, nodes.roster.fences) = (nil, [:])
         }
-        if let dismissal = nodes.roster.dismissal, state.roster.serial > dismissal.serial,
+        if let dismissal = nodes.roster.dismissal, state.roster.serial > dismissal.roster.serial,
             state.roster.contains(local)
         {
             nodes.roster.dismissal = nil

@@ -30,7 +30,8 @@ extension Requests {
         case .inventory(let node): forLeader = .inventory(node)
         case .compare(let deployment): return [.compare(deployment, id)]
         case .refresh: return refreshReports(for: id, seeing: view)
-        case .examine(let node, let question): return examine(id, node, question, seeing: view)
+        case .examine(let node, let question):
+            return examine(id, node, question, by: name, seeing: view)
         case .log(let name, let lastLines, let from):
             return readLog(id, name, lastLines: lastLines, from: from, seeing: view)
         }
@@ -39,7 +40,8 @@ extension Requests {
     }
 
     private mutating func examine(
-        _ id: RequestID, _ node: NodeID, _ question: NodeQuestion, seeing view: NodeView
+        _ id: RequestID, _ node: NodeID, _ question: NodeQuestion, by name: String?,
+        seeing view: NodeView
     ) -> [Output] {
         guard node != view.configuration.local else {
             return [.act(.examine(.local(id), question.bounded))]
@@ -54,7 +56,27 @@ extension Requests {
         // The preflight imports SGLang, which takes long.
         let factor = if case .preflight = question { 3 } else { 1 }
         let limit = view.configuration.examinationTimeout * factor
-        return ask(node, request, id, within: limit, seeing: view)
+        return ask(node, request, id, within: limit, by: name, seeing: view)
+    }
+
+    /// The number of examinations and reads of logs that may run at once for one other node.
+    static let workLimit = 32
+
+    /// Starts an examination or a read of a log. Each may start a process, so another node gets only a few at a time.
+    mutating func work(_ action: NodeAction, for asker: Recipient) -> NodeAction {
+        guard case .peer(let node, _) = asker else { return action }
+        guard working[node, default: 0] < Self.workLimit else {
+            let text = "too many questions of \(node) are open"
+            return asker.receive(.refused(.unavailable, text, advice: Advice.again))
+        }
+        working[node, default: 0] += 1
+        return action
+    }
+
+    /// The agent has finished an examination or a read of a log.
+    mutating func found(_ answer: PeerAnswer, for asker: Recipient) -> NodeAction {
+        if case .peer(let node, _) = asker { working[node]? -= 1 }
+        return asker.receive(answer)
     }
 
     /// The name is `prefill-0/1`, `router` or `prefill-0.g3.r1`. The last form may name any generation whose log is kept.
@@ -117,7 +139,9 @@ extension NodeQuestion {
             .inject(.freezeAgent(seconds: min(seconds, InjectedFault.longestFreeze)))
         case .inject: self
         case .reach(let dials, let pings):
-            .reach(dials: Array(dials.prefix(1000)), pings: Array(pings.prefix(128)))
+            .reach(
+                dials: Array(dials.prefix(1000)),
+                pings: Array(pings.filter { $0.address.isSafeName }.prefix(128)))
         }
     }
 }

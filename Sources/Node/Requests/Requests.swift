@@ -52,6 +52,8 @@ struct Requests: Sendable {
 
     /// The reports of other nodes that this node has requested while another node leads.
     var reader = ReportReader()
+    /// The number of examinations and reads of logs that run for each other node.
+    var working: [NodeID: Int] = [:]
     private var open: [Open] = []
     private var proposals: [Proposal] = []
     /// The requests that wait until a majority confirms this leader.

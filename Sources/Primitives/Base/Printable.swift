@@ -19,8 +19,10 @@ extension StringProtocol {
         return String(shown)
     }
 
-    /// The text with at most `limit` characters. If it was cut, the last character is `…`.
+    /// The text with at most `limit` code points. If it was cut, the last one is `…`. A limit of characters would not
+    /// limit the bytes, because one character can have any number of accents.
     public func shortened(to limit: Int) -> String {
-        dropFirst(limit).isEmpty ? String(self) : String(prefix(limit - 1)) + "…"
+        guard !unicodeScalars.dropFirst(limit).isEmpty else { return String(self) }
+        return String(String.UnicodeScalarView(unicodeScalars.prefix(limit - 1))) + "…"
     }
 }

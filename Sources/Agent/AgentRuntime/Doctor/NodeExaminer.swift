@@ -138,7 +138,7 @@ public final class NodeExaminer {
         return (engines.current?.value?.variables ?? agents).filter { variable in
             families.contains { variable.name.hasPrefix($0) }
                 || variable.name.lowercased().hasSuffix("_proxy")
-        }
+        }.map(\.masked)
     }
 
     // MARK: - The digest

@@ -44,10 +44,6 @@ extension Webhook {
         guard let fields = reader.fields(["url", "format", "secret", "events"]),
             let url = fields.required("url")?.string(expected: "a URL")
         else { return nil }
-        guard ![url, reader.node["secret"]?.scalarText].contains("<secret>") else {
-            reader.report("a value is hidden; copy the file with `config show --with-secrets`")
-            return nil
-        }
         guard url.hasPrefix("https://") || url.hasPrefix("http://"),
             !url.contains(where: \.isWhitespace),
             let host = url.split(separator: "/").dropFirst().first

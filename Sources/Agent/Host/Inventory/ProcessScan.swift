@@ -72,6 +72,7 @@ struct ProcessScan: Sendable {
 
     private static func commandLine(of processID: Int32, _ files: NodeFiles) -> String {
         let text = files.text("/proc/\(processID)/cmdline").value ?? ""
-        return text.split(separator: "\0").joined(separator: " ").printable.shortened(to: 200)
+        let words = text.split(separator: "\0").map(String.init)
+        return words.masked.joined(separator: " ").printable.shortened(to: 200)
     }
 }

@@ -94,6 +94,8 @@ public struct Container: Hashable, Sendable {
         var words = ["run", "--label=glm-agent"] + chosen + volumes
         // Docker refuses a network that is named twice.
         if !chosen.contains(where: { $0.hasPrefix("--net") }) { words.append("--network=host") }
+        // A container gets its limits from the runtime, not from the unit. A core dump would contain the secrets.
+        if !chosen.contains(where: { $0.contains("core=") }) { words.append("--ulimit=core=0") }
         words += ["--pid=host", "--user=\(geteuid()):\(getegid())"] + options
         return client(words + ["--entrypoint=\(command[0])", image.name] + command.dropFirst())
     }

@@ -11,7 +11,7 @@ final class HostLock {
         case taken(HostLock)
         /// Another process holds the lock.
         case busy
-        /// The lock file cannot be made, so no other process can hold the lock either.
+        /// The lock file cannot be made, or another user has made it.
         case impossible
     }
 
@@ -27,12 +27,16 @@ final class HostLock {
     static func attempt(_ path: String) -> Attempt {
         // Read access is enough for a lock. O_CREAT is used only if the file is missing. In a directory that all users
         // can write, the kernel refuses it for another user's file (fs.protected_regular), even to root.
-        var descriptor = open(path, O_RDONLY | O_CLOEXEC)
-        if descriptor < 0, errno == ENOENT {
-            descriptor = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0o644)
-        }
+        let flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW
+        var descriptor = open(path, flags)
+        if descriptor < 0, errno == ENOENT { descriptor = open(path, flags | O_CREAT, 0o600) }
         guard descriptor >= 0 else { return .impossible }
         let lock = HostLock(descriptor)
+        // Another user could hold the lock forever, and so keep the agent from examining its node.
+        var status = stat()
+        guard fstat(descriptor, &status) == 0, [0, geteuid()].contains(status.st_uid) else {
+            return .impossible
+        }
         guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else { return .busy }
         return .taken(lock)
     }

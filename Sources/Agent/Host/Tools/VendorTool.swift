@@ -159,6 +159,8 @@ public final class VendorTool: ToolQuestions {
         if case .success(let result) = result {
             let isBusy = ToolComplaint(in: result.text)?.kind == .busy
             if isBusy, !question.isRepeated { return askAgain(question) }
+            // Other nodes choose the addresses of pings, so the number of questions has no limit.
+            if answers.count >= 4096 { answers = [:] }
             if !isBusy { answers[question.arguments] = (text: result.text, at: runner.loop.now) }
         } else if asked == call {
             giveItTimeToEnd(line(question.arguments))

@@ -12,7 +12,7 @@ public struct EnvironmentSnapshot: Codable, Hashable, Sendable {
     /// The SHA-256 of all names and values, as 64 hexadecimal digits.
     public let hash: String
     /// The added or changed variables, sorted by name. If a new value contains the old value from the clean shell,
-    /// `$NAME` replaces that part: `/usr/local/Ascend/cann/bin:$PATH`.
+    /// `$NAME` replaces that part: `/usr/local/Ascend/cann/bin:$PATH`. Secret values are hidden.
     public let variables: [NamedValue]
 
     public init(scripts: [String], variables: [NamedValue]) {
@@ -51,7 +51,7 @@ public struct EnvironmentSnapshot: Codable, Hashable, Sendable {
                 value.replaceSubrange(range, with: "$\(variable.name)")
                 return NamedValue(variable.name, value)
             }
-            .sorted { $0.name < $1.name })
+            .map(\.masked).sorted { $0.name < $1.name })
     }
 
     /// The variables that a shell sets itself.

@@ -14,7 +14,7 @@ extension ArgumentParser {
             .doctor, .inventory, .rankTable, .notify, .token, .untune, .version, .help,
             .completions,
             .manual,
-            .names, .shim, .shimStage, .imageInventory, .rehearsalEngine,
+            .names, .record, .shim, .shimStage, .imageInventory, .rehearsalEngine,
         ], defaultCommand: "help")
 }
 
@@ -348,6 +348,12 @@ extension CommandSpec {
             PositionalSpec(
                 "WHAT", completion: .words(["group", "node", "shard"]), "group, node or shard")
         ], isHidden: true)
+
+    static let record = CommandSpec(
+        name: "record", run: recordChange,
+        summary: "write a change of the nodes' files into the events",
+        options: [.socket], positionals: [PositionalSpec("TEXT", "what is changed")], isHidden: true
+    )
 
     static let shim = CommandSpec(
         name: "shim", run: runShim, summary: "the process between an agent and one shard",

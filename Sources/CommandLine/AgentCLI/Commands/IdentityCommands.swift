@@ -22,10 +22,11 @@ private func revokeNode(_ invocation: Invocation) throws -> ExitCode {
     let body = MembersBody(
         order: .revoke, node: invocation.subject, address: nil, superPod: nil, force: nil)
     // The first attempt shuts the node out. If it was the leader, the others need some seconds to elect a new one.
-    for _ in 0..<120 {
+    for attempt in 0..<120 {
         do {
             return try invocation.give("/v1/members", body)
         } catch let failure as CommandFailure where failure.isUnavailable {
+            if attempt == 20 { invocation.console.warn(["still trying: \(failure)"]) }
             usleep(250_000)
         }
     }

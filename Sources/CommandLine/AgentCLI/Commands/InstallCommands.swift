@@ -65,7 +65,7 @@ private func configurationToInstall(
     }
     if existing.isEmpty {
         let settings = shared.text.shownLines.filter { !$0.isEmpty && !$0.hasPrefix("#") }
-        invocation.console.show(byNode([(shared.text.origin, settings.map(withoutSecrets))]))
+        invocation.console.show(byNode([(shared.text.origin, settings)]))
     }
     try complete(&shared, nodes, current)
     if shared.secret == nil, !nodes.contains(where: \.isStarted) {

@@ -19,6 +19,7 @@ extension CommandSpec {
             For a group, the lines of all ranks are sorted by the times that the engines write. Each line
             begins with its rank and node. A line without a time stays after the line before it. With --json,
             each line is an object with the fields `shard` and `line`. For a group, it also has `node`.
+            The last lines of a rank have at most 1 MiB. Its node has the whole log in the state directory.
             """,
         options: [.socket, .json, .follow, .lines, .since],
         positionals: [

@@ -5,7 +5,7 @@ import ControlAPI
 
 extension OptionSpec {
     static let withSecrets = OptionSpec(
-        "with-secrets", "also print the URLs and secrets of webhooks, for a copy to edit")
+        "with-secrets", "also print keys, tokens and the URLs of webhooks, for a copy to edit")
 }
 
 extension CommandSpec {

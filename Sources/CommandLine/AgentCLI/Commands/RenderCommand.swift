@@ -140,9 +140,11 @@ private func writeScripts(
         try Files.makeDirectories(directory, permissions: 0o755)
         for file in files {
             let path = "\(directory)/\(file.name)"
-            try Files.replace(path, with: Array(file.script.text.utf8), permissions: 0o755)
-            // Other operators of the node must be able to run the scripts, whatever the umask is.
-            chmod(path, 0o755)
+            let text = file.script.text
+            let mode: UInt32 = withoutSecrets(text) == text ? 0o755 : 0o700
+            try Files.replace(path, with: Array(text.utf8), permissions: mode)
+            // Other operators of the node must be able to run a script without secrets, whatever the umask is.
+            chmod(path, mode)
             invocation.console.out("wrote \(path): \(file.what)")
         }
     } catch {

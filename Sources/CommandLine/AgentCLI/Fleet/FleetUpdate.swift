@@ -2,6 +2,7 @@
 // Running agents restart one after the other. If one does not come back, all of them get their old files again.
 
 import Base
+import ControlAPI
 import EventLoop
 import Node
 
@@ -36,6 +37,7 @@ struct FleetUpdate {
         guard try invocation.confirms("this changes \(counted(changes.count, "node"))") else {
             return .failure
         }
+        try record()
         // New agents start together, because they need each other for a majority.
         let isNew = { (change: NodeChange) in change.starts && !change.restarts }
         try changes.filter(isNew).map { try $0.start(expecting: .answers, within: limit) }.values(
@@ -43,6 +45,17 @@ struct FleetUpdate {
                 "The agent does not start there. Remove the cause, and run this command again.")
         try roll(changes.filter { !isNew($0) })
         return try showStatus()
+    }
+
+    /// Records who asked. These commands also repair a cluster without a majority, so they continue without the record.
+    private func record() throws {
+        guard let node = nodes.first(where: \.isStarted) else { return }
+        let names = changes.map(\.node.name).joined(separator: ", ").shortened(to: 400)
+        let text = "`\(invocation.arguments.command.name)` for \(names)"
+        let job = try node.start(["ask", "glm-agent", "record", text])
+        if !job.succeeds() {
+            console.warn(["the events will not show this change: \(try job.complaint())"])
+        }
     }
 
     private func checkAndShow() throws {
@@ -154,6 +167,13 @@ struct FleetUpdate {
         guard job.succeeds() else { throw CommandFailure(try job.complaint(), exitCode: .notReady) }
         return .success
     }
+}
+
+/// The command that ``FleetUpdate`` runs on a node. The agent there knows the user who has logged in.
+func recordChange(_ invocation: Invocation) throws -> ExitCode {
+    var body = OrderBody()
+    body.text = invocation.subject
+    return try invocation.give("/v1/record", body)
 }
 
 /// Indented lines below the names of their nodes. Nodes with the same lines appear together.

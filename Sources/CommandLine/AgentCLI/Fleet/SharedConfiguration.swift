@@ -24,8 +24,10 @@ struct ConfigurationText {
         self.init(String(decoding: try Files.read(file), as: UTF8.self), origin: file)
     }
 
-    /// The lines without the URLs and secrets of webhooks.
-    var shownLines: [String] { Self(withoutWebhooks(lines.text), origin: origin).lines }
+    /// The lines without keys, tokens, and the URLs of webhooks.
+    var shownLines: [String] {
+        Self(withoutSecrets(withoutWebhooks(lines.text)), origin: origin).lines
+    }
 
     func value(_ field: String) throws -> YAMLNode? {
         try YAMLNode(parsing: lines.text, file: origin)[field]
@@ -184,17 +186,13 @@ extension NodeFile {
 
 /// The removed lines with `-`, and the added lines with `+`, each with its number.
 func changedLines(from old: String, to new: String) -> [String] {
-    let sides = [old, new, withoutWebhooks(old), withoutWebhooks(new)].map {
-        $0.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
-    }
-    let (shownOld, shownNew) = (sides[2], sides[3])
-    let difference = sides[1].difference(from: sides[0])
+    let (old, new) = (ConfigurationText(old, origin: ""), ConfigurationText(new, origin: ""))
+    let (shownOld, shownNew) = (old.shownLines, new.shownLines)
+    let difference = new.lines.difference(from: old.lines)
     return (difference.removals + difference.insertions).map { change in
         switch change {
-        case .remove(let offset, _, _):
-            "- \(offset + 1): \(withoutSecrets(shownOld[offset].printable))"
-        case .insert(let offset, _, _):
-            "+ \(offset + 1): \(withoutSecrets(shownNew[offset].printable))"
+        case .remove(let offset, _, _): "- \(offset + 1): \(shownOld[offset].printable)"
+        case .insert(let offset, _, _): "+ \(offset + 1): \(shownNew[offset].printable)"
         }
     }
 }

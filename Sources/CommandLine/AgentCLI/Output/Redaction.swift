@@ -30,7 +30,7 @@ func redacted(_ text: String, hosts: [String]) -> String {
         }
 }
 
-/// Replaces the values of keys, tokens and passwords.
+/// Replaces the values of keys, tokens and passwords. The lines keep their numbers.
 func withoutSecrets(_ text: String) -> String {
     let named =
         #/
@@ -41,14 +41,15 @@ func withoutSecrets(_ text: String) -> String {
           | -- [\w\-]* (?: key(?:s|-b)? | token | secret | password ) ["',:=\\\s]+
           | bearer \h
         )
-        ( \{[^}]*\} | \[[^\]]*\] | [>|][+\-]?\n[^\n]* | "[^"\n]*" | '[^'\n]*' | [^\s,]+ )
+        ( \{[^}]*\} | \[[^\]]*\] | [>|][+\-]?\n[^\n]* | -\h[^\n]* (?: \n\h*-\h[^\n]* )*
+          | "[^"\n]*" | '[^'\n]*' | [^\s,]+ )
         /#
     var secrets: [Substring] = []
     var text = text.replacing(named.ignoresCase()) { match -> String in
         // SGLang logs the sizes of batches as `#new-token: 12`.
         if match.1 == "-token: " && match.2.allSatisfy(\.isNumber) { return String(match.0) }
-        secrets += match.2.split { "\"'\\".contains($0) }
-        return "\(match.1)<secret>"
+        secrets += match.2.split { $0.isNewline || "\"'\\".contains($0) }
+        return "\(match.1)<secret>" + match.2.filter(\.isNewline)
     }
     // A secret may also appear without its name. Short values such as `None` would match ordinary text.
     for secret in Set(secrets).sorted(by: >) where secret.count >= 8 {

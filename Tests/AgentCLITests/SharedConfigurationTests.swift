@@ -1,0 +1,26 @@
+// What `install` and `config push` write to a node, and what they show.
+
+import Base
+import Testing
+
+@testable import AgentCLI
+
+@Suite struct SharedConfigurationTests {
+    @Test func `a node keeps its join token, and no other node gets it`() throws {
+        let text = ConfigurationText("secret_file: /secret", origin: "")
+        let joined = SharedConfiguration(text: text, secret: NodeFile("glm-join-1".utf8))
+        let member = SharedConfiguration(text: text, secret: NodeFile("shared".utf8))
+        #expect(try member.files(replacing: joined)["/secret"]?.text == "glm-join-1")
+        #expect(member.differences(of: joined).isEmpty)
+        var pushed = joined
+        try pushed.complete(from: [joined, member])
+        #expect(try pushed.files(replacing: member)["/secret"]?.text == "shared")
+    }
+
+    @Test func `a list of keys is hidden in a difference, and the lines keep their numbers`() {
+        let old = "--api-keys:\n  - PRIVATE-1\n  - PRIVATE-2\nport: 1\n"
+        let changed = changedLines(from: old, to: old.replacing("2", with: "3").replacing(": 1", with: ": 4"))
+        #expect(changed.count == 4 && changed.last == "+ 4: port: 4")
+        #expect(!changed.text.contains("PRIVATE"))
+    }
+}
