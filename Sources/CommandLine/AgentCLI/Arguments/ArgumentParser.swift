@@ -26,10 +26,6 @@ struct ParsedArguments: Sendable {
     /// Whether the option was given.
     func has(_ flag: OptionSpec) -> Bool { self[flag] != nil }
 
-    fileprivate func mistake(_ message: String) -> CommandFailure {
-        CommandFailure(mistake: message, in: command.name)
-    }
-
     /// The positional argument with that index, if given.
     func positional(_ index: Int) -> String? {
         positionals.indices.contains(index) ? positionals[index] : nil
@@ -47,12 +43,7 @@ struct ArgumentParser: Sendable {
     func parse(_ arguments: [String]) throws -> ParsedArguments {
         let (command, rest) = try self.command(of: arguments)
         var parsed = ParsedArguments(command: command)
-        if command.takesAnything {
-            parsed.positionals = Array(rest)
-            return parsed
-        }
-        try read(rest, into: &parsed)
-        if !parsed.asksForHelp { try checkPositionals(of: parsed) }
+        try parsed.read(rest)
         return parsed
     }
 
@@ -61,9 +52,15 @@ struct ArgumentParser: Sendable {
         commands.first { $0.name == name }
     }
 
-    private func command(
-        of arguments: [String]
-    ) throws -> (CommandSpec, ArraySlice<String>) {
+    var visible: [CommandSpec] { commands.filter { !$0.isHidden } }
+
+    /// For example `profiles show` for `profiles`.
+    func subcommands(of command: CommandSpec) -> [CommandSpec] {
+        visible.filter { $0.name.hasPrefix(command.name + " ") }
+    }
+
+    /// The command that the first arguments name, and the arguments after its name.
+    private func command(of arguments: [String]) throws -> (CommandSpec, ArraySlice<String>) {
         let words = arguments.prefix { !$0.hasPrefix("-") }
         if words.count >= 2, let found = command(named: words[0] + " " + words[1]) {
             return (found, arguments.dropFirst(2))
@@ -73,86 +70,81 @@ struct ArgumentParser: Sendable {
                 mistake: "\(option) stands before the command: glm-agent COMMAND [OPTION…]")
         }
         let name = words.first ?? defaultCommand
-        guard let found = command(named: name) else {
-            throw unknownCommand(name)
+        guard let found = command(named: name) else { throw unknownCommand(name) }
+        let takesNoWords = found.positionals.isEmpty && !found.takesAnything
+        if words.count >= 2, takesNoWords, !subcommands(of: found).isEmpty {
+            throw unknownCommand(words[0] + " " + words[1])
         }
-        if words.count >= 2, found.positionals.isEmpty, !found.takesAnything {
-            let siblings = commands.filter { $0.name.hasPrefix(name + " ") }
-            if !siblings.isEmpty { throw unknownCommand(words[0] + " " + words[1]) }
-        }
-        return (found, words.isEmpty ? arguments[...] : arguments.dropFirst())
+        return (found, arguments.dropFirst())
     }
-
-    var visible: [CommandSpec] { commands.filter { !$0.isHidden } }
 
     func unknownCommand(_ name: String) -> CommandFailure {
         let known = visible.map(\.name)
         return CommandFailure(
             mistake: "there is no command \"\(name)\"" + suggestion(for: name, in: known))
     }
+}
 
-    private func read(
-        _ arguments: ArraySlice<String>, into parsed: inout ParsedArguments
-    ) throws {
-        var rest = arguments
-        while let word = rest.popFirst() {
-            if word == "--" {
-                parsed.positionals += rest
-                return
-            }
-            if word.hasPrefix("-"), word != "-" {
-                try readOption(word, rest: &rest, into: &parsed)
-            } else {
-                parsed.positionals.append(word)
-            }
-        }
-    }
-
-    private func readOption(
-        _ word: String, rest: inout ArraySlice<String>, into parsed: inout ParsedArguments
-    ) throws {
-        if word == "--help" || word == "-h" {
-            parsed.asksForHelp = true
+extension ParsedArguments {
+    /// Reads the arguments after the name of the command.
+    fileprivate mutating func read(_ arguments: ArraySlice<String>) throws {
+        if command.takesAnything {
+            positionals = Array(arguments)
             return
         }
+        var rest = arguments
+        while let word = rest.popFirst(), word != "--" {
+            if word == "--help" || word == "-h" {
+                asksForHelp = true
+            } else if word.hasPrefix("-"), word != "-" {
+                try readOption(word, rest: &rest)
+            } else {
+                positionals.append(word)
+            }
+        }
+        // All words after `--` are positional.
+        positionals += rest
+        if !asksForHelp { try checkPositionals() }
+    }
+
+    private mutating func readOption(_ word: String, rest: inout ArraySlice<String>) throws {
         let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
         let name = String(parts[0])
-        guard let option = parsed.command.options.first(where: { $0.isNamed(name) }) else {
-            let known = parsed.command.options.map { "--\($0.name)" } + ["--help"]
-            throw parsed.mistake("there is no option \(name)" + suggestion(for: name, in: known))
+        guard let option = command.options.first(where: { $0.isNamed(name) }) else {
+            let known = command.options.map { "--\($0.name)" } + ["--help"]
+            throw mistake("there is no option \(name)" + suggestion(for: name, in: known))
         }
         let attached = parts.count == 2 ? String(parts[1]) : nil
         guard let valueName = option.valueName else {
-            guard attached == nil else {
-                throw parsed.mistake("--\(option.name) takes no value")
-            }
-            parsed.values[option.name] = ""
+            guard attached == nil else { throw mistake("--\(option.name) takes no value") }
+            values[option.name] = ""
             return
         }
         guard let value = attached ?? rest.popFirst() else {
-            throw parsed.mistake("--\(option.name) needs a value: --\(option.name) \(valueName)")
+            throw mistake("--\(option.name) needs a value: --\(option.name) \(valueName)")
         }
-        parsed.values[option.name] = value
+        values[option.name] = value
     }
 
-    private func checkPositionals(of parsed: ParsedArguments) throws {
-        let command = parsed.command
-        let required = command.positionals.filter { !$0.isOptional }.count
-        if parsed.positionals.count < required {
-            let missing = command.positionals[parsed.positionals.count]
-            throw parsed.mistake("\(missing.name) is missing: \(missing.summary)")
+    private func checkPositionals() throws {
+        let specs = command.positionals
+        let required = specs.filter { !$0.isOptional }.count
+        if positionals.count < required {
+            let missing = specs[positionals.count]
+            throw mistake("\(missing.name) is missing: \(missing.summary)")
         }
-        if parsed.positionals.count > command.positionals.count,
-            !(command.positionals.last?.repeats ?? false)
-        {
-            let surplus = parsed.positionals[command.positionals.count]
-            throw parsed.mistake("nothing is expected at \"\(surplus)\"")
+        if let surplus = positional(specs.count), specs.last?.repeats != true {
+            throw mistake("nothing is expected at \"\(surplus)\"")
         }
-        for (spec, value) in zip(command.positionals, parsed.positionals) {
+        for (spec, value) in zip(specs, positionals) {
             guard case .words(let words) = spec.completion, !words.contains(value) else { continue }
-            throw parsed.mistake(
+            throw mistake(
                 "\(spec.name) cannot be \"\(value)\"" + suggestion(for: value, in: words))
         }
+    }
+
+    private func mistake(_ message: String) -> CommandFailure {
+        CommandFailure(mistake: message, in: command.name)
     }
 }
 

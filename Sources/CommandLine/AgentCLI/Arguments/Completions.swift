@@ -26,7 +26,7 @@ extension ArgumentParser {
 
     /// What may follow a command: its second words, arguments and options.
     private func followers(of command: CommandSpec) -> [String] {
-        let seconds = visible.filter { $0.name.hasPrefix(command.name + " ") }
+        let seconds = subcommands(of: command)
             .compactMap { $0.name.split(separator: " ").last.map(String.init) }
         return seconds + command.positionals.flatMap { words(for: $0.completion) }
             + command.options.map { "--\($0.name)" } + ["--help"]

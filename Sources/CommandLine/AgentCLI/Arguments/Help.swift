@@ -3,42 +3,30 @@
 extension ArgumentParser {
     /// The output of `glm-agent help`.
     var overview: String {
-        let width = visible.map(\.name.count).max() ?? 0
         var text = """
             glm-agent runs published GLM-5.1 deployments on a cluster of Atlas 800I A3 nodes.
 
             Usage: glm-agent COMMAND [OPTION…]
                    glm-agent COMMAND --help
 
-            Commands:
-
             """
-        for command in visible {
-            text += "  \(command.name.padded(to: width))  \(command.summary)\n"
-        }
+        text += section("Commands", visible.map { ($0.name, $0.summary) })
         text += "\n`glm-agent help agent.yaml` explains all settings of the configuration file.\n"
         return text
     }
 
     /// The output of `glm-agent COMMAND --help`. It lists the subcommands, if there are any.
     func help(of command: CommandSpec) -> String {
-        let subcommands = visible.filter { $0.name.hasPrefix(command.name + " ") }
-        return command.help(subcommands: subcommands)
-    }
-}
-
-extension CommandSpec {
-    fileprivate func help(subcommands: [CommandSpec]) -> String {
-        var text = "glm-agent \(name): \(summary)\n\nUsage: \(usage)\n"
-        if !discussion.isEmpty { text += "\n\(discussion.reflowed(to: 80))\n" }
-        text += section("Subcommands", subcommands.map { ($0.name, $0.summary) })
-        text += section("Arguments", positionals.map { ($0.name, $0.summary) })
+        var text = "glm-agent \(command.name): \(command.summary)\n\nUsage: \(command.usage)\n"
+        if !command.discussion.isEmpty { text += "\n\(command.discussion.reflowed(to: 80))\n" }
+        text += section("Subcommands", subcommands(of: command).map { ($0.name, $0.summary) })
+        text += section("Arguments", command.positionals.map { ($0.name, $0.summary) })
         let helpRow = ("-h, --help", "print this help")
-        text += section("Options", options.map { ($0.synopsis, $0.summary) } + [helpRow])
-        text += section("Exit codes", exitCodes.map { (String($0.rawValue), $0.meaning) })
-        if !examples.isEmpty {
+        text += section("Options", command.options.map { ($0.synopsis, $0.summary) } + [helpRow])
+        text += section("Exit codes", command.exitCodes.map { (String($0.rawValue), $0.meaning) })
+        if !command.examples.isEmpty {
             text += "\nExamples:\n"
-            for (line, purpose) in examples { text += "  \(line)\n      \(purpose)\n" }
+            for (line, purpose) in command.examples { text += "  \(line)\n      \(purpose)\n" }
         }
         return text
     }
