@@ -77,7 +77,7 @@ struct ControlClient {
                 onProgress(step.progress)
             }
         }
-        return try reading { try Answer(json: JSONValue(parsing: last)) }
+        return try decode(Array(last.utf8))
     }
 
     // MARK: - Documents
@@ -104,9 +104,9 @@ struct ControlClient {
     }
 
     /// Decodes a part of an answer.
-    func reading<Value>(_ decode: () throws -> Value) throws -> Value {
+    func reading<Value>(_ read: () throws -> Value) throws -> Value {
         do {
-            return try decode()
+            return try read()
         } catch {
             throw CommandFailure(
                 "the agent's answer cannot be read: \(error)",
@@ -127,7 +127,11 @@ struct ControlClient {
     private func ask<Answer: Decodable>(_ request: HTTPClientRequest) throws -> Answer {
         var body: [UInt8] = []
         try transfer(request, onBegin: { _ in }, onPiece: { body += $0 })
-        return try reading { try Answer(json: JSONValue(parsing: body)) }
+        return try decode(body)
+    }
+
+    private func decode<Answer: Decodable>(_ body: [UInt8]) throws -> Answer {
+        try reading { try Answer(json: JSONValue(parsing: body)) }
     }
 
     /// Runs one transfer to its end. The functions are not called if the agent refuses the request.
@@ -141,14 +145,7 @@ struct ControlClient {
         if isURL, let token = currentEnvironment()[tokenVariable] {
             request.headers.append("Authorization", "Bearer \(token)")
         }
-        if !request.isExternal {
-            // libcurl starts OpenSSL even without HTTPS. Its full start would take a third of the time of a command.
-            let omitted =
-                OPENSSL_INIT_NO_LOAD_CONFIG | OPENSSL_INIT_NO_ATEXIT
-                | OPENSSL_INIT_NO_ADD_ALL_CIPHERS
-                | OPENSSL_INIT_NO_ADD_ALL_DIGESTS | OPENSSL_INIT_NO_LOAD_CRYPTO_STRINGS
-            OPENSSL_init_crypto(UInt64(omitted), nil)
-        }
+        if !request.isExternal { startOpenSSLQuickly() }
         let loop = try Loop()
         defer { loop.close() }
         let client = try HTTPClient(loop)
@@ -168,14 +165,26 @@ struct ControlClient {
                 completion: { finish($0.mapError { failure($0, within: limit) }) })
         }
         let status = try result.get().status
-        if status.isSuccess { return }
-        let answer = try reading { try RefusalAnswer(json: JSONValue(parsing: refusal ?? [])) }
+        guard status.isSuccess else { throw refused(try decode(refusal ?? []), status: status) }
+    }
+
+    /// libcurl starts OpenSSL even without HTTPS. Its full start would take a third of the time of a command.
+    private func startOpenSSLQuickly() {
+        let omitted =
+            OPENSSL_INIT_NO_LOAD_CONFIG | OPENSSL_INIT_NO_ATEXIT | OPENSSL_INIT_NO_ADD_ALL_CIPHERS
+            | OPENSSL_INIT_NO_ADD_ALL_DIGESTS | OPENSSL_INIT_NO_LOAD_CRYPTO_STRINGS
+        OPENSSL_init_crypto(UInt64(omitted), nil)
+    }
+
+    // MARK: - Failures
+
+    private func refused(_ answer: RefusalAnswer, status: HTTPStatus) -> CommandFailure {
         var error = CommandFailure(
             answer.error, whatToDo: answer.whatToDo,
             exitCode: status == .badRequest || answer.unknownName ? .usage : .failure,
             request: .refused)
         error.isUnavailable = status == .serviceUnavailable
-        throw error
+        return error
     }
 
     private func silence(_ waited: Duration) -> CommandFailure {
