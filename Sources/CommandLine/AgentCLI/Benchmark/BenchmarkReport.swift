@@ -64,6 +64,7 @@ struct BenchmarkReport {
     }
 
     func text(on screen: Screen) -> String {
+        func cell(_ number: Double?) -> String { number.map { decimal($0, digits: 2) } ?? "" }
         var table = Table("MILLISECONDS", "MEAN#", "MEDIAN#", "P99#")
         for (name, summary) in [
             ("TTFT, to the first token", metrics.firstToken),
@@ -71,10 +72,7 @@ struct BenchmarkReport {
             ("ITL, between tokens", metrics.betweenTokens),
             ("whole request", metrics.wholeRequest),
         ] {
-            let cells = [summary?.mean, summary?.median, summary?.p99].map { number in
-                number.map { decimal($0, digits: 2) } ?? ""
-            }
-            table.add(name, cells[0], cells[1], cells[2])
+            table.add(name, cell(summary?.mean), cell(summary?.median), cell(summary?.p99))
         }
         var lines = screen.lines(table) + [""]
         lines.append("requests    \(requests)")

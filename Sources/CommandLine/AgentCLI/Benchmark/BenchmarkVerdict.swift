@@ -17,15 +17,14 @@ enum BenchmarkVerdict: Hashable, Sendable {
             self = .notJudged(objection ?? "the profile has no published target")
             return
         }
-        if let objection {
-            self = .notJudged("\(objection); target (\(shortNumber(target)) ms) not judged")
-        } else if let mean = measured?.mean {
-            self =
-                mean <= target
-                ? .met(measured: mean, target: target) : .missed(measured: mean, target: target)
-        } else {
-            self = .notJudged("no TPOT was measured; target (\(shortNumber(target)) ms) not judged")
+        guard objection == nil, let mean = measured?.mean else {
+            let why = objection ?? "no TPOT was measured"
+            self = .notJudged("\(why); target (\(shortNumber(target)) ms) not judged")
+            return
         }
+        self =
+            mean <= target
+            ? .met(measured: mean, target: target) : .missed(measured: mean, target: target)
     }
 
     var word: String {
@@ -38,11 +37,8 @@ enum BenchmarkVerdict: Hashable, Sendable {
 
     var sentence: String {
         switch self {
-        case .met(let measured, let target):
-            "target met: mean TPOT \(decimal(measured, digits: 2)) ms, published "
-                + "\(shortNumber(target)) ms"
-        case .missed(let measured, let target):
-            "target missed: mean TPOT \(decimal(measured, digits: 2)) ms, published "
+        case .met(let measured, let target), .missed(let measured, let target):
+            "target \(word): mean TPOT \(decimal(measured, digits: 2)) ms, published "
                 + "\(shortNumber(target)) ms"
         case .notJudged(let reason): reason
         }

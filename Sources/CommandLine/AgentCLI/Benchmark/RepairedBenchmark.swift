@@ -15,11 +15,11 @@ struct BenchmarkOptions: Hashable, Sendable {
 
     /// Why the load differs from the published one; nil if it does not.
     var objection: String? {
-        let changed = [
-            requests == nil ? nil : "--requests", (scale ?? 1) == 1 ? nil : "--scale",
-        ].compactMap { $0 }
-        return changed.isEmpty
-            ? nil : "the load is not the published one (\(changed.joined(separator: ", ")))"
+        var changed: [String] = []
+        if requests != nil { changed.append("--requests") }
+        if let scale, scale != 1 { changed.append("--scale") }
+        guard !changed.isEmpty else { return nil }
+        return "the load is not the published one (\(changed.joined(separator: ", ")))"
     }
 }
 
