@@ -19,7 +19,7 @@ final class Rehearsal {
         self.cluster = cluster
         self.console = console
         self.limit = limit
-        report = RehearsalReport(profile: cluster.site.profile.name, site: cluster.site)
+        report = RehearsalReport(site: cluster.site)
     }
 
     /// Starts the cluster and checks its answer.
@@ -32,8 +32,9 @@ final class Rehearsal {
                 step = phase.rawValue
                 try reach(phase)
                 note(step)
-                guard phase == .elected else { continue }
-                for line in try cluster.startWhatIsStopped() { console?.out("  \(line)") }
+                if phase == .elected, let message = try cluster.startWhatIsStopped() {
+                    console?.out("  \(message)")
+                }
             }
             step = "first answer"
             try checkAnswers(step)

@@ -131,25 +131,19 @@ final class RehearsalCluster {
     }
 
     /// Starts what an operator has stopped in an earlier rehearsal in this directory.
-    /// - Returns: messages for people about that; empty if nothing was stopped.
+    /// - Returns: a message for people; nil if nothing was stopped.
     /// - Throws: why the start failed.
-    func startWhatIsStopped() throws -> [String] {
-        guard let status = status() else { return [] }
+    func startWhatIsStopped() throws -> String? {
+        guard let status = status() else { return nil }
         let names = status.groups.filter { $0.state == "stopped" }.map(\.name)
-        let found: String
-        if status.wanted == "stopped" {
-            found = "the deployment stopped"
-        } else if !names.isEmpty {
-            found = "\(names.joined(separator: ", ")) stopped"
-        } else {
-            return []
-        }
-        guard !order("/v1/start") else {
-            return ["found \(found) by an earlier run in \(site.directory); started it again"]
-        }
+        let isAllStopped = status.wanted == "stopped"
+        guard isAllStopped || !names.isEmpty else { return nil }
+        let what = isAllStopped ? "the deployment" : names.joined(separator: ", ")
+        let found = "found \(what) stopped by an earlier run in \(site.directory)"
+        if order("/v1/start") { return "\(found); started it again" }
         throw CommandFailure(
-            "found \(found) by an earlier run in \(site.directory), and no node accepts the order to "
-                + "start it; name another --dir, or remove that one")
+            "\(found), and no node accepts the order to start it; name another --dir, or remove that one"
+        )
     }
 
     /// Gives an order for the whole deployment. Returns whether a node accepts it.
@@ -170,10 +164,8 @@ final class RehearsalCluster {
         onKill = nil
         for index in agents.indices { agents[index].restart = nil }
         stopDeployment()
-        for agent in agents { try? agent.process.kill(SIGTERM) }
-        if !loop.run(within: .seconds(8), until: { agents.allSatisfy { $0.process.exit != nil } }) {
-            for agent in agents { try? agent.process.kill(SIGKILL) }
-            _ = loop.run(within: .seconds(2)) { agents.allSatisfy { $0.process.exit != nil } }
+        if !endAgents(by: SIGTERM, within: .seconds(8)) {
+            _ = endAgents(by: SIGKILL, within: .seconds(2))
         }
         var left = leftovers()
         for _ in 0..<20 where !left.isEmpty {
@@ -182,6 +174,12 @@ final class RehearsalCluster {
             left = leftovers()
         }
         return left
+    }
+
+    /// Returns whether all agents have ended in time.
+    private func endAgents(by signal: Int32, within limit: Duration) -> Bool {
+        for agent in agents { try? agent.process.kill(signal) }
+        return loop.run(within: limit) { agents.allSatisfy { $0.process.exit != nil } }
     }
 
     private func stopDeployment() {

@@ -58,7 +58,8 @@ enum RehearsalPhase: String, CaseIterable, Sendable {
             return first.allGroups.map { "\($0.name) \($0.state)" }.joined(separator: ", ")
         }
     }
-    /// The group that was given up, and why; nil if there is none. Only an operator could continue.
+
+    /// The group that has failed too often, and why; nil if there is none. Only an operator can start it again.
     static func whatIsGivenUp(_ statuses: [ClusterStatus?]) -> String? {
         statuses.compactMap { $0 }.flatMap(\.allGroups).first { $0.state == "failed" }
             .map { "\($0.name) has failed: \($0.why)" }

@@ -33,8 +33,8 @@ struct RehearsalReport: Encodable {
         let reason: String
     }
 
-    init(profile: String, site: RehearsalSite) {
-        self.profile = profile
+    init(site: RehearsalSite) {
+        profile = site.profile.name
         directory = site.directory
         nodes = site.nodes.map(\.name)
     }
