@@ -90,7 +90,6 @@ struct DoctorView {
             evidence = finding.evidence.printable
             remedy = finding.remedy.printable
         }
-
     }
 }
 

@@ -140,16 +140,16 @@ struct DrillWatch {
                 "lost: \(lostAt == nil ? "not noticed yet" : "noticed"); back: \(isBack ? "yes" : "no")"
         }
         guard record != nil else { return "not noticed yet" }
-        return parts.map { "\($0.name) \($0.time ?? "…")" }.joined(separator: ", ")
+        return parts.map { "\($0.name) \(time($0.seconds, or: "…"))" }.joined(separator: ", ")
     }
 
-    private var parts: [(name: String, time: String?)] {
-        RestartRecord.Part.allCases.map {
-            ($0.rawValue, (record?.duration(of: $0)?.inSeconds).map(Self.text))
-        }
+    private var parts: [(name: String, seconds: Double?)] {
+        RestartRecord.Part.allCases.map { ($0.rawValue, record?.duration(of: $0)?.inSeconds) }
     }
 
-    private static func text(_ seconds: Double) -> String { "\(decimal(seconds, digits: 1)) s" }
+    private func time(_ seconds: Double?, or missing: String = "not known") -> String {
+        seconds.map { "\(decimal($0, digits: 1)) s" } ?? missing
+    }
 
     /// The result. Nil while the drill continues.
     var result: DrillReport? {
@@ -176,8 +176,7 @@ struct DrillWatch {
 
     func givenUp(after limit: Duration) -> DrillReport {
         let why =
-            trouble
-            ?? "not recovered after \(limit.nanoseconds / 1_000_000_000) s; `glm-agent status` shows why"
+            trouble ?? "not recovered after \(limit.wholeSeconds); `glm-agent status` shows why"
         return report(passed: false, why: why)
     }
 
@@ -207,12 +206,10 @@ struct DrillWatch {
     func text(of report: DrillReport) -> String {
         var lines: [String] = []
         if let shard = report.shard {
-            let total = record?.total?.inSeconds
-            lines = parts.map { "  \($0.name.padded(to: 8)) \($0.time ?? "not known")" }
+            lines = parts.map { "  \($0.name.padded(to: 8)) \(time($0.seconds))" }
             lines += [
-                "  total    \(total.map(Self.text) ?? "not known")",
-                "from the fault to its detection: "
-                    + "\(shard.injectionToDetectSeconds.map(Self.text) ?? "not known"), "
+                "  total    \(time(record?.total?.inSeconds))",
+                "from the fault to its detection: \(time(shard.injectionToDetectSeconds)), "
                     + "by the clocks of two nodes",
                 "cause: \(record?.kind.rawValue ?? "none"): \(record?.why ?? "")",
                 "the target rank was \(shard.namedRight ? "" : "not ")named as the first",
@@ -220,8 +217,8 @@ struct DrillWatch {
         } else if let seconds = report.agent?.seconds {
             let missing = seconds.detect == nil ? "was never missed by the others" : "not yet"
             lines = [
-                "  detect   \(seconds.detect.map(Self.text) ?? "not noticed")",
-                "  back     \(seconds.back.map(Self.text) ?? missing)",
+                "  detect   \(time(seconds.detect, or: "not noticed"))",
+                "  back     \(time(seconds.back, or: missing))",
             ]
         }
         lines += [

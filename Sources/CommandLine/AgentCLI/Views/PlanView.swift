@@ -12,6 +12,7 @@ struct PlanView {
     var screen = Screen()
 
     var text: String {
+        guard !plan.groups.isEmpty else { return (["no plan yet"] + plan.explanation).text }
         var table = Table(
             "GROUP", "RANK#", "NODE", "ADDRESS", "SERVES", "MEETS AT", "BOOTSTRAP", "STORE")
         for group in plan.groups {
@@ -22,15 +23,9 @@ struct PlanView {
                     first?.bootstrap, first?.store)
             }
         }
-        guard !plan.groups.isEmpty else {
-            return (["no plan yet"] + plan.explanation).text
-        }
-        let lines =
-            ["epoch \(plan.epoch) of \(plan.profile ?? "no profile")", ""]
-            + screen.lines(table)
-            + ["", "spares: " + plan.spares.joined(separator: ", ").or("none")]
-            + (plan.explanation.isEmpty ? [] : [""] + plan.explanation)
-        return lines.text
+        let heading = "epoch \(plan.epoch) of \(plan.profile ?? "no profile")"
+        let spares = "spares: " + plan.spares.joined(separator: ", ").or("none")
+        return paragraphs([heading], screen.lines(table), [spares], plan.explanation)
     }
 }
 
@@ -42,8 +37,7 @@ struct MembersView {
     var text: String {
         var table = Table(
             "NODE", "ADDRESS", "ROLE", "STATE", "SINCE", "DIES#", "NOT OK", "HELD", "SUPER POD",
-            "SERVER#",
-            "SOFTWARE")
+            "SERVER#", "SOFTWARE")
         for member in answer.members {
             let inventory = member.inventory
             // A question mark means that the member could not determine the number.
@@ -66,6 +60,7 @@ struct MembersView {
     }
 
     private func dies(_ dies: [DieID]?) -> String {
-        (dies ?? []).isEmpty ? "" : (dies ?? []).shown
+        guard let dies, !dies.isEmpty else { return "" }
+        return dies.shown
     }
 }

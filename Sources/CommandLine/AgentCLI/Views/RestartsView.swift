@@ -36,10 +36,7 @@ struct RestartsView {
                 seconds(group.repairs.mttrSeconds.map { .seconds($0) }),
                 ends.joined(separator: ", "))
         }
-        let lines =
-            screen.lines(table) + [""]
-            + screen.lines(means)
-        return lines.text
+        return paragraphs(screen.lines(table), screen.lines(means))
     }
 
     /// The place of the first failure, such as `node-2/1 die 3`. Empty if it is unknown.
@@ -50,17 +47,5 @@ struct RestartsView {
 
     private func seconds(_ duration: Duration?) -> String {
         duration.map { "\(decimal($0.inSeconds, digits: 1)) s" } ?? ""
-    }
-}
-
-extension StatusView {
-    /// The mean time until the group serves again after a failure.
-    func repairText(of group: ClusterStatus.Group) -> String? {
-        guard let repairs = group.repairs, repairs.count > 0, let mean = repairs.mttrSeconds else {
-            return nil
-        }
-        let often = repairs.count == 1 ? "once" : "\(repairs.count) times"
-        return "repaired \(often), in \(decimal(mean, digits: 1)) s"
-            + (repairs.count == 1 ? "" : " on average") + "; more: glm-agent events --restarts"
     }
 }

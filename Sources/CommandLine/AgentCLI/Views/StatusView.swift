@@ -18,14 +18,15 @@ struct StatusView {
 
     /// The most important part comes first, because a live view cuts the text at the height of the terminal.
     var text: String {
-        paragraphs(summary, reasons, table(of: status.groups), router, members, notes, page)
+        // The summary already shows the first reason.
+        let list = status.reasons.count > 1 ? reasons : []
+        return paragraphs(summary, list, table(of: status.groups), router, members, notes, page)
     }
 
     /// The text for small terminals: one line per group, those with the most serious problems first, and then the
     /// details.
     var sortedText: String {
         // Lines that are cut here appear in full below.
-        let reasons = status.reasons.isEmpty ? [] : reasonList
         let head = (summary + overview).map(cut)
         return paragraphs(head, reasons, table(of: sortedGroups), router, members, notes, page)
     }
@@ -34,10 +35,7 @@ struct StatusView {
 
     private var summary: [String] {
         let rows: [(String, String)] = [
-            (
-                "cluster",
-                "\(status.cluster) (asked \(status.node), version \(status.version))"
-            ),
+            ("cluster", "\(status.cluster) (asked \(status.node), version \(status.version))"),
             ("leader", (status.leader ?? screen.styled("none", .bad)) + ", term \(status.term)"),
             ("quorum", quorum),
             ("profile", profile),
@@ -72,10 +70,8 @@ struct StatusView {
         guard let seconds = status.ageSeconds else {
             return screen.styled("never: the leader has not been heard yet", .attention)
         }
-        let text =
-            seconds < 10
-            ? "\(decimal(seconds, digits: 1)) s ago" : "\(shortDuration(.seconds(seconds))) ago"
-        return seconds < 10 ? text : screen.styled(text, .attention)
+        if seconds < 10 { return "\(decimal(seconds, digits: 1)) s ago" }
+        return screen.styled("\(shortDuration(.seconds(seconds))) ago", .attention)
     }
 
     private var members: [String] {
@@ -134,10 +130,20 @@ struct StatusView {
 
     private func past(of group: ClusterStatus.Group) -> [String] {
         if isBrief, group.state == "ready" { return [] }
-        // Operators know their own orders, so only `why` shows it.
+        // Only `why` shows a restart that an operator has ordered, because operators know their own orders.
         let unordered = group.lastRestart?.kind == .byOperator ? nil : group.lastRestart
         let restart = screen.text(of: unordered, after: group.lastFailure)
         return lastFailure(of: group) + [restart, repairText(of: group)].compactMap { $0 }
+    }
+
+    /// The mean time until the group serves again after a failure.
+    private func repairText(of group: ClusterStatus.Group) -> String? {
+        guard let repairs = group.repairs, repairs.count > 0, let mean = repairs.mttrSeconds else {
+            return nil
+        }
+        let often = repairs.count == 1 ? "once" : "\(repairs.count) times"
+        return "repaired \(often), in \(decimal(mean, digits: 1)) s"
+            + (repairs.count == 1 ? "" : " on average") + "; more: glm-agent events --restarts"
     }
 
     /// The reason of the last failure, even if the group serves again. The log findings are added if they explain more
@@ -164,22 +170,20 @@ struct StatusView {
         return [screen.styled("ROUTER", .heading)] + screen.lines(table)
     }
 
-    private var reasons: [String] { status.reasons.count > 1 ? reasonList : [] }
+    private var reasons: [String] { section("NOT READY BECAUSE", status.reasons) }
 
-    private var reasonList: [String] {
-        [screen.styled("NOT READY BECAUSE", .heading)]
-            + status.reasons.map { "  \($0.printable)" }
+    private var notes: [String] { section("NOTES", status.notes) }
+
+    /// A heading and its items. Empty if there are no items.
+    private func section(_ heading: String, _ items: [String]) -> [String] {
+        guard !items.isEmpty else { return [] }
+        return [screen.styled(heading, .heading)] + items.map { "  \($0.printable)" }
     }
 
     private var page: [String] {
         guard let url = status.page else { return [] }
         let isLocal = url.hasPrefix("http://127.") || url.hasPrefix("http://[::1]")
         return ["In a browser: \(url)" + (isLocal ? " (on this host, or through ssh -L)" : "")]
-    }
-
-    private var notes: [String] {
-        guard !status.notes.isEmpty else { return [] }
-        return [screen.styled("NOTES", .heading)] + status.notes.map { "  \($0.printable)" }
     }
 }
 

@@ -13,8 +13,7 @@ struct DrainedGoal: Goal {
     func progress(at status: ClusterStatus) -> GoalState {
         let cordon = status.members.first { $0.node == node }?.cordon
         var progress = GoalState(
-            done: "done: \(node) is empty; to use it again: "
-                + "glm-agent uncordon \(node)")
+            done: "done: \(node) is empty; to use it again: glm-agent uncordon \(node)")
         if cordon == nil || cordon == "cordoned" {
             let why = "somebody has ended the drain of \(node): `glm-agent events` shows when"
             progress.pending = [
@@ -24,7 +23,7 @@ struct DrainedGoal: Goal {
         }
         if cordon != "drained" {
             progress.pending = [
-                Pending(subject: node, state: "is draining", obstacle: silence(of: node, status))
+                Pending(subject: node, state: "is draining", obstacle: silence(in: status))
             ]
         }
         progress.pending += groups(of: status).filter { !isSettled($0) }
@@ -37,7 +36,7 @@ struct DrainedGoal: Goal {
     }
 
     /// If the agent of the node does not answer, nobody knows whether the node is empty.
-    private func silence(of node: String, _ status: ClusterStatus) -> Pending.Obstacle? {
+    private func silence(in status: ClusterStatus) -> Pending.Obstacle? {
         status.absence(of: node).map { absence in
             .passing(
                 "the agent of \(node) \(absence.how), so nobody knows whether an engine still runs "
