@@ -80,7 +80,8 @@ public final class EngineInstance {
             "rehearsal engine in place of SGLang: node rank \(arguments.nodeRank) of \(arguments.nodeCount)"
         )
         for targeted in settings.faults where targeted.applies(to: arguments) {
-            guard takeFault(targeted.fault, isStarting: true) else { return }
+            take(targeted.fault)
+            if targeted.fault == .crashAtStart { return }
         }
         if let objection = HostChecks.objection(settings, arguments, on: loop) {
             return die("HCCL: \(objection)")
@@ -133,6 +134,10 @@ public final class EngineInstance {
         end(exit)
     }
 
+    private func dieOfFailedChild() {
+        die("Received sigquit from a child process. It usually means the child failed.")
+    }
+
     /// Without its scheduler, a die computes nothing. SGLang 0.5.12 notices this only on rank 0 without a DP
     /// controller. Otherwise the main process continues forever.
     func schedulerEnded(_ title: String) {
@@ -146,28 +151,28 @@ public final class EngineInstance {
 
     // MARK: - Faults
 
-    /// - Returns: at the start, whether to continue. Later, whether the fault can still be injected.
-    private func takeFault(_ fault: Fault, isStarting: Bool = false) -> Bool {
+    private func take(_ fault: Fault) {
         switch fault {
-        case .crashAtStart:
-            guard isStarting else { return false }
-            die("RuntimeError: told to crash at start", .code(1))
-            return false
+        case .crashAtStart: die("RuntimeError: told to crash at start", .code(1))
         case .crashAfter(let delay): after(delay) { $0.die("told to crash") }
-        case .hangInLoad:
-            isHangingInLoad = true
-            return isStarting
+        case .hangInLoad: isHangingInLoad = true
         case .wedge:
             isWedged = true
             log("told to wedge: alive, but no forward pass completes")
-        case .hangRequests, .busy:
-            surface?.holdRequests(isBusy: fault == .busy)
-            return isStarting || surface != nil
+        case .hangRequests, .busy: surface?.holdRequests(isBusy: fault == .busy)
         case .fail(let error, let delay): after(delay) { $0.fail(with: error) }
         case .leakChild: spawn(["leaked-child"])
         case .holdPort: spawn(["port-holder", arguments.host, String(arguments.port)])
         }
-        return true
+    }
+
+    /// Whether the fault has an effect on this rank after it has loaded.
+    private func canTakeWhileRunning(_ fault: Fault) -> Bool {
+        switch fault {
+        case .crashAtStart, .hangInLoad: false
+        case .hangRequests, .busy: surface != nil
+        default: true
+        }
     }
 
     /// Logs the error as the last device of the node and ends the engine as SGLang does.
@@ -188,7 +193,7 @@ public final class EngineInstance {
             scheduler("Scheduler hit an exception: Traceback (most recent call last):")
             (ImitatedError.traceback + [exception]).forEach(log.raw)
         }
-        die("Received sigquit from a child process. It usually means the child failed.")
+        dieOfFailedChild()
     }
 
     // MARK: - Connecting the ranks
@@ -285,9 +290,7 @@ public final class EngineInstance {
                 + "(\(reason)); no rank can go on without it")
         isWedged = true
         guard settings.peerLoss == .exit else { return }
-        after(settings.peerLossTime) {
-            $0.die("Received sigquit from a child process. It usually means the child failed.")
-        }
+        after(settings.peerLossTime) { $0.dieOfFailedChild() }
     }
 
     // MARK: - Loading
@@ -427,8 +430,11 @@ public final class EngineInstance {
         else {
             return .text("the body must be {\"fault\": …}\n", status: .badRequest)
         }
-        if takeFault(fault) { return .text("") }
-        return .text("\(name) is too late for a running engine\n", status: .conflict)
+        guard canTakeWhileRunning(fault) else {
+            return .text("\(name) is too late for a running engine\n", status: .conflict)
+        }
+        take(fault)
+        return .text("")
     }
 }
 

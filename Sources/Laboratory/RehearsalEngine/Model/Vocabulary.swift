@@ -21,9 +21,8 @@ enum Vocabulary {
 
     /// The tokens of a prompt: one per word, at most `positionLimit`.
     static func tokens(of prompt: String) -> [UInt64] {
-        let words = prompt.utf8.split(whereSeparator: { $0 == 0x20 || $0 == 0x0A })
         var tokens: [UInt64] = []
-        for (index, word) in words.enumerated() {
+        for (index, word) in split(prompt).enumerated() {
             let token = word.fnv1a
             if index < positionLimit {
                 tokens.append(token)
@@ -36,8 +35,11 @@ enum Vocabulary {
     }
 
     /// The number of tokens to report for a prompt.
-    static func count(_ prompt: String) -> Int {
-        max(1, prompt.utf8.split(whereSeparator: { $0 == 0x20 || $0 == 0x0A }).count)
+    static func count(_ prompt: String) -> Int { max(1, split(prompt).count) }
+
+    /// The words of a prompt. Spaces and newlines separate them.
+    private static func split(_ prompt: String) -> [Substring.UTF8View] {
+        prompt.utf8.split(whereSeparator: { $0 == 0x20 || $0 == 0x0A })
     }
 
     /// The text of some tokens.

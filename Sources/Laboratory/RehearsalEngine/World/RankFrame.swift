@@ -26,6 +26,8 @@ struct RankFrame: Hashable, Sendable {
     static let payloadLimit = 1 << 20
     private static let magic: [UInt8] = Array("GLMR".utf8)
     private static let headerCount = 12
+    /// A token in a payload has eleven numbers of four bytes: device, layer, expert and the eight lanes of its value.
+    private static let tokenBytes = 44
 
     let kind: Kind
     /// Connects an answer with its request. 0 if there is no request.
@@ -75,7 +77,6 @@ extension RankFrame {
         self.init(kind: .control, tag: 0, payload: Array(message.json.compact.utf8))
     }
 
-    /// Each token has eleven numbers: device, layer, expert and the eight lanes of its value.
     init(_ kind: Kind, tag: UInt32, _ work: [DeviceWork]) {
         let numbers = work.flatMap { token -> [UInt32] in
             let lanes = token.value.indices.map { UInt32(bitPattern: token.value[$0]) }
@@ -90,9 +91,10 @@ extension RankFrame {
 
     /// Nil if the payload is no list of tokens.
     var work: [DeviceWork]? {
-        guard payload.count.isMultiple(of: 44) else { return nil }
-        let work = stride(from: 0, to: payload.count, by: 44).map { start in
-            let numbers = stride(from: start, to: start + 44, by: 4).map(payload.number)
+        guard payload.count.isMultiple(of: Self.tokenBytes) else { return nil }
+        let work = stride(from: 0, to: payload.count, by: Self.tokenBytes).map { start in
+            let numbers = stride(from: start, to: start + Self.tokenBytes, by: 4).map(
+                payload.number)
             let value = Activation(numbers[3...].map { Int32(truncatingIfNeeded: $0) })
             return DeviceWork(
                 device: numbers[0], layer: numbers[1], expert: numbers[2], value: value)
