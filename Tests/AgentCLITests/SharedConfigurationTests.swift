@@ -19,7 +19,8 @@ import Testing
 
     @Test func `a list of keys is hidden in a difference, and the lines keep their numbers`() {
         let old = "--api-keys:\n  - PRIVATE-1\n  - PRIVATE-2\nport: 1\n"
-        let changed = changedLines(from: old, to: old.replacing("2", with: "3").replacing(": 1", with: ": 4"))
+        let changed = changedLines(
+            from: old, to: old.replacing("2", with: "3").replacing(": 1", with: ": 4"))
         #expect(changed.count == 4 && changed.last == "+ 4: port: 4")
         #expect(!changed.text.contains("PRIVATE"))
     }

@@ -418,7 +418,9 @@ import YAML
         "engine: {command: [env]}\noverrides: {arguments: {--api-key: a}}",
         "engine: {image: sglang, docker_options: [--env=HF_TOKEN=a]}",
     ])
-    func `the check command warns about a secret that the process list would show`(lines: String) throws {
+    func `the check command warns about a secret that the process list would show`(lines: String)
+        throws
+    {
         let found = try parse(Self.smallest + lines + "\n").check(on: OwnNodeTests.host).warnings
         #expect(found.contains { $0.description.contains("`ps` shows a secret") }, "\(found)")
     }

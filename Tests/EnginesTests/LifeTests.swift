@@ -28,11 +28,15 @@ extension EnginesTests {
             #expect(bench.leftovers.isEmpty)
         }
 
-        @Test func `a long last line is shortened, so that the end fits into the agreed log`() throws {
+        @Test func `a long last line is shortened, so that the end fits into the agreed log`()
+            throws
+        {
             let bench = try Workbench()
             bench.launch(script: "head -c 3000000 /dev/zero | tr '\\0' x; exit 1")
             #expect(bench.runToEnd())
-            #expect(bench.end == .exited(.code(1), logTail: [String(repeating: "x", count: 1999) + "…"]))
+            #expect(
+                bench.end == .exited(.code(1), logTail: [String(repeating: "x", count: 1999) + "…"])
+            )
         }
 
         @Test func `the reported process number is that of the engine, not of a shell`() throws {

@@ -23,7 +23,9 @@ import Testing
     }
 
     @Test(arguments: [["python3", "-u", "-m", "serve"], ["serve.py"]])
-    func `a Python program gets its key, which the process list does not show`(command: [String]) throws {
+    func `a Python program gets its key, which the process list does not show`(command: [String])
+        throws
+    {
         let bench = try Workbench()
         let directory = bench.pidFile + ".python"
         let program = """

@@ -30,12 +30,17 @@ extension FuzzTarget {
                     return [request("GET /healthz") + request("HEAD /"), Array(chunked.utf8)]
                 }, read: serve),
             FuzzedDecoder(
-                "credentials", texts: { ["Basic YW55OnRva2Vu\nnode-1:7601", "Bearer a\n[::1]:7601"] }
+                "credentials",
+                texts: { ["Basic YW55OnRva2Vu\nnode-1:7601", "Bearer a\n[::1]:7601"] }
             ) {
                 let lines = $0.split(separator: "\n").map(String.init)
-                let headers: HTTPHeaders = ["Authorization": lines.first ?? "", "Host": lines.last ?? ""]
+                let headers: HTTPHeaders = [
+                    "Authorization": lines.first ?? "", "Host": lines.last ?? "",
+                ]
                 let caller = AccessPolicy().caller(.host("192.0.2.1"), headers)
-                guard caller.role == .monitor else { fatalError("a stranger has the role \(caller.role)") }
+                guard caller.role == .monitor else {
+                    fatalError("a stranger has the role \(caller.role)")
+                }
             },
             FuzzedDecoder("metrics", texts: { [soundMetrics] }, read: readMetrics),
             FuzzedDecoder("loads", texts: { [soundLoads] }) {

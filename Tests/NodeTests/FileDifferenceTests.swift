@@ -28,7 +28,9 @@ import Testing
 
     @Test func `a token and a URL with a password are hidden too`() {
         let own = deployment("arguments: {--auth-token: a, --redis-url: 'redis://me:a@h'}")
-        #expect(own.difference(from: deployment("{}")) == "arguments.--auth-token, arguments.--redis-url")
+        #expect(
+            own.difference(from: deployment("{}"))
+                == "arguments.--auth-token, arguments.--redis-url")
     }
 
     @Test func `for another profile the text names it, and for many differences their number`() {

@@ -110,7 +110,9 @@ import WireProtocol
         #expect(try cluster.machine(leader).rejectedMessages[liar] == 30)
     }
 
-    @Test mutating func `a node cannot fill the agreed state with groups or with large orders`() throws {
+    @Test mutating func `a node cannot fill the agreed state with groups or with large orders`()
+        throws
+    {
         let names = ["../x"] + (0..<1100).map { "invented-\($0)" }
         for start in stride(from: 0, to: names.count, by: 250) {
             let shards = names[start...].prefix(250).map {
@@ -122,7 +124,8 @@ import WireProtocol
             report = NodeReport(
                 node: liar, applied: report.applied, deploymentDigest: report.deploymentDigest,
                 shards: shards, notes: [], metrics: [])
-            cluster.simulation.give(.frame(WireMessage.report(report).frame, from: liar), to: leader)
+            cluster.simulation.give(
+                .frame(WireMessage.report(report).frame, from: liar), to: leader)
             cluster.pass(.seconds(1))
         }
         let large = Command(.record(String(repeating: "x", count: 9000)), at: time)
@@ -145,7 +148,9 @@ import WireProtocol
             NodeInput.frame(WireMessage.request(RequestID($0), .examine(.speed)).frame, from: liar)
         }
         #expect(examinations(after: questions) == Requests.workLimit)
-        #expect(examinations(after: [.found(.peer(liar, RequestID(1)), .accepted(""))] + questions) == 1)
+        #expect(
+            examinations(after: [.found(.peer(liar, RequestID(1)), .accepted(""))] + questions) == 1
+        )
     }
 
     @Test mutating func `a follower cannot tell another node that it was removed`() throws {
