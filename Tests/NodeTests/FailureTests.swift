@@ -102,7 +102,7 @@ import WireProtocol
         }
         #expect(cluster.processes(outside: "decode-0") == others)
 
-        cluster.simulation.repair(.boot(lost))
+        cluster.simulation.repair { $0.boot(lost) }
         cluster.settle()
         #expect(try cluster.nodes(of: "decode-0")[1] == lost)
         #expect(try cluster.group("decode-0", by: 0).generation == 2)
@@ -124,7 +124,7 @@ import WireProtocol
         #expect(cluster.processes(outside: "decode-0") == others)
 
         let launches = cluster.launches
-        cluster.simulation.repair(.boot(lost))
+        cluster.simulation.repair { $0.boot(lost) }
         cluster.settle()
         cluster.pass(.seconds(10))
         #expect(cluster.launches == launches)

@@ -73,7 +73,7 @@ import Testing
         for _ in 0..<3 {
             cluster.simulation.isolate(victim)
             cluster.pass(Self.limit - .seconds(3))
-            cluster.simulation.repair(.heal)
+            cluster.simulation.repair { $0.network.heal() }
             cluster.wait(.seconds(10)) { (try? $0.machine(victim).consensus.hasQuorum) == true }
             cluster.pass(.seconds(1))
         }

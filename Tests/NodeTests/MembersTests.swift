@@ -152,7 +152,7 @@ import WireProtocol
         // Its agent restarts in the meantime, so it knows only what is on its disk.
         cluster.simulation.crashAgent(victim)
         cluster.simulation.startAgent(victim)
-        cluster.simulation.repair(.heal)
+        cluster.simulation.repair { $0.network.heal() }
         cluster.wait { $0.simulation.hosts[victim].engines.isEmpty }
         #expect(cluster.processes(of: "prefill-0") == prefill)
         cluster.wait { (try? $0.status(asked).ready) == true }

@@ -45,7 +45,7 @@ import WireProtocol
         #expect(try cluster.machine(asked).state.deploymentSerial == serial)
 
         // A node that returns with the old file runs the committed deployment, and the difference is reported.
-        cluster.simulation.repair(.boot(gone))
+        cluster.simulation.repair { $0.boot(gone) }
         cluster.wait { (try? $0.status(asked).notes.first?.hasPrefix($0.name(gone))) == true }
         let files = try cluster.status(asked).members.filter { $0.fileDifferences != nil }
         #expect(files.map(\.node) == [cluster.name(gone)], "\(files)")
@@ -282,7 +282,7 @@ import WireProtocol
         let asked = try #require(
             others.first { cluster.simulation.machines[$0]?.consensus.role == .leader })
         for _ in 0..<20 { #expect(try cluster.ask(asked, .propose(.start(nil))).isAccepted) }
-        cluster.simulation.repair(.heal)
+        cluster.simulation.repair { $0.network.heal() }
         cluster.settle()
         cluster.wait { $0.simulation.answers[id] != nil }
         #expect(try cluster.openProposals(of: old) == 0)

@@ -25,7 +25,7 @@ import WireProtocol
         cluster.simulation.startAgent(alone)
         cluster.pass(.seconds(30))
         #expect(cluster.processes == before)
-        cluster.simulation.repair(.heal)
+        cluster.simulation.repair { $0.network.heal() }
         cluster.settle()
         #expect(cluster.processes == before)
         #expect(cluster.launches == launches)
@@ -94,7 +94,7 @@ import WireProtocol
             $0.contains("\(cluster.name(away)) launches")
         }
         cluster.pass(.seconds(10))
-        cluster.simulation.repair(.heal)
+        cluster.simulation.repair { $0.network.heal() }
         cluster.settle()
         let story = cluster.simulation.transcript
         #expect(story.count { $0.contains("\(cluster.name(away)) launches") } == launches)

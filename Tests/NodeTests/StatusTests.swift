@@ -77,7 +77,7 @@ import WireProtocol
         cluster.settle()
         for index in 0..<3 { cluster.simulation.crashHost(index) }
         cluster.simulation.loseDisk(2)
-        cluster.simulation.repair(.boot(2))
+        cluster.simulation.repair { $0.boot(2) }
         let reasons = try reasonsWithoutLeader(&cluster, for: .seconds(40))
         #expect(cluster.leader == nil)
         #expect(
@@ -152,7 +152,7 @@ import WireProtocol
 
     @Test func `without a leader the status says that the plan waits for the leader`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4, starts: false)
-        cluster.simulation.repair(.boot(0))
+        cluster.simulation.repair { $0.boot(0) }
         cluster.pass(.seconds(10))
         let machine = try cluster.machine(0)
         let missing = "1 of 4 voters are here, 3 are needed, missing: node-2, node-3, node-4"

@@ -40,6 +40,10 @@ extension ClusterSimulation {
         disturbanceChanged()
     }
 
+    mutating func startAgent(_ index: Int, after delay: Duration) {
+        repair(after: delay) { $0.startAgent(index) }
+    }
+
     /// Uses short time limits, so that a simulation of half a minute contains many launches.
     private func nodeConfiguration(of index: Int) -> NodeConfiguration {
         var node = NodeConfiguration(
@@ -112,7 +116,7 @@ extension ClusterSimulation {
     mutating func restartAgent(_ index: Int) {
         guard hosts[index].isAgentUp else { return }
         crashAgent(index)
-        repair(.startAgent(index), after: .milliseconds(100))
+        startAgent(index, after: .milliseconds(100))
     }
 
     private mutating func plantAtCrash(_ index: Int) {
@@ -148,6 +152,12 @@ extension ClusterSimulation {
             hosts[index].ended.append(shard)
             fell(shard)
         }
+    }
+
+    /// The server starts again, and then its agent.
+    mutating func boot(_ index: Int) {
+        hosts[index].isHostUp = true
+        startAgent(index)
     }
 
     // MARK: - Streams

@@ -11,27 +11,28 @@ extension ClusterSimulation {
     /// How often the system restarts an agent that cannot write.
     private static let startInterval = Duration.seconds(2)
 
-    /// - Returns: the repair that is due at the end of the fault, if there is one.
-    mutating func injectIntoDisk(_ fault: Fault, _ index: Int) -> Repair? {
+    mutating func injectIntoDisk(_ fault: Fault, _ index: Int) {
         switch fault.kind {
-        case .slowDisk:
-            hosts[index].flushTime = SimulatedHost.slowFlush
-            return .quickDisk(index)
+        case .slowDisk: slowDisk(index, for: fault.lasts)
         case .diskLoss:
-            guard mayForget(index) else { break }
+            guard mayForget(index) else { return }
             crashAgent(index)
             loseDisk(index)
-            repair(.startAgent(index), after: fault.lasts / 4)
+            startAgent(index, after: fault.lasts / 4)
         case .bitFlip:
-            guard mayForget(index) else { break }
+            guard mayForget(index) else { return }
             hosts[index].isDiskDamaged = true
             crashAgent(index)
-            return .replaceDisk(index)
+            repair(after: fault.lasts) { $0.replaceDisk(index) }
         default:
             hosts[index].isDiskFull = true
-            return .freeDisk(index)
+            repair(after: fault.lasts) { $0.freeDisk(index) }
         }
-        return nil
+    }
+
+    mutating func slowDisk(_ index: Int, for lasts: Duration) {
+        hosts[index].flushTime = SimulatedHost.slowFlush
+        repair(after: lasts) { $0.hosts[index].flushTime = SimulatedHost.quickFlush }
     }
 
     /// Makes the writes up to the token durable after some time, and then confirms them.
@@ -50,7 +51,7 @@ extension ClusterSimulation {
     mutating func replaceDisk(_ index: Int) {
         guard hosts[index].isDiskDamaged else { return }
         guard mayForget(index) else {
-            repair(.replaceDisk(index), after: .seconds(1))
+            repair(after: .seconds(1)) { $0.replaceDisk(index) }
             return
         }
         hosts[index].isDiskDamaged = false
@@ -70,14 +71,14 @@ extension ClusterSimulation {
         note("\(nodes[index].node) cannot write")
         hosts[index].unflushed.removeLast(min(count, hosts[index].unflushed.count))
         crashAgent(index)
-        repair(.startAgent(index), after: Self.startInterval)
+        startAgent(index, after: Self.startInterval)
     }
 
     /// Whether the agent can start with its disk. If the disk may recover by itself, another attempt is scheduled.
     mutating func canOpenDisk(_ index: Int) -> Bool {
         if hosts[index].isDiskDamaged { return false }
         guard hosts[index].isDiskFull else { return true }
-        repair(.startAgent(index), after: Self.startInterval)
+        startAgent(index, after: Self.startInterval)
         return false
     }
 

@@ -10,26 +10,6 @@ import Supervision
 import WireProtocol
 
 extension ClusterSimulation {
-    /// The repair of a fault.
-    enum Repair {
-        case startAgent(Int)
-        case boot(Int)
-        case wakeUp(Int)
-        case heal
-        case calm
-        case quickDisk(Int)
-        case replaceDisk(Int)
-        case sameVersion(Int)
-        case newestVersion(Int)
-        case freeDisk(Int)
-        case quickSender(Int)
-        /// An operator gives this order to any running agent.
-        case order(Command.Action)
-        case newFile(Int, Deployment)
-        case replaceNode(Int)
-        case restoreMembers
-    }
-
     mutating func inject(_ fault: Fault) {
         let index = fault.nodes.first ?? 0
         guard faultsOn, fault.nodes.allSatisfy({ $0 < nodes.count }),
@@ -38,28 +18,27 @@ extension ClusterSimulation {
         count(fault.kind.rawValue)
         note("\(fault)")
         if configuration.seed % 4 == 0 { readThrough(fault) }
-        if let undo = cause(fault, index) { repair(undo, after: fault.lasts) }
+        cause(fault, index)
         disturbanceChanged()
     }
 
-    /// Makes the fault happen.
-    /// - Returns: the repair that is due at the end of the fault, if there is one.
-    private mutating func cause(_ fault: Fault, _ index: Int) -> Repair? {
+    /// Makes the fault happen, and schedules its repair if it needs one.
+    private mutating func cause(_ fault: Fault, _ index: Int) {
         var generator = fault.generator
         switch fault.kind {
         case .agentCrash:
             crashAgent(index)
-            return .startAgent(index)
+            startAgent(index, after: fault.lasts)
         case .agentFlap:
             crashAgent(index)
-            repair(.startAgent(index), after: fault.lasts / 40)
+            startAgent(index, after: fault.lasts / 40)
         case .hostCrash:
             crashHost(index)
-            return .boot(index)
+            repair(after: fault.lasts) { $0.boot(index) }
         case .powerCut:
             for index in nodes.indices where !configuration.survivors.contains(index) {
                 crashHost(index)
-                repair(.boot(index), after: fault.lasts / (index % 3 + 1))
+                repair(after: fault.lasts / (index % 3 + 1)) { $0.boot(index) }
             }
         case .writeCrash: hosts[index].crashesAtWrite = true
         case .leaderStorm: leaderStormEnd = now + fault.lasts
@@ -67,32 +46,33 @@ extension ClusterSimulation {
         case .pause: pause(index, for: fault.lasts)
         case .otherVersion:
             upgrade(index, isOther: true)
-            return .sameVersion(index)
+            repair(after: fault.lasts) { $0.upgrade(index, isOther: false) }
         case .olderAgent:
             age(index, fault)
-            return .newestVersion(index)
+            // An agent that is still old after the last fault stays old.
+            repair(after: fault.lasts) { if $0.faultsOn { $0.renew(index) } }
         case .clockJump:
             let jump = generator.duration(in: .seconds(-86_400)...(.seconds(86_400)))
             hosts[index].clockOffset = generator.chance(0.5) ? jump : jump / 10_000
 
         case .partition:
             partition(fault.nodes)
-            return .heal
+            repair(after: fault.lasts) { $0.network.heal() }
         case .oneWayCut:
             for receiver in fault.nodes.dropFirst() { cut(from: index, to: receiver) }
-            return .heal
+            repair(after: fault.lasts) { $0.network.heal() }
         case .slowSender:
             network.slowSenders.insert(index)
-            return .quickSender(index)
+            repair(after: fault.lasts) { _ = $0.network.slowSenders.remove(index) }
         case .disorder:
             network.isDisorderly = true
-            return .calm
+            repair(after: fault.lasts) { $0.network.calm() }
         case .lossySpell:
             network.loss = Double.random(in: 0.05...0.4, using: &generator)
             network.delay = SimulatedNetwork.slowDelay
-            return .calm
+            repair(after: fault.lasts) { $0.network.calm() }
 
-        case .slowDisk, .diskLoss, .bitFlip, .fullDisk: return injectIntoDisk(fault, index)
+        case .slowDisk, .diskLoss, .bitFlip, .fullDisk: injectIntoDisk(fault, index)
         case .engineKill:
             guard let (index, shard) = engine(chosenBy: fault) else { break }
             after(.zero) { $0.engineEnds(index, shard, .signal(9)) }
@@ -103,18 +83,17 @@ extension ClusterSimulation {
         case .hastyQuestion: askBeforeCrash(fault, index)
         case .newFile: rollOut(fault)
         case .nodeLeaves, .nodeJoins, .nodeReplaced, .voterMoves: injectIntoMembers(fault, index)
-        case .cordon: return cordon(nodes[index].node, .cordon, fault)
-        case .drain: return cordon(nodes[index].node, .drain, fault)
-        case .forcedDrain: return cordon(nodes[index].node, .force, fault)
+        case .cordon: cordon(nodes[index].node, .cordon, fault)
+        case .drain: cordon(nodes[index].node, .drain, fault)
+        case .forcedDrain: cordon(nodes[index].node, .force, fault)
         }
-        return nil
     }
 
     mutating func pause(_ index: Int, for lasts: Duration) {
         note("\(nodes[index].node) sleeps for \(lasts)")
         hosts[index].pausedUntil = max(hosts[index].pausedUntil, now + lasts)
         invariants.paused(nodes[index].node, until: hosts[index].pausedUntil)
-        repair(.wakeUp(index), after: hosts[index].pausedUntil - now)
+        repair(after: hosts[index].pausedUntil - now) { $0.wakeUp(index) }
     }
 
     private mutating func wakeUp(_ index: Int) {
@@ -174,7 +153,7 @@ extension ClusterSimulation {
             let which = generator.chance(0.3) ? nil : group
             invariants.operatorTouched(which)
             ask(index, .propose(.stop(which)))
-            repair(.order(.start(which)), after: fault.lasts)
+            order(.start(which), after: fault.lasts)
         case .operatorRestart:
             guard let group else { return }
             invariants.operatorTouched(group)
@@ -187,20 +166,17 @@ extension ClusterSimulation {
     }
 
     /// An operator cordons a node through any agent and removes the cordon later.
-    private mutating func cordon(_ node: NodeID, _ kind: Cordon.Kind, _ fault: Fault) -> Repair {
+    private mutating func cordon(_ node: NodeID, _ kind: Cordon.Kind, _ fault: Fault) {
         if kind != .cordon { invariants.drains(node) }
         let asked = Int(fault.choice % UInt64(nodes.count))
         ask(asked, .propose(.cordon(node, kind)))
-        return .order(.uncordon(node))
+        order(.uncordon(node), after: fault.lasts)
     }
 
     /// An operator sends a request while all disks are slow. The agent crashes before it answers, and after its restart
     /// it gets other requests at once. The late answer must not be taken for an answer to one of those.
     private mutating func askBeforeCrash(_ fault: Fault, _ index: Int) {
-        for other in nodes.indices {
-            hosts[other].flushTime = SimulatedHost.slowFlush
-            repair(.quickDisk(other), after: .seconds(3))
-        }
+        for other in nodes.indices { slowDisk(other, for: .seconds(3)) }
         ask(index, .propose(.start(nil)))
         var generator = fault.generator
         let delay = generator.duration(in: .milliseconds(6)...(.milliseconds(60)))
@@ -220,42 +196,25 @@ extension ClusterSimulation {
         let longest = generator.chance(0.5) ? fault.lasts : fault.lasts / 20
         for index in nodes.indices {
             let delay = generator.duration(in: .zero...longest)
-            repair(.newFile(index, new), after: delay)
+            repair(after: delay) { [new] in if $0.faultsOn { $0.replaceFile(of: index, by: new) } }
         }
     }
 
     // MARK: - Repairs
 
-    mutating func repair(_ repair: Repair, after delay: Duration) {
-        after(delay) { $0.repair(repair) }
+    /// Makes a repair, and tells the invariants which nodes are still disturbed.
+    mutating func repair(_ work: EventQueue.Event) {
+        work(&self)
+        disturbanceChanged()
     }
 
-    mutating func repair(_ repair: Repair) {
-        switch repair {
-        case .startAgent(let index): startAgent(index)
-        case .boot(let index):
-            hosts[index].isHostUp = true
-            startAgent(index)
-        case .wakeUp(let index): wakeUp(index)
-        case .heal: for pair in network.pairs { network[pair].cut = [false, false] }
-        case .calm:
-            network.loss = 0
-            network.isDisorderly = false
-            network.delay = SimulatedNetwork.quickDelay
-        case .quickDisk(let index): hosts[index].flushTime = SimulatedHost.quickFlush
-        case .replaceDisk(let index): replaceDisk(index)
-        case .sameVersion(let index): upgrade(index, isOther: false)
-        // An agent that is still old after the last fault stays old.
-        case .newestVersion(let index): if faultsOn { renew(index) }
-        case .freeDisk(let index): freeDisk(index)
-        case .quickSender(let index): network.slowSenders.remove(index)
-        case .order(let action): if !areRepairsDone { askAnyMember(.propose(action)) }
-        case .newFile(let index, let file):
-            if faultsOn { replaceFile(of: index, by: file) }
-        case .replaceNode(let index): if faultsOn { replaceNode(index) }
-        case .restoreMembers: if !areRepairsDone { restoreMembers() }
-        }
-        disturbanceChanged()
+    mutating func repair(after delay: Duration, _ work: @escaping EventQueue.Event) {
+        after(delay) { $0.repair(work) }
+    }
+
+    /// After the delay, an operator gives the order to any running agent.
+    private mutating func order(_ action: Command.Action, after delay: Duration) {
+        repair(after: delay) { if !$0.areRepairsDone { $0.askAnyMember(.propose(action)) } }
     }
 
     /// Restarts the agent with another protocol version, or again with the same version as the others.
@@ -278,35 +237,32 @@ extension ClusterSimulation {
 
     mutating func endFaults() {
         note("faults end")
-        repair(.heal)
-        repair(.calm)
+        repair { $0.network.heal() }
+        repair { $0.network.calm() }
         (leaderStormEnd, voteStormEnd) = (now, now)
         for index in nodes.indices {
             hosts[index].crashesAtWrite = false
-            repair(.quickSender(index))
+            repair { _ = $0.network.slowSenders.remove(index) }
             hosts[index].pausedUntil = now
-            wakeUp(index)
-            repair(.quickDisk(index))
-            repair(.sameVersion(index))
-            repair(.freeDisk(index))
-            repair(.replaceDisk(index))
-            repair(.boot(index))
+            repair { $0.wakeUp(index) }
+            hosts[index].flushTime = SimulatedHost.quickFlush
+            repair { $0.upgrade(index, isOther: false) }
+            repair { $0.freeDisk(index) }
+            repair { $0.replaceDisk(index) }
+            repair { $0.boot(index) }
             replaceFile(of: index, by: hosts[0].file)
         }
         faultsOn = false
-        // Starts again what operators stopped. There are several attempts, because the first ones may find no leader.
+        let cordoned = Set(configuration.faults.filter(\.kind.isMaintenance).flatMap(\.nodes))
+        // Operators undo their stops and cordons. They try several times, because there may be no leader at first.
         for delay in [3, 9, 27] {
-            repair(.order(.start(nil)), after: .seconds(delay))
-            let touched = Set(
-                configuration.faults.filter(\.kind.isMaintenance).flatMap(\.nodes)
-                    .filter { $0 < nodes.count })
-            for index in touched.sorted() {
-                let node = nodes[index].node
-                repair(.order(.uncordon(node)), after: .seconds(delay))
+            order(.start(nil), after: .seconds(delay))
+            for index in nodes.indices where cordoned.contains(index) {
+                order(.uncordon(nodes[index].node), after: .seconds(delay))
             }
         }
         for delay in [2, 4, 8, 16, 32, 48] {
-            repair(.restoreMembers, after: .seconds(delay))
+            repair(after: .seconds(delay)) { if !$0.areRepairsDone { $0.restoreMembers() } }
         }
     }
 }

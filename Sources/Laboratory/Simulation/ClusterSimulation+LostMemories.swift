@@ -63,7 +63,7 @@ extension ClusterSimulation {
             if losesDisk { loseDisk(index) }
             let pause = chance.duration(
                 in: .milliseconds(10)...(isLate ? .seconds(20) : .seconds(2)))
-            repair(.startAgent(index), after: pause)
+            startAgent(index, after: pause)
         }
         let isWhole = advance(upTo: configuration.convergenceLimit) { $0.hasRecovered }
         if !isWhole {

@@ -42,7 +42,7 @@ extension ClusterSimulation {
             addNode(index)
         case .nodeReplaced:
             askMembers(.remove(nodes[index].node, isForced: true), &generator)
-            repair(.replaceNode(index), after: fault.lasts)
+            repair(after: fault.lasts) { if $0.faultsOn { $0.replaceNode(index) } }
         default:
             let node = nodes[index].node
             let orders: [MembersOrder] = [.lead(node), .lead(node), .promote(node), .demote(node)]

@@ -39,7 +39,7 @@ extension ClusterSimulation {
         after(delay, on: index) {
             guard $0.faultsOn else { return }
             $0.crashAgent(index)
-            $0.repair(.startAgent(index), after: pause)
+            $0.startAgent(index, after: pause)
         }
     }
 }

@@ -33,7 +33,6 @@ struct SimulatedNetwork {
         func direction(from sender: Int) -> Int { sender == low ? 0 : 1 }
 
         func peer(of node: Int) -> Int { low == node ? high : low }
-
     }
 
     private(set) var pairs: [Pair] = []
@@ -55,7 +54,7 @@ struct SimulatedNetwork {
         self.nodeCount = nodeCount
         table = Array(repeating: Link(), count: nodeCount * nodeCount)
         for low in 0..<nodeCount {
-            for high in low + 1..<max(low + 1, nodeCount) { pairs.append(Pair(low, high)) }
+            for high in low + 1..<nodeCount { pairs.append(Pair(low, high)) }
         }
     }
 
@@ -67,6 +66,18 @@ struct SimulatedNetwork {
     subscript(pair: Pair) -> Link {
         get { table[pair.low * nodeCount + pair.high] }
         _modify { yield &table[pair.low * nodeCount + pair.high] }
+    }
+
+    /// Ends all cuts.
+    mutating func heal() {
+        for pair in pairs { self[pair].cut = [false, false] }
+    }
+
+    /// Ends the loss, the delay and the wrong order of frames.
+    mutating func calm() {
+        loss = 0
+        isDisorderly = false
+        delay = Self.quickDelay
     }
 
     /// Whether there is a problem with the connections of a node. Late frames of other nodes and a wrong order do not
