@@ -54,8 +54,8 @@ extension ClusterSimulation {
         memoryWatch = MemoryWatch(
             members: members, serving: servingEngines(state), orders: MemoryWatch.Orders(state),
             cluster: newestMachine?.consensus.participants.cluster)
-        let lossRate: Double = [0.3, 0.6, 1].randomElement(using: &chance) ?? 1
-        let lateRate: Double = [0, 0, 0.3].randomElement(using: &chance) ?? 0
+        let lossRate: Double = chance.pick([0.3, 0.6, 1])
+        let lateRate: Double = chance.pick([0, 0, 0.3])
         for index in members where chance.chance(0.8) {
             let losesDisk = chance.chance(lossRate)
             let isLate = chance.chance(lateRate)

@@ -46,7 +46,7 @@ extension ClusterSimulation {
         default:
             let node = nodes[index].node
             let orders: [MembersOrder] = [.lead(node), .lead(node), .promote(node), .demote(node)]
-            askMembers(orders.randomElement(using: &generator) ?? .lead(node), &generator)
+            askMembers(generator.pick(orders), &generator)
         }
     }
 

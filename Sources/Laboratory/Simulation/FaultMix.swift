@@ -11,7 +11,7 @@ struct FaultMix: Sendable {
 
     /// One mix in four contains all kinds with their usual weights.
     init(using generator: inout SeededGenerator, without unwanted: Set<Fault.Kind> = []) {
-        longestPause = [.seconds(1), .seconds(5)].randomElement(using: &generator) ?? .seconds(5)
+        longestPause = generator.pick([.seconds(1), .seconds(5)])
         var kinds = Fault.Kind.mixed
         if !generator.chance(0.25) { kinds = kinds.filter { _ in generator.chance(0.5) } }
         if kinds.isEmpty { kinds = [.agentCrash] }
@@ -32,7 +32,7 @@ struct FaultMix: Sendable {
         var at = start
         while at < start + period {
             faults.append(fault(at: at, nodeCount: nodeCount, using: &generator))
-            at += Self.milliseconds(in: 100...longestPause.wholeMilliseconds, using: &generator)
+            at += generator.milliseconds(in: 100...longestPause.wholeMilliseconds)
         }
         return faults
     }
@@ -46,9 +46,9 @@ struct FaultMix: Sendable {
         var at = start
         while at < start + period {
             let lasts = min(
-                Self.milliseconds(in: 5000...90_000, using: &generator), start + period - at)
+                generator.milliseconds(in: 5000...90_000), start + period - at)
             faults += self.faults(from: at, for: lasts, nodeCount: nodeCount, using: &generator)
-            at += lasts + Self.milliseconds(in: 5000...240_000, using: &generator)
+            at += lasts + generator.milliseconds(in: 5000...240_000)
         }
         return faults
     }
@@ -60,11 +60,10 @@ struct FaultMix: Sendable {
         var generator = SeededGenerator(seed: seed ^ 0xD4A1)
         guard generator.chance(0.34) else { return [] }
         return (0..<Int.random(in: 1...4, using: &generator)).map { _ in
-            let kinds: [Fault.Kind] = [.cordon, .drain, .drain, .forcedDrain]
-            return Fault(
-                kind: kinds.randomElement(using: &generator) ?? .drain,
-                at: start + milliseconds(in: 0...period.wholeMilliseconds / 2, using: &generator),
-                lasts: milliseconds(in: 1000...15_000, using: &generator),
+            Fault(
+                kind: generator.pick([.cordon, .drain, .drain, .forcedDrain]),
+                at: start + generator.milliseconds(in: 0...period.wholeMilliseconds / 2),
+                lasts: generator.milliseconds(in: 1000...15_000),
                 nodes: [Int.random(in: 0..<nodeCount, using: &generator)],
                 choice: generator.next() >> 40)
         }
@@ -77,8 +76,8 @@ struct FaultMix: Sendable {
         return (0..<Int.random(in: 1...3, using: &generator)).map { _ in
             Fault(
                 kind: .disorder,
-                at: start + milliseconds(in: 0...period.wholeMilliseconds, using: &generator),
-                lasts: milliseconds(in: 1000...12_000, using: &generator), nodes: [], choice: 0)
+                at: start + generator.milliseconds(in: 0...period.wholeMilliseconds),
+                lasts: generator.milliseconds(in: 1000...12_000), nodes: [], choice: 0)
         }
     }
 
@@ -91,7 +90,7 @@ struct FaultMix: Sendable {
         return (0..<nodeCount).filter { _ in generator.chance(0.4) }.map { node in
             Fault(
                 kind: .olderAgent, at: .zero,
-                lasts: milliseconds(in: 1000...end.wholeMilliseconds * 3 / 2, using: &generator),
+                lasts: generator.milliseconds(in: 1000...end.wholeMilliseconds * 3 / 2),
                 nodes: [node], choice: choice)
         }
     }
@@ -105,26 +104,32 @@ struct FaultMix: Sendable {
         let nodes: [Int] =
             switch kind {
             case .powerCut, .lossySpell, .disorder, .engineKill, .engineWedge, .newFile,
-                .leaderStorm,
-                .voteStorm, .nodeJoins:
+                .leaderStorm, .voteStorm, .nodeJoins:
                 []
             case .partition: (0..<nodeCount).filter { _ in generator.chance(0.4) }
             case .oneWayCut: [index] + others.filter { _ in generator.chance(0.5) }
             case .agentCrash, .agentFlap, .hostCrash, .slowSender, .pause, .clockJump, .slowDisk,
                 .otherVersion, .olderAgent, .writeCrash, .diskLoss, .bitFlip, .fullDisk,
-                .operatorStop,
-                .operatorRestart, .logRequest, .hastyQuestion, .nodeLeaves, .nodeReplaced,
-                .voterMoves, .cordon, .drain, .forcedDrain:
+                .operatorStop, .operatorRestart, .logRequest, .hastyQuestion, .nodeLeaves,
+                .nodeReplaced, .voterMoves, .cordon, .drain, .forcedDrain:
                 [index]
             }
-        let lasts = Self.milliseconds(in: 500...12_000, using: &generator)
+        let lasts = generator.milliseconds(in: 500...12_000)
         let choice = generator.next() >> 40
         return Fault(kind: kind, at: at, lasts: lasts, nodes: nodes, choice: choice)
     }
+}
 
-    private static func milliseconds(
-        in range: ClosedRange<Int64>, using generator: inout SeededGenerator
-    ) -> Duration {
-        .milliseconds(Int64.random(in: range, using: &generator))
+extension SeededGenerator {
+    /// One of the choices. There must be at least one.
+    mutating func pick<Choice>(_ choices: [Choice]) -> Choice {
+        guard let choice = choices.randomElement(using: &self) else {
+            fatalError("there is nothing to choose from")
+        }
+        return choice
+    }
+
+    fileprivate mutating func milliseconds(in range: ClosedRange<Int64>) -> Duration {
+        .milliseconds(Int64.random(in: range, using: &self))
     }
 }

@@ -20,7 +20,7 @@ extension SimulationConfiguration {
         asPublished: Bool = false
     ) throws(UnknownProfile) -> SimulationConfiguration {
         var generator = SeededGenerator(seed: seed ^ 0x5CE4_A210)
-        let drawn = profileNames.randomElement(using: &generator) ?? ""
+        let drawn = generator.pick(profileNames)
         let spares = Int.random(in: 0...2, using: &generator)
         let profile = try profile(named: profileName ?? drawn)
         let deployment = Deployment(
@@ -36,7 +36,11 @@ extension SimulationConfiguration {
         if generator.chance(0.1) {
             configuration.isolation = .seconds(Int64.random(in: 3...8, using: &generator))
         }
-        if generator.chance(0.3) { configuration.hasDies(using: &generator) }
+        // The nodes of the real engine are examined before each launch.
+        if generator.chance(0.3) {
+            configuration.deployment.engine = .sglang
+            configuration.obstacleChance = generator.pick([0, 0.2, 0.5])
+        }
         // With an isolation limit, nodes end their engines themselves after losing the majority. Then engines may end
         // although only disks were lost.
         if configuration.isolation == nil {
@@ -48,12 +52,6 @@ extension SimulationConfiguration {
             configuration.restartBudget = Int.random(in: 1...3, using: &generator)
         }
         return configuration
-    }
-
-    /// Uses the real engine. Its nodes are examined before each launch.
-    private mutating func hasDies(using generator: inout SeededGenerator) {
-        deployment.engine = .sglang
-        obstacleChance = [0, 0.2, 0.5].randomElement(using: &generator) ?? 0
     }
 
     /// Runs the transfer store as a separate process, as an operator may configure it.
@@ -68,13 +66,11 @@ extension SimulationConfiguration {
 
     /// Draws the faults and some limits. Small limits reveal bugs that large ones hide.
     private mutating func draw(using generator: inout SeededGenerator) {
-        appendBytesLimit = [256 * 1024, 1, 6000].randomElement(using: &generator) ?? 1
-        logLimit =
-            [NodeConfiguration.standardLogLimit, 8, 30].randomElement(using: &generator) ?? 8
-        dialPatience =
-            [.seconds(1), .milliseconds(60)].randomElement(using: &generator) ?? .seconds(1)
-        hangChance = [0.15, 0.15, 0.8].randomElement(using: &generator) ?? 0.15
-        newcomerCount = [0, 0, 1, 2].randomElement(using: &generator) ?? 0
+        appendBytesLimit = generator.pick([256 * 1024, 1, 6000])
+        logLimit = generator.pick([NodeConfiguration.standardLogLimit, 8, 30])
+        dialPatience = generator.pick([.seconds(1), .milliseconds(60)])
+        hangChance = generator.pick([0.15, 0.15, 0.8])
+        newcomerCount = generator.pick([0, 0, 1, 2])
         let mix = FaultMix(using: &generator)
         faults = mix.faults(
             from: quietStart, for: faultPeriod, nodeCount: hostCount, using: &generator)
