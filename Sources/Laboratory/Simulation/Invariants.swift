@@ -16,6 +16,7 @@ import WireProtocol
 struct Invariants {
     /// The message of the first broken invariant.
     private(set) var violation: String?
+    /// Disturbances of any kind: the agent is down, paused or disconnected.
     var disturbances: Disturbances
     /// Disturbances of hosts only: the host is down or disconnected.
     var unreachable: Disturbances
@@ -33,18 +34,13 @@ struct Invariants {
     /// The highest log index that was first applied in each term.
     var agreedIn: [Term: LogIndex] = [:]
     private(set) var highestAgreed = LogIndex.zero
+    /// The applied index of each node at its last check.
     private(set) var checked: [LogIndex?]
     var plans: [Epoch: Plan] = [:]
     private var generations: [GroupName: Generation] = [:]
     /// The newest generation of each group whose end is committed.
     private var endedUpTo: [GroupName: Generation] = [:]
-    private var launchedGroups: [Launch: PlannedGroup] = [:]
-    /// The log index of the launch and of the end of each generation.
-    private var launchedAt: [Launch: LogIndex] = [:]
-    private var endedAt: [Launch: LogIndex] = [:]
-    private var launchedModels: [Launch: String] = [:]
-    /// The nodes of the last launch that were alive for the leader when it proposed the next generation.
-    private var waitedFor: [Launch: Set<NodeID>] = [:]
+    private var histories: [Launch: History] = [:]
     private var deploymentSerial: UInt64 = 0
     private var rosters = RosterWatch()
     /// Whether an operator allowed a deployment that is not in all files.
@@ -55,16 +51,12 @@ struct Invariants {
     // The observed events and actions.
     private var holders: [ShardID: NodeID] = [:]
     private var newest: [NodeID: [GroupName: Generation]] = [:]
-    /// Launches for which the nodes of the group were examined without findings.
-    private var foundClean: Set<Launch> = []
     /// The events that a node has posted to the webhooks.
     var posted: Set<LedgerEvent> = []
     private var stopsAsked: Set<ShardID> = []
     /// When each node last had contact with a majority, or started.
     private var contactAt: [Instant]
-    /// The nodes that reached their limit for isolation while they knew the launch as running.
-    private var givenUp: [Launch: Set<NodeID>] = [:]
-    private var fallen: Set<Launch> = []
+    /// The groups that an operator has stopped or restarted. They may end for that reason.
     var touched: Set<GroupName> = []
     var everythingTouched = false
     var maintenance = MaintenanceWatch()
@@ -72,9 +64,33 @@ struct Invariants {
     private(set) var versions = VersionWatch()
     var questions: [RequestID: Question] = [:]
 
+    /// One generation of a group.
     fileprivate struct Launch: Hashable {
         let group: GroupName
         let generation: Generation
+    }
+
+    /// What has happened to one launch.
+    private struct History {
+        /// The group and the model path, according to the committed launch.
+        var group: PlannedGroup?
+        var model: String?
+        /// The log indices of the launch and of its end.
+        var launchedAt: LogIndex?
+        var endedAt: LogIndex?
+        /// The nodes of the previous launch that were alive for the leader when it proposed this one.
+        var waitedFor: Set<NodeID> = []
+        /// Whether the nodes of the group were examined without findings.
+        var wasFoundClean = false
+        /// The nodes that reached their limit for isolation while they knew the launch as running.
+        var givenUpBy: Set<NodeID> = []
+        /// Whether one of its engines has ended or hangs.
+        var hasFallen = false
+    }
+
+    private subscript(launch: Launch) -> History {
+        get { histories[launch] ?? History() }
+        set { histories[launch] = newValue }
     }
 
     struct Question {
@@ -170,7 +186,7 @@ struct Invariants {
                 $0.state == .alive && held.contains($0.node)
             }
             let launch = Launch(group: group.name, generation: generation)
-            waitedFor[launch, default: []].formUnion(present.map(\.node))
+            self[launch].waitedFor.formUnion(present.map(\.node))
             for member in present {
                 let host = indexOfNode[member.node] ?? 0
                 if let older = hosts[host].oldestShard(of: group.name),
@@ -249,10 +265,10 @@ struct Invariants {
         switch entry.action {
         case .launch(let group, let generation, _, _):
             let launch = Launch(group: group.name, generation: generation)
-            launchedAt[launch] = launchedAt[launch] ?? entry.index
+            if self[launch].launchedAt == nil { self[launch].launchedAt = entry.index }
         case .end(let group, let generation, _, _, _):
             let launch = Launch(group: group, generation: generation)
-            endedAt[launch] = endedAt[launch] ?? entry.index
+            if self[launch].endedAt == nil { self[launch].endedAt = entry.index }
         default: rosters.agreed(entry.action, at: entry.index)
         }
     }
@@ -276,7 +292,7 @@ struct Invariants {
         for record in state.groups {
             if record.generation > generations[record.name] ?? .none {
                 generations[record.name] = record.generation
-                launchedModels[Launch(record)] = state.deployment?.modelPath
+                self[Launch(record)].model = state.deployment?.modelPath
                 checkLaunch(record, state, hosts: hosts, at: now)
             }
             let isRunning = record.phase == .running
@@ -295,8 +311,8 @@ struct Invariants {
     private mutating func checkLaunch(
         _ record: GroupRecord, _ state: ReplicatedState, hosts: [SimulatedHost], at now: Instant
     ) {
-        launchedGroups[Launch(record)] = record.launched
-        let place = launchedAt[Launch(record)]
+        self[Launch(record)].group = record.launched
+        let place = self[Launch(record)].launchedAt
         if let stranger = rosters.stranger(in: record.launched, launchedAt: place) {
             broken(
                 "\(record.name) is launched with \(stranger), which is not a node of the cluster")
@@ -341,23 +357,22 @@ struct Invariants {
         hosts: [SimulatedHost], at now: Instant
     ) {
         let planned = state.plan?.group(record.name)
-        let launch = Launch(record)
-        let hasFallen = fallen.contains(launch)
+        let history = self[Launch(record)]
         let isJustified: Bool
         switch cause.kind {
         case .failure:
             isJustified =
-                hasFallen || wasAwayInLoad(record, at: now)
-                || cause.node.map { givenUp[launch]?.contains($0) } == true
+                history.hasFallen || wasAwayInLoad(record, at: now)
+                || cause.node.map { history.givenUpBy.contains($0) } == true
         case .nodeLost:
             let index = cause.node.flatMap { indexOfNode[$0] } ?? 0
             // If loading takes too long, the cause may be a node that is absent at that moment.
             isJustified =
-                hasFallen || wasAwayInLoad(record, at: now)
+                history.hasFallen || wasAwayInLoad(record, at: now)
                 || disturbances.lasted(
                     ClusterSimulation.stableView - .seconds(2), of: index,
                     within: Self.lateAgreement, at: now)
-            if !hasFallen, serves(record, hosts: hosts, at: now) {
+            if !history.hasFallen, serves(record, hosts: hosts, at: now) {
                 broken("\(record.name) is ended for a lost node, although its engine answers")
             }
         case .byOperator:
@@ -430,23 +445,21 @@ struct Invariants {
             broken("\(shard) was launched twice: on \(holder) and on \(node)")
         }
         holders[shard] = node
-        let launch = Launch(shard)
-        guard let ranks = launchedGroups[launch]?.ranks, shard.rank.value < ranks.count,
+        let history = self[Launch(shard)]
+        guard let ranks = history.group?.ranks, shard.rank.value < ranks.count,
             ranks[shard.rank.value].node == node
         else {
             broken("\(node) starts \(shard), although no committed launch gives it this rank")
             return
         }
-        if let spec, spec.role.isEngine, let model = launchedModels[launch],
-            !spec.argv.contains(model)
-        {
+        if let spec, spec.role.isEngine, let model = history.model, !spec.argv.contains(model) {
             broken("\(node) starts \(shard) from another deployment than it was launched with")
         }
         if let older {
             broken("\(node) starts \(shard) while it still runs \(older)")
         }
         let later = Launch(group: shard.group, generation: shard.generation.next)
-        if waitedFor[later]?.contains(node) == true {
+        if self[later].waitedFor.contains(node) {
             broken("\(node) starts \(shard), and was there when a newer generation was proposed")
         }
         let known = newest[node]?[shard.group] ?? .none
@@ -458,13 +471,12 @@ struct Invariants {
 
     /// Records that the nodes of a group were examined without findings after that generation.
     mutating func foundClean(_ group: GroupName, after generation: Generation) {
-        foundClean.insert(Launch(group: group, generation: generation.next))
+        self[Launch(group: group, generation: generation.next)].wasFoundClean = true
     }
 
     /// A group with dies may be launched only after an examination of its nodes without findings.
     mutating func launchedThroughGate(_ shard: ShardID) {
-        let launch = Launch(shard)
-        if !foundClean.contains(launch) {
+        if !self[Launch(shard)].wasFoundClean {
             broken("\(shard) is launched without a successful examination of its nodes")
         }
     }
@@ -494,7 +506,7 @@ struct Invariants {
         guard let limit = machine.configuration.isolation, now - contactAt[index] >= limit
         else { return }
         for record in machine.state.groups where record.phase == .running {
-            givenUp[Launch(record), default: []].insert(machine.configuration.local)
+            self[Launch(record)].givenUpBy.insert(machine.configuration.local)
         }
     }
 
@@ -512,8 +524,8 @@ struct Invariants {
     mutating func acts(
         _ node: NodeID, on shard: ShardID, isLaunch: Bool, disk: DurableState
     ) {
-        let launch = Launch(shard)
-        guard let reason = isLaunch ? launchedAt[launch] : endedAt[launch],
+        let history = self[Launch(shard)]
+        guard let reason = isLaunch ? history.launchedAt : history.endedAt,
             reason > disk.lastIndex
         else { return }
         broken(
@@ -530,7 +542,7 @@ struct Invariants {
 
     /// Records that an engine ended or hangs by itself.
     mutating func fell(_ shard: ShardID) {
-        fallen.insert(Launch(shard))
+        self[Launch(shard)].hasFallen = true
     }
 
     // MARK: - At the end
