@@ -16,6 +16,15 @@ struct HistoryRun {
     /// How often a long run reports its progress.
     private static let progressInterval = 500
 
+    /// The output of `--json`.
+    private struct Summary: Encodable {
+        let seeds: Int
+        let steps: Int
+        let simulatedSeconds: Double
+        let counters: NamedValues<Int>
+        let coverage: NamedValues<Int>
+    }
+
     init(_ options: Options) {
         self.options = options
     }
@@ -86,27 +95,21 @@ struct HistoryRun {
     }
 
     func show() {
-        let reached = Coverage.states.map { ($0, coverage.count(of: $0)) }
+        let reached = Coverage.states.map { (name: $0, value: coverage.count(of: $0)) }
         let counters = totals.sorted { $0.key < $1.key }
         if options.has("--json") {
-            let object = { (counts: [(String, Int)]) in
-                JSONValue.object(counts.map { .init($0.0, .integer(Int64($0.1))) })
-            }
-            return print(
-                JSONValue.object([
-                    .init("seeds", .integer(Int64(histories))),
-                    .init("steps", .integer(Int64(steps))),
-                    .init("simulated_seconds", .number(simulated.inSeconds)),
-                    .init("counters", object(counters.map { ($0.key, $0.value) })),
-                    .init("coverage", object(reached)),
-                ]).pretty, terminator: "")
+            let summary = Summary(
+                seeds: histories, steps: steps, simulatedSeconds: simulated.inSeconds,
+                counters: NamedValues(counters.map { (name: $0.key, value: $0.value) }),
+                coverage: NamedValues(reached))
+            return print(summary.json.pretty, terminator: "")
         }
         print(
             "\(histories) histories, \((simulated.inSeconds / 36).rounded() / 100) hours of simulated "
                 + "time, \(steps) steps: every invariant held\n"
                 + counters.map { "\($0.key) \($0.value)" }.joined(separator: ", "))
         guard options.has("--coverage") else { return }
-        print("\(reached.filter { $0.1 > 0 }.count) of \(reached.count) states reached")
+        print("\(reached.filter { $0.value > 0 }.count) of \(reached.count) states reached")
         for (state, count) in reached where count > 0 { print("  \(count) \(state)") }
         for state in coverage.missing { print("  never \(state)") }
     }

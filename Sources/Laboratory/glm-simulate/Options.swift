@@ -1,13 +1,9 @@
 // The command line of the simulator.
 
+import Base
 import EventLoop
 import Profiles
 import Simulation
-
-/// An invalid command line.
-struct Misuse: Error {
-    let message: String
-}
 
 struct Options {
     static let help = """
@@ -36,7 +32,7 @@ struct Options {
     /// The simulated hours. Nil means half a minute of faults, followed by their repair.
     private(set) var hours: Int?
 
-    init(_ arguments: some Collection<String>) throws(Misuse) {
+    init(_ arguments: some Collection<String>) throws(PlainError) {
         var words = Array(arguments)[...]
         while let word = words.popFirst() {
             if Self.flags.contains(word) {
@@ -44,18 +40,18 @@ struct Options {
             } else if Self.withValue.contains(word), let value = words.popFirst() {
                 values[word] = value
             } else {
-                throw Misuse(message: "\(word) is not an option, or its value is missing")
+                throw PlainError("\(word) is not an option, or its value is missing")
             }
         }
         guard let seeds = seedRange else {
-            throw Misuse(message: "--seed takes a number, --seeds a number or a range")
+            throw PlainError("--seed takes a number, --seeds a number or a range")
         }
         self.seeds = seeds
         guard let words = self["--hours"] else { return }
         hours = Int(words)
         guard let hours, (1...10_000).contains(hours), !has("--scenario"), !has("--shrink") else {
-            throw Misuse(
-                message: "--hours takes a number and cannot be used with --scenario or --shrink")
+            throw PlainError(
+                "--hours takes a number and cannot be used with --scenario or --shrink")
         }
     }
 
@@ -75,10 +71,10 @@ struct Options {
 
     /// The scenarios to run, in order.
     var scenarios: AnySequence<SimulationConfiguration> {
-        get throws(Misuse) {
+        get throws(PlainError) {
             do {
                 if let file = self["--scenario"] {
-                    let text = String(decoding: try Files.read(file), as: UTF8.self)
+                    let text = try Files.text(file)
                     return AnySequence([try SimulationConfiguration(text: text)])
                 }
                 let (profile, nodes) = (self["--profile"], self["--nodes"].flatMap { Int($0) })
@@ -90,7 +86,7 @@ struct Options {
                 _ = try scenario(seeds.lowerBound)
                 return AnySequence(seeds.lazy.compactMap { try? scenario($0) })
             } catch {
-                throw Misuse(message: "\(error)")
+                throw PlainError("\(error)")
             }
         }
     }

@@ -1,18 +1,19 @@
 // glm-simulate: whole clusters in simulated time, one history per seed. A failing test prints the
 // command that replays its seed.
 
+import Base
 import Glibc
 import Simulation
 
 @main enum Simulate {
     static func main() async {
-        do throws(Misuse) {
+        do throws(PlainError) {
             let options = try Options(CommandLine.arguments.dropFirst())
             var run = HistoryRun(options)
             guard await run.holds(try options.scenarios) else { exit(1) }
             run.show()
         } catch {
-            complain("\(error.message)\n\n\(Options.help)")
+            complain("\(error)\n\n\(Options.help)")
             exit(2)
         }
     }
