@@ -130,7 +130,7 @@ public enum Files {
 
     /// Whether the path exists. A dangling link counts.
     public static func exists(_ path: String) -> Bool {
-        (try? status(path)) ?? nil != nil
+        (try? status(path)) != nil
     }
 
     /// Checks whether files can be made in that directory, without making one.

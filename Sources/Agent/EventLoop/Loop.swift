@@ -15,8 +15,7 @@ public final class Loop {
     /// The buffer for all reads. Each read is copied before the next.
     let readBuffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 64 * 1024, alignment: 16)
     private var soonQueue: [() -> Void] = []
-    /// This is not a `Handle`, as a `Handle` and the loop would keep each other alive.
-    private var soonTimer: UnsafeMutablePointer<uv_timer_t>?
+    private var soonTimer: Handle?
     /// Objects that must stay alive without another owner: children until they are reaped, and connections until they
     /// have written their last byte.
     private var kept: [ObjectIdentifier: AnyObject] = [:]
@@ -34,7 +33,10 @@ public final class Loop {
             throw UVError(code: result, operation: "create an event loop")
         }
         self.raw = raw
-        uv_loop_set_data(raw, Unmanaged.passUnretained(self).toOpaque())
+        soonTimer = try Handle(uv_timer_t.self, loop: self, "create a timer") {
+            uv_timer_init($0, $1)
+        }
+        soonTimer?.owner = self
     }
 
     deinit {
@@ -107,12 +109,6 @@ public final class Loop {
         self.raw = nil
         soonQueue = []
         kept = [:]
-        if let soonTimer {
-            uv_close(UnsafeMutableRawPointer(soonTimer).assumingMemoryBound(to: uv_handle_t.self)) {
-                UnsafeMutableRawPointer($0)?.deallocate()
-            }
-        }
-        soonTimer = nil
         repeat {
             uv_walk(raw, { handle, _ in Handle.of(handle)?.close() }, nil)
         } while uv_run(raw, UV_RUN_DEFAULT) != 0
@@ -144,18 +140,8 @@ public final class Loop {
     }
 
     private func armSoonTimer() {
-        let timer = soonTimer ?? .allocate(capacity: 1)
-        if soonTimer == nil {
-            uv_timer_init(raw, timer)
-            timer.pointee.data = nil
-            soonTimer = timer
-        }
-        uv_timer_start(
-            timer,
-            { timer in
-                guard let data = timer?.pointee.loop?.pointee.data else { return }
-                Unmanaged<Loop>.fromOpaque(data).takeUnretainedValue().runSoonQueue()
-            }, 0, 0)
+        guard let timer = soonTimer?.raw(as: uv_timer_t.self) else { return }
+        uv_timer_start(timer, { Handle.owner(of: $0, as: Loop.self)?.runSoonQueue() }, 0, 0)
     }
 
     private func runSoonQueue() {

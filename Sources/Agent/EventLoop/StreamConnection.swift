@@ -166,8 +166,7 @@ public final class StreamConnection {
         let result = uv_read_start(
             raw,
             { handle, _, buffer in
-                guard let data = handle?.pointee.loop?.pointee.data else { return }
-                let loop = Unmanaged<Loop>.fromOpaque(data).takeUnretainedValue()
+                guard let loop = Handle.of(handle)?.loop else { return }
                 buffer?.pointee = uv_buf_init(
                     loop.readBuffer.baseAddress?.assumingMemoryBound(to: CChar.self),
                     UInt32(loop.readBuffer.count))

@@ -52,11 +52,10 @@ public struct UVError: Error, Hashable, Sendable, CustomStringConvertible {
 }
 
 /// Throws an error if a libuv result is negative.
-@discardableResult
 func check(
     _ result: Int32, _ operation: @autoclosure () -> String,
     _ subject: @autoclosure () -> String = ""
-) throws(UVError) -> Int32 {
-    guard result < 0 else { return result }
+) throws(UVError) {
+    guard result < 0 else { return }
     throw UVError(code: result, operation: operation(), subject: subject())
 }

@@ -18,6 +18,7 @@ public final class PollWatcher {
     }
 
     private let handle: Handle
+    private var interest: Events = []
     private var onEvents: ((Events) -> Void)?
 
     /// - Throws: an error if the descriptor cannot be polled or is watched already.
@@ -48,8 +49,6 @@ public final class PollWatcher {
         if let raw = handle.raw(as: uv_poll_t.self) { uv_poll_stop(raw) }
         onEvents = nil
     }
-
-    private var interest: Events = []
 
     private func ready(status: Int32, events: Int32) {
         onEvents?(status < 0 ? interest : Events(rawValue: events))
