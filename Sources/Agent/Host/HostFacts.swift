@@ -40,5 +40,4 @@ public struct HostFacts: Hashable, Sendable {
                 isUp: flags & Int(IFF_UP) != 0, isLoopback: flags & Int(IFF_LOOPBACK) != 0)
         }
     }
-
 }

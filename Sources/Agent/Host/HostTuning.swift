@@ -89,8 +89,7 @@ public struct HostTuning: Sendable {
     static func merged(_ record: [HostChange], with changes: [HostChange]) -> [HostChange] {
         var merged = record
         for change in changes {
-            let place = merged.firstIndex { $0.file == change.file }
-            guard let place else {
+            guard let place = merged.firstIndex(where: { $0.file == change.file }) else {
                 merged.append(change)
                 continue
             }

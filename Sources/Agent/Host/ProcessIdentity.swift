@@ -12,7 +12,6 @@ public struct ProcessIdentity: Codable, Hashable, Sendable {
     public let startTicks: UInt64
     /// The kernel's id of this boot.
     public let boot: String
-
 }
 
 extension ProcessIdentity {

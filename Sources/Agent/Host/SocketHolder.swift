@@ -15,10 +15,9 @@ public enum SocketHolder {
         guard !sockets.isEmpty else { return nil }
         // Listeners come first. Connections of their clients use the port too, but explain less.
         for socket in sockets {
-            for entry in holders(ofInode: socket.inode) {
-                return "process \(entry.processID) (\(entry.commandLine))"
-                    + (socket.isListening ? "" : ", for an outgoing connection")
-            }
+            guard let entry = holders(ofInode: socket.inode).first else { continue }
+            return "process \(entry.processID) (\(entry.commandLine))"
+                + (socket.isListening ? "" : ", for an outgoing connection")
         }
         return "a process that this user may not see"
     }
@@ -30,8 +29,7 @@ public enum SocketHolder {
 
     /// The blocking sockets, listeners first.
     private static func sockets(inTheWayOf endpoint: Endpoint) -> [Socket] {
-        let digits = String(endpoint.port, radix: 16, uppercase: true)
-        let port = String(repeating: "0", count: 4 - digits.count) + digits
+        let port = hexadecimal(endpoint.port)
         let addresses = addresses(inTheWayOf: endpoint.host)
         let rows = ProcFile.rows("/proc/net/tcp") + ProcFile.rows("/proc/net/tcp6")
         // Columns: sl, local, remote, state, queues, timer, retransmits, uid, timeout, inode. State 0A is LISTEN.
@@ -60,11 +58,13 @@ public enum SocketHolder {
         let isIPv6 = host.contains(":")
         var words = [UInt32](repeating: 0, count: isIPv6 ? 4 : 1)
         guard inet_pton(isIPv6 ? AF_INET6 : AF_INET, host, &words) == 1 else { return nil }
-        return words.map { word in
-            let digits = String(word, radix: 16, uppercase: true)
-            return String(repeating: "0", count: 8 - digits.count) + digits
-        }
-        .joined()
+        return words.map { hexadecimal($0) }.joined()
+    }
+
+    /// The number as the tables show it: in upper case, with all leading zeros of its type.
+    private static func hexadecimal(_ number: some FixedWidthInteger) -> String {
+        let digits = String(number, radix: 16, uppercase: true)
+        return String(repeating: "0", count: number.bitWidth / 4 - digits.count) + digits
     }
 
     private static func holders(ofInode inode: String) -> [ProcessEntry] {

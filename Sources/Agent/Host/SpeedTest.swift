@@ -8,7 +8,6 @@ import Glibc
 
 /// Measures the speed of this host. Run it only on request, as it slows down serving engines.
 public enum SpeedTest {
-
     private static let rounds = 4
     private static let roundTime = Duration.milliseconds(100)
     private static let bufferBytes = 64 << 20
@@ -55,7 +54,7 @@ public enum SpeedTest {
         let protection = PROT_READ | PROT_WRITE
         let buffer = mmap(nil, 2 * size, protection, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0)
         guard let buffer, buffer != MAP_FAILED else {
-            throw UVError(errno: errno, operation: "take memory", subject: "")
+            throw UVError(errno: errno, operation: "take memory")
         }
         defer { munmap(buffer, 2 * size) }
         memset(buffer, 1, 2 * size)
@@ -64,5 +63,4 @@ public enum SpeedTest {
             return size
         }
     }
-
 }
