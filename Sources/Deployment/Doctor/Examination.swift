@@ -25,7 +25,6 @@ public struct PlannedShard: Codable, Hashable, Sendable {
         self.unset = unset
         self.reservedPorts = reservedPorts
     }
-
 }
 
 /// A range of ports from which a program takes a free one when it starts.
@@ -133,7 +132,6 @@ public struct NodeExamination: Codable, Hashable, Sendable {
         self.inventory = inventory
         self.environment = environment
     }
-
 }
 
 /// A host setting that differs from the profile.
@@ -149,7 +147,6 @@ public struct UntunedSetting: Codable, Hashable, Sendable {
         self.found = found
         self.isSettable = isSettable
     }
-
 }
 
 /// The answer of a node to an optional question.
@@ -220,7 +217,6 @@ public struct FabricProbe: Codable, Hashable, Sendable {
         self.isSound = isSound
         self.text = text
     }
-
 }
 
 /// The complete input of the checks.

@@ -118,7 +118,15 @@ public struct Diagnosis: Codable, Hashable, Sendable {
         }
         if let die, !findings[known].dies.contains(die) { findings[known].dies.append(die) }
     }
+}
 
+extension Gap {
+    /// For example `virtual NIC is unknown: hccn_tool: …`. The text omits the arguments of the tool, because they name
+    /// the die. So equal findings of several dies can become one.
+    func evidence(about fact: String) -> String {
+        let tool = subject.prefix { $0 != " " }
+        return "\(fact) is unknown: \(tool): \(detail)"
+    }
 }
 
 extension Gap.Kind {

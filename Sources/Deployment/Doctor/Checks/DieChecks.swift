@@ -118,14 +118,14 @@ extension Checker {
         let visitors = Set(processes.filter(\.isVisitor).map(\.processID))
             .intersection(owners)
         let holding = files.filter { !visitors.contains($0.processID) }
-        let named = holding.map { holder in
-            (holder.processID, "process \(holder.processID) (\(holder.name))")
+        var holders = holding.map {
+            (id: $0.processID, text: "process \($0.processID) (\($0.name))")
         }
-        let more = listed.map { process in
+        for process in listed {
             let name = process.name.isEmpty ? "" : " (\(process.name))"
-            return (process.processID, "process \(process.processID)\(name)")
+            holders.append((id: process.processID, text: "process \(process.processID)\(name)"))
         }
-        return (named + more).map { (id: $0.0, text: $0.1) }
+        return holders
     }
 
     // MARK: - Check 8: health of the dies
@@ -205,8 +205,7 @@ extension Checker {
             ]
         }
         for case (let subject, let die, let gap?) in answers where gap.kind == .unreadable {
-            let tool = gap.subject.prefix { $0 != " " }
-            report(.info, node, die: die, "\(subject) is unknown: \(tool): \(gap.detail)")
+            report(.info, node, die: die, gap.evidence(about: subject))
         }
     }
 

@@ -10,8 +10,7 @@ extension Checker {
         for (node, found) in answered {
             for die in known(found.inventory.dies, on: node) ?? [] { checkVNIC(node, die) }
         }
-        let failed = cluster.pings.filter { $0.isSound == .known(false) }
-        for ping in failed {
+        for ping in cluster.pings where ping.isSound == .known(false) {
             report(
                 .error, ping.from, die: ping.die,
                 "ping of \(ping.address) on \(ping.to): \(ping.text)",
@@ -56,22 +55,19 @@ extension Checker {
     }
 
     private mutating func reportNoPlace(_ node: NodeID, _ dies: [Die]) {
-        let gaps = dies.filter { $0.place.gap != nil }
-        for die in gaps {
+        for die in dies {
             if let gap = die.place.gap { reportUnknown("super pod", node, die, gap) }
         }
-        if gaps.isEmpty && !dies.isEmpty {
+        if !dies.isEmpty, dies.allSatisfy({ $0.place.gap == nil }) {
             report(
                 .error, node, "its dies report different super pods or servers",
                 remedy: "check npu-smi info -t spod-info, and the BMC")
         }
     }
 
-    /// The full text of the gap names the die. Without that name, equal findings of several dies become one.
     private mutating func reportUnknown(_ subject: String, _ node: NodeID, _ die: Die, _ gap: Gap) {
-        let tool = gap.subject.prefix { $0 != " " }
         report(
-            .unknown, node, die: die.id, "\(subject) is unknown: \(tool): \(gap.detail)",
+            .unknown, node, die: die.id, gap.evidence(about: subject),
             remedy: gap.complaint?.remedy ?? "")
     }
 
