@@ -19,7 +19,7 @@ import Testing
         #expect(spec.concealed(searchPath: "") == nil)
         spec.argv += ["--api-key", "key-value", "--port", "1", "--admin-api-key=admin-value"]
         #expect(spec.words.open == open + ["--port", "1"])
-        #expect(spec.secrets == ["key-value", "admin-value", "hf-value"])
+        #expect(spec.secrets(inheriting: []) == ["key-value", "admin-value", "hf-value"])
     }
 
     @Test(arguments: [["python3", "-u", "-m", "serve"], ["serve.py"]])
@@ -36,10 +36,14 @@ import Testing
             """
         try Files.makeDirectories(directory, permissions: 0o700)
         try Files.replace("\(directory)/serve.py", with: Array(program.utf8), permissions: 0o700)
-        var spec = bench.spec(command + ["--api-key", "key-value", "--port", "1"])
-        spec.environment += [
-            NamedValue("PATH", "\(directory):/usr/bin:/bin"), NamedValue("PYTHONPATH", directory),
-        ]
+        let spec = LaunchSpec(
+            node: NodeID("a"), group: bench.shard.group, role: .mixed, rank: bench.shard.rank,
+            environment: [
+                NamedValue("PATH", "\(directory):/usr/bin:/bin"),
+                NamedValue("PYTHONPATH", directory),
+            ],
+            unset: [], source: [], argv: command + ["--api-key", "key-value", "--port", "1"],
+            host: .none)
         bench.host.launch(bench.shard, spec, .sglang)
         #expect(bench.runToEnd())
         #expect(bench.end == .exited(.code(0), logTail: ["__main__ True <secret>", "False"]))

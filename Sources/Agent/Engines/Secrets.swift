@@ -24,8 +24,8 @@ extension LaunchSpec {
     }
 
     /// The secret values. Short ones are left out, because they would match ordinary text.
-    var secrets: [String] {
-        let variables = environment.filter { $0.masked != $0 }.map(\.value)
+    func secrets(inheriting inherited: [NamedValue]) -> [String] {
+        let variables = (environment + inherited).filter { $0.masked != $0 }.map(\.value)
         return (Argument.list(words.secret).flatMap(\.values) + variables).filter { $0.count >= 8 }
     }
 
@@ -67,12 +67,7 @@ private func pythonScript(
 }
 
 extension ShardLaunch {
-    /// The secret values of the launch, and of the environment from which it starts.
-    var secrets: [String] {
-        var whole = spec
-        whole.environment += base?.wrappedValue ?? []
-        return whole.secrets
-    }
+    var secrets: [String] { spec.secrets(inheriting: base?.wrappedValue ?? []) }
 }
 
 /// Replaces secrets in a stream of bytes, also if a secret is divided between two pieces.

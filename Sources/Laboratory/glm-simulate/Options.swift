@@ -47,6 +47,9 @@ struct Options {
             throw PlainError("--seed takes a number, --seeds a number or a range")
         }
         self.seeds = seeds
+        if let nodes = self["--nodes"], Int(nodes) ?? 0 < 1 {
+            throw PlainError("--nodes takes a positive number")
+        }
         guard let words = self["--hours"] else { return }
         hours = Int(words)
         guard let hours, (1...10_000).contains(hours), !has("--scenario"), !has("--shrink") else {

@@ -1,6 +1,7 @@
 // The report of a rehearsal.
 
 import Node
+import Profiles
 
 /// The results of one rehearsal.
 struct RehearsalReport: Encodable {
