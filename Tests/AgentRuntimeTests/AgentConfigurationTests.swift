@@ -425,6 +425,18 @@ import YAML
         #expect(found.contains { $0.description.contains("`ps` shows a secret") }, "\(found)")
     }
 
+    @Test(arguments: [
+        "overrides: {environment: {HF_TOKEN: <secret>}}",
+        "notify: [{url: 'https://h/', format: feishu, secret: <secret>}]",
+    ])
+    func `a file whose secrets were hidden by config show is refused`(line: String) {
+        let error = #expect(throws: ConfigurationError.self) {
+            try parse(Self.smallest + line + "\n")
+        }
+        let found = (error?.diagnostics ?? []).map(\.description)
+        #expect(found.contains { $0.contains("--with-secrets") }, "\(found)")
+    }
+
     @Test func `the check command warns if the host lacks something that SGLang needs`() throws {
         let configuration = try parse(Self.smallest + "host_root: /tmp\n")
         let found = configuration.check(on: OwnNodeTests.host).warnings.map(\.description)

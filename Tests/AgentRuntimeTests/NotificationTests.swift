@@ -99,8 +99,7 @@ import YAML
     @Test func `a mistake in the file is reported without the URL`() throws {
         for text in [
             "URL", "[URL]", "{url: URL}", "[{URL}]", "[{uri: URL}]", "[{url: h/PRIVATE}]",
-            "[{url: URL, secret: PRIVATE}]", "[{url: URL, events: [los]}]", "[{url: <secret>}]",
-            "[{url: URL, format: feishu, secret: <secret>}]",
+            "[{url: URL, secret: PRIVATE}]", "[{url: URL, events: [los]}]",
         ] {
             let mistakes = try read(text.replacing("URL", with: "'https://h/PRIVATE'")).mistakes
             #expect(!mistakes.isEmpty && !mistakes.contains("PRIVATE"), "\(text)")

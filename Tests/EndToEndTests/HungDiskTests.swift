@@ -60,7 +60,7 @@ extension EndToEnd {
                 #expect(log.contains("has not ended for 30 s: the disk hangs"), "\(log)")
                 try cluster.start(victim)
                 let healed = try cluster.wait(for: "adopted", on: victim) {
-                    $0.isReady && $0.members[victim.name] == "alive"
+                    $0.isReady && $0.knowsAllProcesses && $0.members[victim.name] == "alive"
                 }
                 #expect(healed.launches == before.launches)
             }

@@ -115,6 +115,8 @@ extension EndToEnd {
                 # Of the published words the first is the interpreter.
                 if [ "$3" = sglang_router.launch_router ]; then
                     shift
+                    # Without compiled modules, each start of the router takes two seconds of processor time.
+                    unset PYTHONDONTWRITEBYTECODE
                     # By default the metrics port is opened on all addresses, also on those of other tests.
                     host=$(echo "$*" | sed 's/.* --host \\([^ ]*\\).*/\\1/')
                     exec \(PythonEnvironment.python) "$@" --prometheus-host "$host"
@@ -135,7 +137,7 @@ extension EndToEnd {
                 source: []
                 """
             try TestCluster.run(settings) { cluster in
-                try cluster.waitUntilReady()
+                try cluster.wait(for: "ready", within: .seconds(60)) { $0.isReady }
                 try body(cluster, try KnownAnswers(cluster, on: cluster.nodes[0]))
             }
         }

@@ -53,6 +53,9 @@ final class TestCluster {
             try Files.replace(node.configuration, with: Array(text.utf8))
             try setSecret(of: node, to: "the secret that all nodes of this cluster share")
         }
+        // Each agent asks Python for its packages. For all tests together, that would take a minute of processor time.
+        try Files.makeDirectories("\(directory)/no-python", permissions: 0o700)
+        symlink("/bin/false", "\(directory)/no-python/python3")
         if let text = settings.profileFile {
             try Files.replace("\(directory)/profile.yaml", with: Array(text.utf8))
         }
@@ -89,6 +92,10 @@ final class TestCluster {
     func start(_ node: TestNode, environment: [String: String] = [:]) throws {
         let log = try OpenFile(node.log, .append, permissions: 0o600)
         var words = environment.map { "\($0.key)=\($0.value)" }.sorted()
+        if settings.engine == "rehearsal", settings.hostRoots.isEmpty {
+            let path = getenv("PATH").map { String(cString: $0) } ?? ""
+            words.insert("PATH=\(directory)/no-python:\(path)", at: 0)
+        }
         words += [Command.program, "run", "--config", node.configuration]
         agents[node] = try ChildProcess(
             loop,
