@@ -76,7 +76,7 @@ import Testing
             "192.0.2.1:80 192.0.2.11, 192.0.2.1.": "<address-1>:80 <address-2>, <address-1>.",
             "[2001:db8::7]:80 0A:1b:2c:3d:4e:5f": "[<address-1>]:80 <address-2>",
             "npu7.example is gone": "<address-1> is gone",
-            "http://me:word@proxy.example:3128/": "http://<address-1>:3128/",
+            "http://me:word@proxy.example:3128/": "http://<secret>@<address-1>:3128/",
             "api_key='a b', port=1": "api_key=<secret>, port=1",
             "--api-key abcdefgh is abcdefgh": "--api-key <secret> is <secret>",
             "--admin-api-key: abc": "--admin-api-key: <secret>",

@@ -119,6 +119,19 @@ import Testing
         #expect(one == render(Self.named, "--node b").1.out)
     }
 
+    @Test func `only the owner can read a script with a key`() throws {
+        let directory = try TemporaryDirectory()
+        let text =
+            "profile: keyed\nextends: [\(rehearsedByDefault)]\narguments: {--api-key: PRIVATE}\n"
+        try Files.replace("\(directory.path)/profile.yaml", with: Array(text.utf8))
+        let (code, printed) = runLine(
+            "render --profile \(directory.path)/profile.yaml --nodes \(Self.named) --interface eth0 "
+                + "--model /w --output \(directory.path)")
+        #expect(code == .success, "\(printed.complaints)")
+        var status = stat()
+        #expect(stat("\(directory.path)/b.sh", &status) == 0 && status.st_mode & 0o777 == 0o700)
+    }
+
     @Test func `a directory that is not writable causes an error`() {
         let (code, printed) = render(Self.named, "--output /dev/null/scripts")
         #expect(code == .failure)

@@ -17,6 +17,12 @@ import Testing
         #expect(try pushed.files(replacing: member)["/secret"]?.text == "shared")
     }
 
+    @Test(arguments: ["KEY: PRIVATE-1", "--api-key: two PRIVATE", "URL: http://me:PRIVATE@h"])
+    func `config show marks each place where it has hidden a secret`(line: String) {
+        let shown = ConfigurationText(line, origin: "").shownLines.text
+        #expect(shown.contains("<secret>") && !shown.contains("PRIVATE"), "\(shown)")
+    }
+
     @Test func `a list of keys is hidden in a difference, and the lines keep their numbers`() {
         let old = "--api-keys:\n  - PRIVATE-1\n  - PRIVATE-2\nport: 1\n"
         let changed = changedLines(

@@ -62,7 +62,7 @@ import Testing
         #expect(objection(to: Self.new, secret: true) == .revoked)
         #expect(refusal(.admit(node))?.contains("join-token node-2") == true)
         state.take(.invite(node, token()))
-        #expect(objection(to: Self.old, token: true) == .revoked)
+        #expect(objection(to: Self.old, token: true) == .revokedKey)
         #expect(objection(to: Self.new, token: true) == nil)
     }
 

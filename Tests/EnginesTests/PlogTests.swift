@@ -40,6 +40,10 @@ extension EnginesTests {
             let found = plog.read(until: 1_900_000_000_000_000, zone: 0)
             #expect(found.findings.map(\.kind) == ["EI0016", "EI0006"])
             #expect(found.failure == nil)
+            let filtered = PlogDirectory(
+                environment, processID: own, world: .init(secrets: ["link"]))
+            let lines = filtered?.read(until: 1_900_000_000_000_000, zone: 0).findings.map(\.line)
+            #expect(lines?.last?.hasSuffix("EI0006 <secret>") == true)
         }
 
         /// The log lines of one process, one millisecond apart.

@@ -22,7 +22,9 @@ import Testing
         #expect(spec.secrets(inheriting: []) == ["key-value", "admin-value", "hf-value"])
     }
 
-    @Test(arguments: [["python3", "-u", "-m", "serve"], ["serve.py"]])
+    @Test(arguments: [
+        ["python3", "-u", "-m", "serve"], ["serve.py"], ["env", "python3", "serve.py"],
+    ])
     func `a Python program gets its key, which the process list does not show`(command: [String])
         throws
     {
@@ -30,23 +32,37 @@ import Testing
         let directory = bench.pidFile + ".python"
         let program = """
             #!/usr/bin/env python3
-            import sys
+            import sys, sibling
             print(__name__, sys.argv[1:] == ["--port", "1", "--api-key", "key-value"], sys.argv[-1])
             print("key-value" in open("/proc/self/cmdline").read())
             """
         try Files.makeDirectories(directory, permissions: 0o700)
         try Files.replace("\(directory)/serve.py", with: Array(program.utf8), permissions: 0o700)
+        try Files.replace("\(directory)/sibling.py", with: [])
+        let isModule = command.contains("-m")
+        let command = command.count == 3 ? command.dropLast() + ["\(directory)/serve.py"] : command
         let spec = LaunchSpec(
             node: NodeID("a"), group: bench.shard.group, role: .mixed, rank: bench.shard.rank,
             environment: [
                 NamedValue("PATH", "\(directory):/usr/bin:/bin"),
-                NamedValue("PYTHONPATH", directory),
+                NamedValue("PYTHONPATH", isModule ? directory : ""),
             ],
             unset: [], source: [], argv: command + ["--api-key", "key-value", "--port", "1"],
             host: .none)
         bench.host.launch(bench.shard, spec, .sglang)
         #expect(bench.runToEnd())
         #expect(bench.end == .exited(.code(0), logTail: ["__main__ True <secret>", "False"]))
+    }
+
+    @Test func `a program that is not Python keeps its arguments, and its log has a warning`()
+        throws
+    {
+        let bench = try Workbench()
+        bench.host.launch(
+            bench.shard, bench.spec(["echo", "-m", "0", "--api-key", "key-value"]), .sglang)
+        #expect(bench.runToEnd())
+        let warning = "glm-agent: warning: `ps` shows the secret arguments of this command"
+        #expect(bench.end == .exited(.code(0), logTail: [warning, "-m 0 --api-key <secret>"]))
     }
 
     @Test func `a secret is replaced wherever the output is divided`() {

@@ -134,6 +134,23 @@ struct VendorToolTests {
         #expect(node.violations.isEmpty)
     }
 
+    @Test(.enabled(if: geteuid() == 0, "a file is given to another user"))
+    func `another user cannot hold the lock`() throws {
+        let node = try PretendNode()
+        let path = "\(node.directory)/run/lock/test"
+        let holder = open(path, O_RDONLY | O_CREAT, 0o644)
+        defer { close(holder) }
+        #expect(flock(holder, LOCK_EX) == 0)
+        guard case .busy = HostLock.attempt(path) else {
+            throw PlainError("the lock is not honoured")
+        }
+        #expect(FileStatus(path)?.permissions == 0o600)
+        #expect(chown(path, 4000, 4000) == 0)
+        guard case .impossible = HostLock.attempt(path) else {
+            throw PlainError("the lock is honoured")
+        }
+    }
+
     @Test func `a pipe in place of the lock file does not block the agent`() throws {
         let node = try PretendNode()
         let loop = try Loop()

@@ -63,6 +63,24 @@ import WireProtocol
         #expect(try cluster.machine(asked).consensus.participants.all.count == 4)
     }
 
+    @Test func `a group with a rank on a revoked node ends, although no spare can take the rank`()
+        throws
+    {
+        var cluster = try cluster(4)
+        let leader = try #require(cluster.leader)
+        let group = try #require(
+            cluster.machine(leader).state.plan?.groups.first {
+                $0.role.isEngine && $0.ranks[0].node.name != cluster.name(leader)
+            })
+        let answer = try cluster.ask(leader, .members(.revoke(group.ranks[0].node)))
+        #expect(answer.isAccepted, "\(answer)")
+        cluster.pass(.seconds(2))
+        guard
+            case .ended(let cause) = try cluster.machine(leader).state.record(of: group.name).phase
+        else { throw PlainError("\(cluster.story)") }
+        #expect(cause.why.hasSuffix("is revoked"))
+    }
+
     @Test func `a node that was removed during its absence learns of it when it returns`() throws {
         var cluster = try cluster(5)
         let gone = cluster.spare

@@ -130,7 +130,12 @@ import WireProtocol
         }
         let large = Command(.record(String(repeating: "x", count: 9000)), at: time)
         lie(.request(RequestID(1), .propose(large)), to: [leader])
+        let node = ConfiguredNode(
+            node: NodeID("new"), address: "127.0.0.99",
+            superPod: String(repeating: "x", count: 9000))
+        lie(.request(RequestID(2), .members(.add(node))), to: [leader])
         let state = try cluster.machine(leader).state
+        #expect(!state.roster.contains(node.node))
         #expect(state.groups.count == Controller.groupLimit)
         #expect(!state.ledger.contains { $0.kind == .skipped || $0.kind == .ordered })
     }

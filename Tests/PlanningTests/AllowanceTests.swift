@@ -102,6 +102,10 @@ import Testing
     @Test func `a key with a slash is no path, and an objection shows no key`() {
         let rotated = Self.deployment { $0.arguments.append(Argument("--api-key", ["ab/cd+e="])) }
         #expect(objection(to: rotated) == nil)
+        let smuggled = Self.deployment {
+            $0.arguments.append(Argument("--api-key", ["k", "--tokenizer-path", "/tmp/t"]))
+        }
+        #expect(objection(to: smuggled)?.contains("allow.directories") == true)
         let text = objection(to: Self.deployment(.command(["run", "--api-key", "PRIVATE"])))
         #expect(text?.contains("`run --api-key <secret>`") == true)
     }

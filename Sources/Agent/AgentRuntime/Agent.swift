@@ -450,7 +450,9 @@ public final class Agent: ControlSource {
                     + "the other")
         }
         status.notes += distrust
-        if transport?.connected.isEmpty == true, !status.ready, !machine.isOutside {
+        // A node with a token was added already, so the advice to add it would be wrong.
+        let hasToken = configuration.secret.starts(with: JoinToken.prefix.utf8)
+        if transport?.connected.isEmpty == true, !status.ready, hasToken || !machine.isOutside {
             status.reasons.insert(contentsOf: distrust.prefix(1), at: 0)
         }
         let refusing = transport?.refusing ?? []

@@ -3,6 +3,7 @@
 
 import Ascend
 import Base
+import ControlAPI
 import Supervision
 import WireProtocol
 
@@ -30,21 +31,25 @@ extension AgentConfiguration {
     /// The settings with their names in the file. Settings that only affect the node itself are left out, such as
     /// `isolation` and the findings that its launch gate accepts.
     var settings: [FileSetting] {
-        Timing.durations.map { FileSetting("timing.\($0.key)", timing[keyPath: $0.value].asInFile) }
+        let hooks = webhooks.flatMap { [$0.url, $0.format.rawValue, $0.secret ?? ""] + $0.kinds }
+        let tokens = accessPolicy.tokens.map { "\($0.key) \($0.value.role)" }
+        return Timing.durations.map {
+            FileSetting("timing.\($0.key)", timing[keyPath: $0.value].asInFile)
+        }
             + [
                 FileSetting("timing.restart_budget", "\(supervision.restartBudget)"),
                 FileSetting(
                     "timing.canary_interval", supervision.canaryInterval?.asInFile ?? "off"),
                 FileSetting("launch_gate.always", "\(launchGate.gatesCommands)"),
                 FileSetting("preflight", preflight.rawValue),
-                FileSetting("notify", webhooksChecksum),
+                FileSetting("notify", checksum(of: hooks)),
+                FileSetting("access.tokens", checksum(of: tokens.sorted())),
             ]
     }
 
     /// The status shows settings that differ, and it must not show a URL.
-    private var webhooksChecksum: String {
-        let values = webhooks.flatMap { [$0.url, $0.format.rawValue, $0.secret ?? ""] + $0.kinds }
-        return values.isEmpty
+    private func checksum(of values: [String]) -> String {
+        values.isEmpty
             ? "off" : "checksum \(sha256(values.joined(separator: " ")).prefix(6))"
     }
 }

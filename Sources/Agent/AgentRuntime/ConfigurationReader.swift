@@ -244,7 +244,7 @@ struct ConfigurationReader {
     private func secret(_ reader: YAMLReader) -> [UInt8]? {
         guard let path = path(reader) else { return nil }
         let next =
-            "copy the secret of the cluster here; for a new cluster, create it once and copy it to "
+            "copy the secret of the cluster here, or a join token; for a new cluster, create it once and copy it to "
             + "every node: (umask 077; openssl rand -hex 32 > \(path))"
         guard let file = contents(of: path, for: reader, ifMissing: next) else { return nil }
         guard file.mode & 0o077 == 0 else {

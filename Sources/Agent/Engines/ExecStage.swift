@@ -91,10 +91,15 @@ public enum ExecStage {
         set(launch.stamp)
         _ = fcntl(reportDescriptor, F_SETFD, FD_CLOEXEC)
         let searchPath = getenv("PATH").map { String(cString: $0) } ?? ""
-        guard launch.engine.isSGLang, let concealed = launch.spec.concealed(searchPath: searchPath)
-        else { return become(launch.argv) }
-        set([concealed.variable])
-        return become(concealed.argv)
+        if launch.engine.isSGLang, let concealed = launch.spec.concealed(searchPath: searchPath) {
+            set([concealed.variable])
+            return become(concealed.argv)
+        }
+        if launch.argv.masked != launch.argv {
+            let text = "glm-agent: warning: `ps` shows the secret arguments of this command\n"
+            _ = write(STDERR_FILENO, text, text.utf8.count)
+        }
+        return become(launch.argv)
     }
 
     private static func set(_ variables: [NamedValue]) {

@@ -34,36 +34,51 @@ extension LaunchSpec {
     func concealed(searchPath: String) -> (argv: [String], variable: NamedValue)? {
         let (open, secret) = words
         guard !secret.isEmpty else { return nil }
+        let words = withInterpreter(open, searchPath: searchPath)
+        guard let start = placeOfPythonProgram(in: words) else { return nil }
+        let isModule = words[start] == "-m"
         let name = "GLM_AGENT_SECRET_ARGUMENTS"
-        func program(_ call: String) -> [String] {
-            let arguments = "json.loads(os.environ.pop('\(name)'))"
-            return ["-c", "import json, os, runpy, sys; sys.argv += \(arguments); runpy.\(call)"]
-        }
-        let variable = NamedValue(name, secret.json.compact)
-        if let module = open.prefix(while: { !$0.hasPrefix("--") }).lastIndex(of: "-m") {
-            let run = program("run_module(sys.argv.pop(1), run_name='__main__', alter_sys=True)")
-            return (open[..<module] + run + open[(module + 1)...], variable)
-        }
-        guard let script = open.first.flatMap({ pythonScript($0, searchPath: searchPath) })
-        else { return nil }
-        let run = program("run_path(sys.argv.pop(1), run_name='__main__')")
-        return (script.interpreter + run + [script.path] + open.dropFirst(), variable)
+        let run =
+            isModule
+            ? "runpy.run_module(sys.argv.pop(1), run_name='__main__', alter_sys=True)"
+            : "sys.path[0] = os.path.dirname(os.path.realpath(sys.argv[1])); "
+                + "runpy.run_path(sys.argv.pop(1), run_name='__main__')"
+        let program =
+            "import json, os, runpy, sys; sys.argv += json.loads(os.environ.pop('\(name)')); \(run)"
+        let argv =
+            Array(words[..<start]) + ["-c", program] + words[(isModule ? start + 1 : start)...]
+        return (argv, NamedValue(name, secret.json.compact))
     }
 }
 
-/// Finds a program as a shell does. Nil unless it is a Python script, as pip installs them for `sglang serve`.
-private func pythonScript(
-    _ program: String, searchPath: String
-) -> (path: String, interpreter: [String])? {
+/// The place of `-m` or of the script in a command that starts Python. Nil for any other command.
+private func placeOfPythonProgram(in words: [String]) -> Int? {
+    let names = words.prefix { !$0.hasPrefix("--") }.map { $0.split(separator: "/").last ?? "" }
+    // Other programs before Python, such as sudo, may remove the variable.
+    guard let python = names.firstIndex(where: { $0.hasPrefix("python") }),
+        python == 0 || ["env", "numactl", "taskset"].contains(names[0]),
+        let place = names.indices.dropFirst(python + 1).first(where: {
+            !["-u", "-B", "-E", "-s"].contains(words[$0])
+        })
+    else { return nil }
+    return words[place] == "-m" || !words[place].hasPrefix("-") ? place : nil
+}
+
+/// The command as the kernel starts it. For a script, such as `sglang`, it begins with the interpreter of the first line.
+private func withInterpreter(_ command: [String], searchPath: String) -> [String] {
+    guard let program = command.first, placeOfPythonProgram(in: command) == nil else {
+        return command
+    }
     let paths =
         program.contains("/")
         ? [program] : searchPath.split(separator: ":").map { "\($0)/\(program)" }
     guard let path = paths.first(where: { access($0, X_OK) == 0 }),
-        let start = try? OpenFile(path, .read).read(at: 0, count: 256)
-    else { return nil }
-    let line = String(decoding: start.prefix { $0 != UInt8(ascii: "\n") }, as: UTF8.self)
-    guard line.hasPrefix("#!"), line.contains("python") else { return nil }
-    return (path, line.dropFirst(2).split(separator: " ").map(String.init))
+        let start = try? OpenFile(path, .read).read(at: 0, count: 256),
+        start.starts(with: "#!".utf8)
+    else { return command }
+    let line = String(
+        decoding: start.dropFirst(2).prefix { $0 != UInt8(ascii: "\n") }, as: UTF8.self)
+    return line.split(separator: " ").map(String.init) + [path] + command.dropFirst()
 }
 
 extension ShardLaunch {

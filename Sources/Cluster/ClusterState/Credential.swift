@@ -59,7 +59,7 @@ public struct Credential: Hashable, Sendable {
 
     /// Why an agent may not speak as a node.
     public enum Objection: Hashable, Sendable {
-        case revoked, otherKey, expiredToken, unknownToken, unknownSecret
+        case revoked, revokedKey, otherKey, expiredToken, unknownToken, unknownSecret
     }
 
     /// Why an agent with that key may not speak as this node. Nil if it may.
@@ -68,7 +68,9 @@ public struct Credential: Hashable, Sendable {
     public func objection(
         to key: NodeKey?, knowsSecret: Bool, knowsToken: Bool, at now: WallTime
     ) -> Objection? {
-        if key != nil, key == self.key { return isRevoked ? .revoked : nil }
+        if key != nil, key == self.key {
+            return !isRevoked ? nil : token?.isUsed == false ? .revokedKey : .revoked
+        }
         if let token, !token.isUsed {
             return !knowsToken ? .unknownToken : now < token.expires ? nil : .expiredToken
         }
@@ -89,6 +91,8 @@ extension Credential.Objection {
         let remedy = "`glm-agent join-token \(node)`"
         return switch self {
         case .revoked: "\(node) is revoked"
+        case .revokedKey:
+            "\(node) still has its revoked key. Remove its file \(node).key, and restart its agent"
         case .otherKey:
             "\(node) has another key than the cluster knows. If you have reinstalled it, run \(remedy)"
         case .expiredToken: "the join token of \(node) has expired. Make a new one with \(remedy)"

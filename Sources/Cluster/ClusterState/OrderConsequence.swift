@@ -46,8 +46,8 @@ extension ReplicatedState {
             "\(node.node): may join once with this token, until \(token.expires). Write the token into "
                 + "its secret file, and start its agent. A new node also needs `join: true` in its file"
         case .revoke(let node):
-            "\(node): revoked and removed; its engines are not stopped. A group with a rank on it restarts on other "
-                + "nodes. See what it has ordered: glm-agent events"
+            "\(node): revoked and removed; its engines are not stopped. A group with a rank on it ends, and "
+                + "waits for a spare. See what it has ordered: glm-agent events"
         case .plan, .launch, .adopt, .end, .settle, .elected, .joined, .lost, .serves, .amend,
             .enrol, .recoverAlone, .record, .identify:
             nil

@@ -55,6 +55,9 @@ extension ShardReport: CBORRecord {
             shard: fields.next(), state: fields.next(), processID: fields.next(),
             since: fields.next(), exit: fields.next(), why: fields.next(), logTail: fields.next(),
             endedAt: fields.next(), progress: fields.next())
+        // The leader writes these texts into the agreed log. No correct node sends longer ones.
+        why = why.shortened(to: 20_000)
+        logTail = logTail.suffix(40).map { $0.shortened(to: 2000) }
         formerCluster = try fields.next()
         hasFailedProbe = try fields.next()
     }

@@ -139,9 +139,10 @@ extension Profile {
                 && !Self.variableFamilies.contains { variable.name.hasPrefix($0) }
         }.map { "\($0.name)=\($0.value)" }
         let arguments = roles.flatMap(arguments(of:)) + (router?.arguments ?? [])
-        // A key in Base64 may contain slashes, but it is no path.
+        // A key in Base64 may contain slashes, but it is no path. A value that begins with a hyphen is another flag.
         let words = arguments.filter { !$0.isModelName }.flatMap {
-            [$0.flag] + ($0.flag.isSecretName ? [] : $0.values)
+            [$0.flag]
+                + ($0.flag.isSecretName ? Array($0.values.drop { !$0.hasPrefix("-") }) : $0.values)
         }
         let open = variables.filter { !$0.name.isSecretName }
         let directories = directories(modelPath)

@@ -254,7 +254,9 @@ extension YAMLReader {
     private func readArguments() -> [Argument] {
         (entries(of: "arguments by their flag") ?? []).compactMap { flag, value in
             if !flag.hasPrefix("-") || flag.utf8.contains(where: " =".utf8.contains) {
-                value.report("expected a flag such as --tp-size, found \"\(flag)\"")
+                let shown = flag.split(separator: " ").map(String.init).masked.joined(
+                    separator: " ")
+                value.report("expected a flag such as --tp-size, found \"\(shown)\"")
                 return nil
             }
             if let stands = value.node.boolean {

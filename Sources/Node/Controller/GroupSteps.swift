@@ -132,7 +132,7 @@ extension Controller {
         view.heldBack = heldBack(record)
         view.whyDiffers = whyDiffers(planned, record)
         view.hasServed = record.servesSince != nil || group?.role.isEngine != true
-        view.lostDependency = forcedOut(record) ?? lostStore(of: record)
+        view.lostDependency = revokedRank(record) ?? forcedOut(record) ?? lostStore(of: record)
         view.silence = silence(before: group, record)
         view.prerequisite =
             strangerPrerequisite(of: record.phase == .running ? nil : group)

@@ -17,6 +17,8 @@ extension Controller {
         }
         let known = state.roster.nodes
         switch order {
+        case .add where isRosterFull, .invite where isRosterFull:
+            return .refused(.unsafe, "the roster is full: it has \(Self.rosterLimit) nodes")
         case .add(let node):
             if state.repetition(of: .admit(node)) != nil { return nil }
             return state.reasonNotToAdmit(node).map { .refused(.unsafe, $0) }
@@ -39,6 +41,13 @@ extension Controller {
         case .promote(let node): return unknown(node, among: known) ?? objection(toPromoting: node)
         case .lead(let node): return unknown(node, among: known) ?? objection(toLeading: node)
         }
+    }
+
+    /// Every node keeps the roster in its memory. Revoked nodes stay in it.
+    private static let rosterLimit = 10_000
+
+    private var isRosterFull: Bool {
+        state.roster.entries.count + state.roster.departures.count >= Self.rosterLimit
     }
 
     private var voters: [NodeID] { view.participants.voters }

@@ -31,7 +31,7 @@ extension Controller {
         case .uncordon(let node): unknown(node, among: members)
         case .apply(let deployment, _), .deploy(let deployment):
             tooLarge(action, limitBytes: 256 << 10) ?? notAllowed(deployment)
-        case .record: tooLarge(action, limitBytes: 2000)
+        case .record, .admit, .invite: tooLarge(action, limitBytes: 2000)
         case .restart(let group), .stop(let group?), .start(let group?): unknown(group)
         default: nil
         }

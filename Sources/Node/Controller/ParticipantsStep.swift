@@ -92,6 +92,20 @@ extension Controller {
         return report.shards.allSatisfy { $0.state.isOver }
     }
 
+    /// Why a generation must end: one of its nodes is revoked. Its engine may still answer, but must get no requests.
+    func revokedRank(_ record: GroupRecord) -> EndCause? {
+        for departure in state.roster.departures where departure.credential.isRevoked {
+            let node = departure.node.node
+            guard record.phase == .running, let rank = record.launched?.rank(of: node) else {
+                continue
+            }
+            return EndCause(
+                .byOperator, why: "\(node), which holds rank \(rank), is revoked", node: node,
+                rank: rank)
+        }
+        return nil
+    }
+
     /// Why a group cannot be launched: a node of its plan was removed from the cluster. Nil if all its nodes belong to
     /// the cluster.
     func strangerPrerequisite(of group: PlannedGroup?) -> String? {

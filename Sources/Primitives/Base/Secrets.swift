@@ -6,8 +6,8 @@ public let hiddenSecret = "<secret>"
 extension StringProtocol {
     /// Whether this name of a flag or of a variable announces a secret.
     public var isSecretName: Bool {
-        let last = lowercased().split { $0 == "-" || $0 == "_" }.last ?? ""
-        return ["key", "keys", "token", "secret", "password"].contains(last)
+        let name = lowercased()
+        return ["key", "keys", "token", "secret", "password"].contains { name.hasSuffix($0) }
     }
 
     /// Whether the text has a URL with a user or a password, such as `redis://user:password@host`.

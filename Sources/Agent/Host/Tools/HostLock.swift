@@ -37,6 +37,7 @@ final class HostLock {
         guard fstat(descriptor, &status) == 0, [0, geteuid()].contains(status.st_uid) else {
             return .impossible
         }
+        fchmod(descriptor, 0o600)
         guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else { return .busy }
         return .taken(lock)
     }

@@ -110,7 +110,7 @@ extension CommandSpec {
     static let events = CommandSpec(
         name: "events", run: showEvents, summary: "show what happened, oldest first",
         discussion: """
-            With --restarts, each line shows one restart: its cause, who asked for it, and how long each part
+            With --restarts, each line shows one restart: its cause, who decided on it, and how long each part
             took. The parts are: from the failure until its detection, until all ranks had ended, until the
             next launch, and until the group served. Then follows the mean time to repair of each group.
             The cluster keeps the last 200 restarts.

@@ -27,6 +27,11 @@ extension Invocation {
         return isSure
     }
 
+    /// Asks a person for confirmation. Scripts are not asked.
+    func confirmsAtTerminal(_ warning: String) throws -> Bool {
+        try typedLine == nil || !isWatched || confirms(warning)
+    }
+
     /// Asks for confirmation if no requests can be answered without this group. Scripts are not asked, as they have
     /// named the group.
     func confirmsOutage(by order: (WhyAnswer.Outage) -> String?, of group: String) throws -> Bool {

@@ -21,6 +21,9 @@ private func makeJoinToken(_ invocation: Invocation) throws -> ExitCode {
 private func revokeNode(_ invocation: Invocation) throws -> ExitCode {
     let body = MembersBody(
         order: .revoke, node: invocation.subject, address: nil, superPod: nil, force: nil)
+    let warning =
+        "\(invocation.subject) will be shut out until it is reinstalled, and its groups will end."
+    guard try invocation.confirmsAtTerminal(warning) else { return .failure }
     // The first attempt shuts the node out. If it was the leader, the others need some seconds to elect a new one.
     for attempt in 0..<120 {
         do {
@@ -68,6 +71,6 @@ extension CommandSpec {
             removed from the cluster. A group with a rank on it ends, and restarts when another node can take
             the rank. The engines on the node itself are not stopped. Run this command on a node that you trust.
             """,
-        options: [.socket, .json], positionals: [.member],
+        options: [.socket, .json, .yes], positionals: [.member],
         examples: ["glm-agent node revoke node-4": "shut out node-4"])
 }

@@ -26,7 +26,7 @@ struct ConfigurationText {
 
     /// The lines without keys, tokens, and the URLs of webhooks.
     var shownLines: [String] {
-        Self(withoutSecrets(withoutWebhooks(lines.text)), origin: origin).lines
+        Self(configurationWithoutSecrets(lines.text), origin: origin).lines
     }
 
     func value(_ field: String) throws -> YAMLNode? {

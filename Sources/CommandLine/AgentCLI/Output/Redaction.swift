@@ -1,6 +1,7 @@
 // Replaces addresses and secrets in a text that leaves the cluster. The same address always gets the same number, so a
 // reader can still tell the nodes apart.
 
+import Base
 import YAML
 
 /// `hosts` are the addresses of the nodes, which may be host names, with or without a port.
@@ -24,7 +25,7 @@ func redacted(_ text: String, hosts: [String]) -> String {
     let names = Set(hosts.map { $0.prefix { $0 != ":" } })
     return withoutSecrets(text)
         .replacing(address.ignoresCase().wordBoundaryKind(.simple)) { replacement($0.output) }
-        .replacing(#/(://)([\w.\-]+)/#) { "\($0.1)\(replacement($0.2))" }
+        .replacing(#/(://(?:<secret>@)?)([\w.\-]+)/#) { "\($0.1)\(replacement($0.2))" }
         .replacing(#/[\w\-]+(?:\.[\w\-]+)*/#) {
             names.contains($0.output) ? replacement($0.output) : String($0.output)
         }
@@ -55,25 +56,36 @@ func withoutSecrets(_ text: String) -> String {
     for secret in Set(secrets).sorted(by: >) where secret.count >= 8 {
         text.replace(secret, with: "<secret>")
     }
-    return text.replacing(#/://[^\s\/]+@/#, with: "://")
+    return text.replacing(#/://[^\s\/]+@/#, with: "://<secret>@")
         .replacing(#/\b(?:hf_|sk-|ghp_)[\w\-]{20,}/#.wordBoundaryKind(.simple), with: "<secret>")
 }
 
-/// Replaces the URLs and secrets of webhooks in an agent.yaml, also in comments and in a file with a syntax error. The
-/// lines keep their numbers.
-func withoutWebhooks(_ text: String) -> String {
+/// Replaces the secrets and the URLs of webhooks in an agent.yaml or a profile, also in comments and in a file with a
+/// syntax error. The lines keep their numbers.
+func configurationWithoutSecrets(_ text: String) -> String {
     let url = #/([\s{,"'](?:url|notify)["']?\h*:[\s>|\[\-"']*)https?://[\w\[][^\s"'}]*[^\s"'},]/#
     let secret = #/([\s{,"']secret["']?\h*:[\s>|\-]*)(?:"[^"\v]*"|'[^'\v]*'|[^\s,}]+)/#
     var text = text
     // The parser finds a value in any notation. The patterns find those that the parser does not read.
-    for entry in (try? YAMLNode(parsing: text, file: ""))?["notify"]?.elements ?? [] {
-        for case let value? in [entry["url"]?.scalarText, entry["secret"]?.scalarText]
-        where value.count >= 8 && !value.contains(where: \.isNewline) {
-            text.replace(value, with: "<secret>")
-        }
+    let document = try? YAMLNode(parsing: text, file: "")
+    let urls = (document?["notify"]?.elements ?? []).compactMap { $0["url"]?.scalarText }
+    for value in urls + (document?.secretValues ?? [])
+    where value.count >= 8 && !value.contains(where: \.isNewline) {
+        text.replace(value, with: "<secret>")
     }
     let hidden = [url, secret].reduce(" " + text) { text, pattern in
         text.replacing(pattern) { "\($0.1)<secret>" }
     }
-    return String(hidden.dropFirst())
+    return withoutSecrets(String(hidden.dropFirst()))
+}
+
+extension YAMLNode {
+    /// The values of all members whose names announce a secret.
+    fileprivate var secretValues: [String] {
+        (elements ?? []).flatMap(\.secretValues)
+            + (members ?? []).flatMap { member in
+                let own = member.name.isSecretName ? member.value.scalarText : nil
+                return own.map { [$0] } ?? member.value.secretValues
+            }
+    }
 }
