@@ -33,6 +33,11 @@ extension NodeMachine {
     /// The agreed deployment. Nil if there is none, or if this node's file does not allow it.
     public var allowedDeployment: Deployment? { worker.deployment }
 
+    /// The profile of ``allowedDeployment``.
+    public mutating func allowedProfile() -> Profile? {
+        worker.deployment.flatMap { try? worker.profiles.of($0) }
+    }
+
     /// Whether other nodes reported that this node was removed from the cluster.
     public var isDismissed: Bool { directory.nodes.isDismissed }
 

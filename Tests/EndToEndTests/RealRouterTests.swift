@@ -14,7 +14,8 @@ extension EndToEnd {
         func `the real router drops a failed prefill group and gets it back after its restart`()
             throws
         {
-            try run(.fourPrefills) { cluster, known in
+            try run(.fourPrefills, apiKey: "key-of-the-router") { cluster, known in
+                let workers = { try self.workers($0, of: cluster) }
                 let before = try cluster.waitUntilReady()
                 let url = try #require(before.group("prefill-1")?.url)
                 #expect(try workers(before).contains(url))
@@ -104,7 +105,7 @@ extension EndToEnd {
 
         /// A cluster with rehearsal engines and the real router.
         private func run(
-            _ topology: Topology, spares: Int = 0,
+            _ topology: Topology, spares: Int = 0, apiKey: String? = nil,
             _ body: (TestCluster, KnownAnswers) throws -> Void
         ) throws {
             let directory = try TestCluster.makeDirectory()
@@ -135,7 +136,9 @@ extension EndToEnd {
                 profile: with-the-real-router
                 extends: [\(topology.rawValue)]
                 source: []
+                \(apiKey.map { "router: {arguments: {--api-key: \($0)}}" } ?? "")
                 """
+            settings.apiKey = apiKey
             try TestCluster.run(settings) { cluster in
                 try cluster.wait(for: "ready", within: .seconds(60)) { $0.isReady }
                 try body(cluster, try KnownAnswers(cluster, on: cluster.nodes[0]))
@@ -143,10 +146,11 @@ extension EndToEnd {
         }
 
         /// The URLs of the router's workers.
-        private func workers(_ status: Status) throws -> [String] {
+        private func workers(_ status: Status, of cluster: TestCluster? = nil) throws -> [String] {
             let url = status.router?.url ?? ""
-            let response = try HTTPClient.sendAndWait(
-                HTTPClientRequest(.get, "\(url)/workers", timeout: .seconds(5)))
+            var request = HTTPClientRequest(.get, "\(url)/workers", timeout: .seconds(5))
+            cluster?.authorize(&request)
+            let response = try HTTPClient.sendAndWait(request)
             return try JSONValue(parsing: response.body).elements("workers").map { $0.text("url") }
         }
     }

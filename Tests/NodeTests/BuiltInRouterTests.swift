@@ -62,6 +62,20 @@ import Testing
         #expect(tells(cluster, "\(node): \(note(node))"), "the log of its agent")
     }
 
+    @Test func `the built-in router does not replace a router that demands a key`() throws {
+        var cluster = try Cluster(.onePrefill, nodes: 4) { configuration in
+            let old = configuration.deployment
+            var profile = try? Profile.parse(old.profileYAML, file: "")
+            profile?.router?.arguments.append(Argument("--api-key", ["key"]))
+            configuration.deployment = Deployment(
+                profileName: old.profileName, profileYAML: profile?.yaml ?? "",
+                modelPath: old.modelPath, engine: .sglang)
+            configuration.routerFinding = .missing
+        }
+        cluster.settle()
+        #expect(tells(cluster, "router.g1.r0 is launched as sglang"), "\(cluster.story)")
+    }
+
     @Test func `the next launch uses a router that was installed later`() throws {
         var cluster = try cluster(.missing)
         cluster.settle()

@@ -332,9 +332,13 @@ public final class Agent: ControlSource {
         case .probeMaster(let group, let target):
             probe(target) { [weak self] in self?.give(.masterProbed(group, $0)) }
         case .callCanary(let call):
-            canary.send(call) { [weak self] in self?.give(.canaryAnswered($0)) }
+            canary.send(call, apiKey: machine.allowedProfile()?.engineKey) { [weak self] in
+                self?.give(.canaryAnswered($0))
+            }
         case .callRouter(let shard, let http, let call):
-            routers.send(call, to: http) { [weak self] in self?.give(.routerAnswered(shard, $0)) }
+            routers.send(call, to: http, apiKey: machine.allowedProfile()?.routerKey) {
+                [weak self] in self?.give(.routerAnswered(shard, $0))
+            }
         case .forget(let shard):
             shards?.forget(shard)
             noteLogs(of: shard, nil)

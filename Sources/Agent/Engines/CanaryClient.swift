@@ -20,7 +20,10 @@ public final class CanaryClient {
     }
 
     /// Makes one call. The completion is called after this function has returned.
-    public func send(_ call: CanaryCall, completion: @escaping (CanaryAnswer) -> Void) {
+    public func send(
+        _ call: CanaryCall, apiKey: String? = nil, completion: @escaping (CanaryAnswer) -> Void
+    ) {
+        endpoints.apiKey = apiKey
         var answer = CanaryAnswer(to: call)
         var cancellations: [() -> Void] = []
         let replies = Join()

@@ -7,6 +7,8 @@ import HTTP
 final class EndpointClient {
     private let client: HTTPClient
     private let timeLimit: Duration
+    /// The value of the server's `--api-key`.
+    var apiKey: String?
     /// The URL that answered last, by the URLs among which it was chosen.
     private var answered: [[String]: String] = [:]
 
@@ -35,7 +37,9 @@ final class EndpointClient {
         let urls = all.filter { $0 == known } + all.filter { $0 != known }
         var call: HTTPCall?
         func ask(_ index: Int) {
-            call = client.send(request(urls[index])) { result in
+            var request = request(urls[index])
+            if let apiKey { request.headers.append("Authorization", "Bearer \(apiKey)") }
+            call = client.send(request) { result in
                 guard case .success(let response) = result else { return completion(result) }
                 if response.status == .notFound, index + 1 < urls.count { return ask(index + 1) }
                 self.answered[all] = urls[index]

@@ -11,8 +11,9 @@ private struct NewWorker: Codable {
     let url: String
     let workerType: String
     let bootstrapPort: UInt16?
+    let apiKey: String?
 
-    enum CodingKeys: SparseKey { case url, workerType, bootstrapPort }
+    enum CodingKeys: SparseKey { case url, workerType, bootstrapPort, apiKey }
 }
 
 /// Manages the workers of routers over HTTP.
@@ -26,16 +27,20 @@ public final class RouterClient {
 
     /// Makes one call and reports its result.
     public func send(
-        _ call: RouterCall, to router: Endpoint, completion: @escaping (RouterAnswer) -> Void
+        _ call: RouterCall, to router: Endpoint, apiKey: String? = nil,
+        completion: @escaping (RouterAnswer) -> Void
     ) {
+        endpoints.apiKey = apiKey
         var paths = SGLang.Endpoint.routerWorkers.paths
         if call == .list { paths += SGLang.Endpoint.metrics.paths }
-        let request = { Self.request(call, to: $0) }
+        let request = { Self.request(call, to: $0, apiKey: apiKey) }
         endpoints.send(request, to: paths, of: router) { completion(Self.answer($0, to: call)) }
     }
 
-    /// `workers` is the URL of the list.
-    static func request(_ call: RouterCall, to workers: String) -> HTTPClientRequest {
+    /// `workers` is the URL of the list. A new worker gets the key of the router, like those of its command line.
+    static func request(_ call: RouterCall, to workers: String, apiKey: String? = nil)
+        -> HTTPClientRequest
+    {
         switch call {
         case .list: return HTTPClientRequest(.get, workers, timeout: timeLimit)
         case .remove(let identity, _):
@@ -44,7 +49,7 @@ public final class RouterClient {
             let new = NewWorker(
                 url: worker.url,
                 workerType: worker.role == .mixed ? "regular" : worker.role.rawValue,
-                bootstrapPort: worker.bootstrapPort)
+                bootstrapPort: worker.bootstrapPort, apiKey: apiKey)
             return .json(.post, workers, new.json, timeout: timeLimit)
         }
     }

@@ -225,3 +225,11 @@ extension Array {
         return merged
     }
 }
+
+extension Profile {
+    /// The key that the router demands from its clients. Nil if it demands none.
+    public var routerKey: String? { router?.arguments.value(["--api-key"]) }
+
+    /// The key that the engines demand. All need the same one, because the router sends one request to two of them.
+    public var engineKey: String? { roles.flatMap(arguments(of:)).value(["--api-key"]) }
+}

@@ -148,6 +148,11 @@ extension Worker {
         let engine = deployment?.engine ?? .sglang
         switch finding {
         case .installed(let command): launchRouter(shard, command, isBuiltIn: false)
+        case .missing where deployment.flatMap({ try? profiles.of($0) })?.routerKey != nil:
+            log(
+                .warning,
+                "router: none is installed, and the built-in router cannot check --api-key")
+            actions.append(.launch(shard, spec, engine))
         case .missing:
             runsBuiltIn(shard)
             launchRouter(shard, Self.builtInRouterCommand, isBuiltIn: true)

@@ -31,6 +31,8 @@ struct ClusterSettings {
     var founderCount: Int?
     /// `rehearsal`, or a YAML map with a command.
     var engine = "rehearsal"
+    /// The key that clients send to the router.
+    var apiKey: String?
     /// Variables that the profile sets for every engine.
     var environment: [String: String] = [:]
     /// Replaces lines of `timing:`.

@@ -120,12 +120,13 @@ extension TestCluster {
     /// - Returns: the text of the answer, or the reason why there is none.
     func complete(_ status: Status) -> String {
         let url = (status.router ?? status.groups.first)?.url ?? ""
-        let request = HTTPClientRequest.json(
+        var request = HTTPClientRequest.json(
             .post, "\(url)/v1/completions",
             [
                 "model": "glm-5", "prompt": .string(knownPrompt),
                 "max_tokens": .integer(Int64(knownLength)), "temperature": 0,
             ], timeout: .seconds(5))
+        authorize(&request)
         do {
             let response = try HTTPClient.sendAndWait(request)
             let document = try JSONValue(parsing: response.body)
@@ -134,6 +135,10 @@ extension TestCluster {
         } catch {
             return "\(error)"
         }
+    }
+
+    func authorize(_ request: inout HTTPClientRequest) {
+        if let key = settings.apiKey { request.headers.append("Authorization", "Bearer \(key)") }
     }
 
     /// Sends several requests. Every answer must be an expected one.
