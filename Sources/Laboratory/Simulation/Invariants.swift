@@ -379,6 +379,9 @@ struct Invariants {
             isJustified =
                 everythingTouched || touched.contains(record.name)
                 || maintenance.excuses(record.launched)
+                || record.launched?.ranks.contains {
+                    state.roster.credentials[$0.node]?.isRevoked == true
+                } == true
         case .dependency:
             let owner = cause.owner.map { state.record(of: $0) }
             isJustified =
