@@ -252,7 +252,7 @@ class ServingCluster(NodesTest):
         self.assertEqual(self.everywhere(INSTALLED), before)
 
     def test_config_push_restarts_groups_only_with_permission(self):
-        file = self.write("new.yaml", self.shown() + "overrides: {roles: {decode: {environment: {A: b}}}}\n")
+        file = self.write("new.yaml", self.shown() + "overrides: {roles: {decode: {environment: {A: 1}}}}\n")
         self.glm("config", "push", "-y", file, code=1, says=["would restart", "decode-0", "--restart-groups"])
         self.assertEqual(self.ready_engines(), self.engines)
         self.glm("config", "push", "-y", "--restart-groups", file)
