@@ -86,7 +86,7 @@ public struct NodeMachine: Sendable {
         if pause >= .zero { slept(for: pause, until: now) }
         self.now = now
         self.wall = wall
-        if consensus.leader != nil { senders.hadLeaderAt = now }
+        noteLeader()
         switch handle(input) {
         case .routine: if !isViewCurrent { stepParts(input, directory: nil) }
         case .periodic: if !isViewCurrent || !arePartsIdle { stepParts(input, directory: nil) }
@@ -242,7 +242,13 @@ public struct NodeMachine: Sendable {
         return .routine
     }
 
+    /// A removed node does not notice that its leader is gone. It must accept the next one when it is added again.
+    private mutating func noteLeader() {
+        if consensus.leader != nil, !isSilent { senders.hadLeaderAt = now }
+    }
+
     private mutating func releaseHeldMessages() {
+        noteLeader()
         let (confirmed, refuted) = senders.release(consensus, directory, at: now)
         for held in confirmed {
             let routed = receive(held.message, from: held.sender)

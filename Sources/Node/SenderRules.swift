@@ -45,16 +45,16 @@ struct SenderRules: Sendable {
         let isRemoved = !directory.nodes.contacts.contains(sender)
         switch message {
         case .raft where isRemoved, .roster where isRemoved, .memory where isRemoved:
-            return isLongWithoutLeader(consensus, at: now) ? .accept : .ignore
+            return isLongWithoutLeader(at: now) ? .accept : .ignore
         case .raft(let raft) where raft.isTransfer:
             return isSuccessor(sender, consensus, directory.memories) ? .accept : .hold
         case .raft(let raft) where raft.kind.isFromLeader && sender != consensus.leader:
             let isHarmless = raft.term < consensus.term || consensus.participants.cluster == nil
             return isHarmless || isElected(sender, in: raft.term, consensus, directory.memories)
-                || isLongWithoutLeader(consensus, at: now) ? .accept : .hold
+                || isLongWithoutLeader(at: now) ? .accept : .hold
         case .roster(let news) where news.serial > directory.state.roster.serial:
             return sender == consensus.leader || hadLeaderAt == nil
-                || isLongWithoutLeader(consensus, at: now) ? .accept : .hold
+                || isLongWithoutLeader(at: now) ? .accept : .hold
         case .report(let report): return speaks(sender, of: report.node)
         case .findings(let findings): return speaks(sender, of: findings.node)
         case .inventory(let inventory): return speaks(sender, of: inventory.node)
@@ -87,8 +87,8 @@ struct SenderRules: Sendable {
             ? consensus.successor == node : memories.reported[leader]?.leader != leader
     }
 
-    private func isLongWithoutLeader(_ consensus: Raft, at now: Instant) -> Bool {
-        consensus.leader == nil && now - (hadLeaderAt ?? startedAt) >= Self.patience
+    private func isLongWithoutLeader(at now: Instant) -> Bool {
+        now - (hadLeaderAt ?? startedAt) >= Self.patience
     }
 
     // MARK: - Messages that wait

@@ -81,6 +81,19 @@ import WireProtocol
         #expect(cause.why.hasSuffix("is revoked"))
     }
 
+    @Test func `a removed node follows a new leader when it is added again`() throws {
+        var cluster = try cluster(7)
+        let old = try #require(cluster.leader)
+        let next = NodeID(cluster.name((old + 1) % 5))
+        let node = cluster.simulation.nodes[6]
+        #expect(try cluster.ask(old, .members(.remove(node.node, isForced: false))).isAccepted)
+        cluster.wait { (try? $0.machine(6).isDismissed) == true }
+        #expect(try cluster.ask(old, .members(.lead(next))).isAccepted)
+        cluster.pass(.seconds(10))
+        #expect(try cluster.ask(old, .members(.add(node))).isAccepted)
+        cluster.wait { (try? $0.machine(6).consensus.leader) == next }
+    }
+
     @Test func `a node that was removed during its absence learns of it when it returns`() throws {
         var cluster = try cluster(5)
         let gone = cluster.spare
