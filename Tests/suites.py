@@ -43,7 +43,7 @@ def kind_of(suite):
 
 
 def run(program, suite, pattern, lane):
-    """Runs one suite. Returns its exit code, which is negative after a crash."""
+    """Runs one suite. Returns its exit code, which is negative if the suite or one of its agents has crashed."""
     command = [*program, "--no-parallel", "--filter", rf"^(?=.*(?:{pattern})){re.escape(suite)}[./]"]
     if kind_of(suite) == "computing":
         command = ["chrt", "--idle", "0", *command]
@@ -60,6 +60,9 @@ def run(program, suite, pattern, lane):
         print(f"    passed {times}  {suite}", flush=True)
     else:
         print(f"{''.join(lines)}    FAILED {times}  {suite}\n    repeat it: Tests/run only {suite}", flush=True)
+    # The output of a failed suite has the logs of its agents.
+    if status != 0 and any("Fatal error" in line for line in lines):
+        return -1
     return os.waitstatus_to_exitcode(status)
 
 

@@ -28,6 +28,15 @@ extension EnginesTests {
             #expect(bench.leftovers.isEmpty)
         }
 
+        @Test func `a shard that is forgotten while it runs is stopped`() throws {
+            let bench = try Workbench()
+            bench.launch(script: "exec sleep 1000")
+            #expect(bench.runToStart() && bench.run { !bench.pids.isEmpty })
+            bench.host.forget(bench.shard)
+            #expect(bench.runToEnd())
+            #expect(bench.end == .stopped(.signal(SIGTERM)))
+        }
+
         @Test func `a long last line is shortened, so that the end fits into the agreed log`()
             throws
         {

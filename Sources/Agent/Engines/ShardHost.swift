@@ -155,10 +155,11 @@ public final class ShardHost {
     }
 
     /// Removes the files of a shard that has ended, except its log. Also removes the logs of older generations of its
-    /// group.
+    /// group. A shard that still runs is stopped instead.
     public func forget(_ shard: ShardID) {
         guard let link = links[shard] else { return }
-        invariant(link.hasEnded, "\(shard) is forgotten while it runs")
+        // The caller may not know yet that the shard was adopted late. Its final event follows.
+        guard link.hasEnded else { return link.stop(grace: grace) }
         links[shard] = nil
         queue.run(
             { [stateDirectory] () throws(UVError) in
