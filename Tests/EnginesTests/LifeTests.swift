@@ -37,6 +37,16 @@ extension EnginesTests {
             #expect(bench.end == .stopped(.signal(SIGTERM)))
         }
 
+        @Test func `a shard that is launched while it runs keeps its process`() throws {
+            let bench = try Workbench()
+            bench.launch(script: "exec sleep 1000")
+            #expect(bench.runToStart() && bench.run { !bench.pids.isEmpty })
+            bench.launch(script: "exit 3")
+            bench.host.stop(bench.shard, grace: .seconds(5))
+            #expect(bench.runToEnd())
+            #expect(bench.end == .stopped(.signal(SIGTERM)) && bench.pids == [bench.startedProcess])
+        }
+
         @Test func `a long last line is shortened, so that the end fits into the agreed log`()
             throws
         {

@@ -62,13 +62,15 @@ public final class ShardHost {
     }
 
     /// Starts a shard. `started` or a final event follows. `base` is the environment to start from. If it is nil, the
-    /// shard inherits this process's environment and sources the files of the specification.
+    /// shard inherits this process's environment and sources the files of the specification. Does nothing if the shard
+    /// runs.
     public func launch(
         _ shard: ShardID, _ spec: LaunchSpec, _ engine: EngineKind,
         of cluster: ClusterNumber? = nil,
         base: [NamedValue]? = nil, root: HostRoot = HostRoot()
     ) {
-        invariant(links[shard]?.hasEnded ?? true, "\(shard) is launched while it runs")
+        // The shard may have been adopted while the caller prepared its launch. The adoption reports it.
+        guard links[shard]?.hasEnded ?? true else { return }
         var launch = ShardLaunch(
             shard: shard, spec: spec, engine: engine, cluster: cluster,
             base: base.map(VariableMembers.init(wrappedValue:)),
