@@ -86,6 +86,20 @@ import Testing
         #expect(deployment.exits.isEmpty)
     }
 
+    /// Otherwise the leader's test requests take the engine for busy, and do not count their failures.
+    @Test func `a health check is no running request`() throws {
+        let deployment = try LiveDeployment(subnet: 39)
+        try launch(deployment)
+        deployment.waitUntilReady(1)
+        _ = deployment.post(deployment.host(2), 6688, "/rehearsal/fault", ["fault": "wedge"])
+        _ = deployment.send(
+            HTTPClientRequest(
+                .get, "http://\(deployment.host(1)):6688/health", timeout: .milliseconds(200)))
+        let loads = try JSONValue(
+            parsing: deployment.get(deployment.host(1), 6688, "/v1/loads").body)
+        #expect(loads["loads"]?[0]?["num_running_reqs"] == 0)
+    }
+
     // MARK: - Faults
 
     @Test func `a fault affects only the engine that it names`() throws {

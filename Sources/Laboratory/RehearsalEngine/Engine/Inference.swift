@@ -13,6 +13,8 @@ final class Inference {
         var deadline: LoopTimer?
     }
 
+    private static let healthCheck = "HEALTH_CHECK"
+
     private let loop: Loop
     private let fabric: ForwardFabric
     private let settings: EngineSettings
@@ -27,7 +29,8 @@ final class Inference {
         self.settings = settings
     }
 
-    var runningCount: Int { runs.count }
+    /// A health check needs no decode step, so it is never part of the running batch.
+    var runningCount: Int { runs.values.count { $0.requestID != Self.healthCheck } }
 
     /// Starts a sequence and returns the number of the run. `onToken` gets the sequence after every token, or nil if it
     /// was aborted.
@@ -52,7 +55,7 @@ final class Inference {
     /// Generates one token on all ranks, for a health check. `completion` gets true if the token came in time.
     func probe(within limit: Duration, completion: @escaping (Bool) -> Void) {
         let sequence = ToySequence(prompt: "health", tokenLimit: 1)
-        let run = start(sequence, requestID: "HEALTH_CHECK") { completion($0 != nil) }
+        let run = start(sequence, requestID: Self.healthCheck) { completion($0 != nil) }
         runs[run]?.deadline = loop.after(limit) { [weak self] in self?.abort(run) }
     }
 
