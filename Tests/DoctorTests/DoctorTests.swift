@@ -316,6 +316,22 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         #expect(fault.severity > .info || found.allSatisfy(\.remedy.isEmpty), "\(found)")
     }
 
+    @Test func `a server index must differ only within a super pod`() throws {
+        let nodes = try [(1, 0), (2, 0), (3, 1)].map { number, pod in
+            var json = try Healthy.node(number).json
+            for die in 0..<16 {
+                let place: ArraySlice<Substring> = ["inventory", "dies", "\(die)", "place"]
+                json = json.setting(place + ["server_index"], to: 1)
+                json = json.setting(place + ["super_pod_id"], to: pod.json)
+            }
+            return ExaminedNode(
+                NodeID("node-\(number)"), .examined(try NodeExamination(json: json)))
+        }
+        let found = Diagnosis(of: ClusterExamination(nodes: nodes)).findings
+            .filter { $0.evidence.contains("the same server index") }
+        #expect(found.map(\.node) == [NodeID("node-1"), NodeID("node-2")])
+    }
+
     @Test func `a die on the bus without a device file is no fault of the hardware`() throws {
         let cluster = try Healthy.cluster(
             "inventory.pci_functions", [["device": "d803", "count": 17]])

@@ -29,28 +29,24 @@ extension Checker {
     }
 
     private mutating func checkPods() {
-        var pods: [(node: NodeID, value: Int)] = []
-        var servers: [Int: [NodeID]] = [:]
+        var servers: [(node: NodeID, pod: Int, index: Int)] = []
         for (node, found) in answered {
             guard let dies = found.inventory.dies.value else { continue }
             guard let place = found.inventory.place else {
                 reportNoPlace(node, dies)
                 continue
             }
-            pods.append((node, place.superPodID))
-            servers[place.serverIndex, default: []].append(node)
+            servers.append((node, place.superPodID, place.serverIndex))
         }
         compare(
-            .error, "super pod", pods,
+            .error, "super pod", servers.map { ($0.node, $0.pod) },
             remedy: "use nodes of one super pod: HCCS does not connect two super pods")
-        for (server, nodes) in servers.sorted(by: { $0.key < $1.key }) where nodes.count > 1 {
-            let pod = Set(pods.filter { nodes.contains($0.node) }.map(\.value))
-            guard pod.count < nodes.count else { continue }
-            for node in nodes {
-                report(
-                    .error, node, "\(names(nodes)) have the same server index \(server)",
-                    remedy: "set distinct server indices in the BMC")
-            }
+        for (node, pod, index) in servers {
+            let same = servers.filter { $0.pod == pod && $0.index == index }.map(\.node)
+            guard same.count > 1 else { continue }
+            report(
+                .error, node, "\(names(same)) have the same server index \(index)",
+                remedy: "set distinct server indices in the BMC")
         }
     }
 
