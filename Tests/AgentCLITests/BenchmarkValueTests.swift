@@ -2,6 +2,8 @@
 // verdict.
 
 import Base
+import EventLoop
+import HTTP
 import Profiles
 import Testing
 
@@ -30,6 +32,26 @@ import Testing
     }
 
     // MARK: - Load
+
+    @Test(arguments: [("key", "Bearer key"), (nil, nil)] as [(String?, String?)])
+    func `the built-in client sends the API key if it has one`(key: String?, header: String?) throws
+    {
+        let loop = try Loop()
+        var seen: [String?] = []
+        let server = try HTTPServer(loop, listen: .tcp(Endpoint(host: "127.0.0.1", port: 0))) {
+            seen.append($0.headers["Authorization"])
+            $1.respond(HTTPResponse(.notFound))
+        }
+        defer { server.close() }
+        let benchmark = try #require(ProfileCatalog.published.compactMap(\.benchmark).first)
+        let client = try BenchmarkClient(
+            loop, service: "http://\(try #require(server.boundEndpoint))", apiKey: key,
+            load: try BenchmarkLoad(benchmark).scaled(requests: 1, lengthsBy: 64), seed: 1)
+        var isOver = false
+        client.start { _ in isOver = true }
+        #expect(loop.run(within: .seconds(30)) { isOver })
+        #expect(seen == [header])
+    }
 
     @Test(arguments: ProfileCatalog.published.filter { $0.benchmark != nil })
     func `every published benchmark has a load`(profile: Profile) throws {

@@ -33,6 +33,30 @@ extension EnginesTests {
             #expect(seen == ["POST /old", "POST /new", "POST /new"])
         }
 
+        @Test func `the test requests of the leader have the API key`() throws {
+            let loop = try Loop()
+            var seen: Set<String> = []
+            let server = try HTTPServer(loop, listen: .tcp(Endpoint(host: "127.0.0.1", port: 0))) {
+                seen.insert("\($0.path) \($0.headers["Authorization"] ?? "")")
+                $1.respond(HTTPResponse(.ok))
+            }
+            defer { server.close() }
+            let engine = CanaryEngine(
+                GroupName("mixed-0"), Generation(1), role: .mixed,
+                http: try #require(server.boundEndpoint), bootstrap: nil)
+            let client = CanaryClient(loop, try HTTPClient(loop))
+            var canary = Canary()
+            _ = canary.tick([engine], every: .seconds(60), at: .zero)
+            var next = canary.tick([engine], every: .seconds(60), at: .zero + .seconds(60))
+            while let call = next {
+                var answer: CanaryAnswer?
+                client.send(call, apiKey: "key") { answer = $0 }
+                #expect(loop.run(within: .seconds(30)) { answer != nil })
+                next = answer.flatMap { canary.answered($0, suspects: []) }
+            }
+            #expect(seen == ["/v1/loads Bearer key", "/generate Bearer key"])
+        }
+
         @Test func `a prefill worker is added with its bootstrap port`() throws {
             let worker = RouterWorker(url: "http://a:8000", role: .prefill, bootstrapPort: 8998)
             let request = RouterClient.request(.add(worker), to: router)

@@ -19,6 +19,7 @@ final class BenchmarkClient {
     private let loop: Loop
     private let http: HTTPClient
     private let url: String
+    private let apiKey: String?
     private let load: BenchmarkLoad
     private let seed: UInt64
     private let arrivals: [Duration]
@@ -32,9 +33,12 @@ final class BenchmarkClient {
     private(set) var outcome = BenchmarkOutcome()
     private var completion: ((BenchmarkOutcome) -> Void)?
 
-    /// `service` is `http://HOST:PORT`. The seed determines the random tokens.
-    init(_ loop: Loop, service: String, load: BenchmarkLoad, seed: UInt64) throws(UVError) {
+    /// `service` is `http://HOST:PORT`, and `apiKey` is its `--api-key`. The seed determines the random tokens.
+    init(_ loop: Loop, service: String, apiKey: String?, load: BenchmarkLoad, seed: UInt64)
+        throws(UVError)
+    {
         self.loop = loop
+        self.apiKey = apiKey
         self.load = load
         self.seed = seed
         url = service + "/generate"
@@ -94,7 +98,8 @@ final class BenchmarkClient {
         completion: @escaping (Result<RequestRecord, any Error>) -> Void
     ) {
         let stream = StreamedRequest(request, at: loop.now)
-        let sent = HTTPClientRequest.json(.post, url, request.body, timeout: Self.requestLimit)
+        var sent = HTTPClientRequest.json(.post, url, request.body, timeout: Self.requestLimit)
+        if let apiKey { sent.headers.append("Authorization", "Bearer \(apiKey)") }
         stream.call = http.stream(
             sent,
             onHead: { stream.isGood = $0.status.isSuccess },

@@ -140,8 +140,10 @@ struct BenchmarkRun {
     private func run(_ load: BenchmarkLoad) throws -> BenchmarkOutcome {
         let loop = try Loop()
         defer { loop.close() }
+        // sglang.bench_serving reads the same variable.
         let client = try BenchmarkClient(
-            loop, service: "http://\(target.service)", load: load, seed: Self.seed)
+            loop, service: "http://\(target.service)",
+            apiKey: currentEnvironment()["OPENAI_API_KEY"], load: load, seed: Self.seed)
         var due = loop.now + .seconds(2)
         let ticker = loop.every(.milliseconds(200)) {
             guard loop.now >= due else { return }
