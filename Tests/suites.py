@@ -29,6 +29,9 @@ LANES = {"waiting": 6, "fixed ports": 1, "computing": 3}
 # The longest suites begin first, so that all lanes end at about the same time. These take longer than the number of
 # their tests suggests.
 LONG = re.compile("SimulationTests|.*/(Canary|HungDisk|RealRouter|Bench|LostDisks|Drill|TwoClusters|Loading)Tests")
+# These tests run only at night, or if PATTERN is given. Tests/README.md gives the reasons.
+NIGHTLY = "PlantedBugTests|a failing scenario is simplified|RealRouterTests/(?!`the real router drops)"
+IS_NIGHT = "GLM_TEST_NIGHTLY" in os.environ
 
 
 def suite_of(test):
@@ -66,7 +69,7 @@ def run(program, suite, pattern, lane):
     return os.waitstatus_to_exitcode(status)
 
 
-def main(directory, pattern="."):
+def main(directory, pattern="." if IS_NIGHT else f"^(?!.*(?:{NIGHTLY}))"):
     program = [f"{directory}/glm-agentPackageTests.xctest", "--testing-library", "swift-testing"]
     listed = subprocess.run([*program, "--list-tests"], capture_output=True, text=True, check=True).stdout
     tests = [suite_of(test) for test in listed.splitlines() if re.search(pattern, test)]
@@ -86,7 +89,7 @@ def main(directory, pattern="."):
         codes = dict(sum(pool.map(results, range(len(lanes))), []))
     failed = [suite for suite, code in codes.items() if code != 0]
     for suite in [suite for suite in failed if codes[suite] > 0 and kind_of(suite) != "computing"]:
-        if "GLM_TEST_NIGHTLY" not in os.environ and run(program, suite, pattern, lane=0) == 0:
+        if not IS_NIGHT and run(program, suite, pattern, lane=0) == 0:
             print(f"    WARNING: {suite} failed beside other suites and passed alone; see its output above")
             failed.remove(suite)
     print(f"    {len(tests)} tests; failed suites: {', '.join(failed) or 'none'}")

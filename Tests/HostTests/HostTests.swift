@@ -37,6 +37,20 @@ struct HostTests {
         }
     }
 
+    @Test(
+        arguments: [("kthreadd", [1, 2, 40]), ("bash", [1, 2, 3, 4, 40])] as [(String, [Int32])])
+    func `the children of process 2 are left out only if they are kernel threads`(
+        name: String, expected: [Int32]
+    ) throws {
+        let proc = "/tmp/glm-proc-\(getpid())-\(name)"
+        defer { try? Files.removeTree(proc) }
+        try Files.makeDirectories("\(proc)/2/task/2", permissions: 0o700)
+        try Files.replace("\(proc)/2/stat", with: Array("2 (\(name)) S 0".utf8))
+        try Files.replace("\(proc)/2/task/2/children", with: Array("3 4 ".utf8))
+        let names = ["40", "self", "1", "2", "3", "4"]
+        #expect(ProcessTable.processIDs(among: names, in: proc) == expected)
+    }
+
     @Test func `a signal reaches a process until the process has ended`() throws {
         let loop = try Loop()
         var exit: ChildExit?

@@ -92,7 +92,7 @@ public struct ProcessEntry: Hashable, Sendable {
     }
 }
 
-/// All processes at one moment.
+/// All processes at one moment, without the threads of the kernel.
 public struct ProcessTable: Sendable {
     /// Sorted by pid.
     public let entries: [ProcessEntry]
@@ -120,7 +120,15 @@ public struct ProcessTable: Sendable {
     }
 
     static func processIDs() -> [Int32] {
-        let entries = (try? Files.list("/proc")) ?? []
-        return entries.compactMap { Int32($0.name) }.sorted()
+        processIDs(among: ((try? Files.list("/proc")) ?? []).map(\.name), in: "/proc")
+    }
+
+    /// The sorted pids among the entries of that directory. Kernel threads are left out, because a host with hundreds
+    /// of processors has thousands of them. In a container, pid 2 is an ordinary process.
+    static func processIDs(among names: [String], in directory: String) -> [Int32] {
+        let isKernel = ProcFile.text("\(directory)/2/stat")?.hasPrefix("2 (kthreadd) ") == true
+        let threads = isKernel ? ProcFile.bytes("\(directory)/2/task/2/children") ?? [] : []
+        let skipped = Set(threads[...].fields(separatedBy: UInt8(ascii: " ")))
+        return names.filter { !skipped.contains($0) }.compactMap { Int32($0) }.sorted()
     }
 }

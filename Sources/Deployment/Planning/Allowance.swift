@@ -37,7 +37,6 @@ public struct Allowance: Sendable {
         } catch {
             return "the profile \(deployment.profileName) cannot be read: \(error)"
         }
-        let known = knownUses
         let uses = deployment.engine.uses + profile.uses(modelPath: deployment.modelPath)
         // Other weights usually lie beside the present ones.
         let parent = own.modelPath.split(separator: "/").dropLast()
@@ -45,20 +44,27 @@ public struct Allowance: Sendable {
             !parent.isEmpty && $0.split(separator: "/").dropLast() == parent
         }
         let directories = (lists[.directories] ?? []) + [own.modelPath] + weights
-        guard let use = uses.first(where: { !known.contains($0) && !isListed($0, directories) })
+        guard let use = unknown(among: uses.filter { !isListed($0, directories) }).first
         else { return nil }
         return "the file of \(node) does not allow `\(use.shownText)`. Add it to "
             + "`allow.\(use.kind.rawValue)` in the files of all nodes, with `glm-agent config push`"
     }
 
-    private var knownUses: Set<Use> {
-        let profiles = ProfileCatalog.published + [try? own.parsed()].compactMap { $0 }
+    /// The uses that neither the file's own deployment nor a published profile has.
+    private func unknown(among uses: [Use]) -> [Use] {
         let commands = SGLang.known.routers.map(\.command) + [StoreProfile.standardCommand]
         // The rehearsal engine stands for SGLang on the host.
         let engine = own.engine == .rehearsal ? .sglang : own.engine
-        return Set(
-            profiles.flatMap { $0.uses(modelPath: own.modelPath) } + engine.uses
-                + commands.map(Use.program) + [.dockerOptions(own.engine.image?.dockerOptions)])
+        let common =
+            engine.uses + commands.map(Use.program) + [
+                .dockerOptions(own.engine.image?.dockerOptions)
+            ]
+        var unknown = uses.filter { !common.contains($0) }
+        let profiles = [try? own.parsed()].compactMap { $0 } + ProfileCatalog.published
+        for profile in profiles where !unknown.isEmpty {
+            unknown.removeAll(where: Set(profile.uses(modelPath: own.modelPath)).contains)
+        }
+        return unknown
     }
 
     private func isListed(_ use: Use, _ directories: [String]) -> Bool {

@@ -1,6 +1,8 @@
 // All arguments that SGLang and its router accept, as listed by their own parsers. Tests/Preflight writes these files.
 // An unknown argument stops an engine at its start.
 
+import Base
+
 /// The arguments that one parser accepts.
 public struct CommandGrammar: Sendable {
     struct Argument: Hashable, Sendable {
@@ -16,15 +18,17 @@ public struct CommandGrammar: Sendable {
     /// Parses a file with one section for each version. A section begins with a line such as `# 0.5.23`.
     private static func sections(_ bytes: [UInt8]) -> [CommandGrammar] {
         bytes.split(separator: UInt8(ascii: "#")).map {
-            CommandGrammar(String(decoding: $0.dropFirst(), as: UTF8.self).split(separator: "\n"))
+            CommandGrammar(
+                $0.split(separator: UInt8(ascii: "\n")).map {
+                    $0.fields(separatedBy: UInt8(ascii: " "))
+                })
         }
     }
 
     /// Parses a version, and then lines such as `--dtype = one text auto,half`.
-    private init(_ lines: [Substring]) {
-        version = Version(known: String(lines[0]))
-        arguments = lines.dropFirst().map { line in
-            let words = line.split(separator: " ").map(String.init)
+    private init(_ lines: [[String]]) {
+        version = Version(known: lines[0][0])
+        arguments = lines.dropFirst().map { words in
             let names = Array(words.prefix { $0 != "=" })
             // The words after `=` are the number of values, their type and the allowed values.
             let values = words.dropFirst(names.count + 3).first ?? ""

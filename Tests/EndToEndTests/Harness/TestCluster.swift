@@ -176,11 +176,11 @@ final class TestCluster {
 
     /// Processes that belong to a directory, by their environment or their command line.
     static func processes(of directory: String) -> [ProcessEntry] {
-        ProcessTable().entries.filter { process in
+        let stamp = "GLM_AGENT_STATE=\(directory)/"
+        return ProcessTable().entries.filter { process in
             guard process.processID != getpid(), !process.hasEnded else { return false }
-            return process.environment.contains("GLM_AGENT_STATE=\(directory)")
-                || process.environment.contains { $0.hasPrefix("GLM_AGENT_STATE=\(directory)/") }
-                || process.isGiven("\(directory)/")
+            return process.isGiven("\(directory)/")
+                || process.environment.contains { "\($0)/".hasPrefix(stamp) }
         }
     }
 
