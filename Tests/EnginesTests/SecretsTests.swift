@@ -61,7 +61,9 @@ import Testing
         bench.host.launch(
             bench.shard, bench.spec(["echo", "-m", "0", "--api-key", "key-value"]), .sglang)
         #expect(bench.runToEnd())
-        let warning = "glm-agent: warning: `ps` shows the secret arguments of this command"
+        let warning =
+            "glm-agent: warning: `ps` shows the secret arguments of this command. "
+            + "Mount /proc with hidepid=2 to hide them from other users"
         #expect(bench.end == .exited(.code(0), logTail: [warning, "-m 0 --api-key <secret>"]))
     }
 

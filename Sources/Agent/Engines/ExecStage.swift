@@ -96,7 +96,9 @@ public enum ExecStage {
             return become(concealed.argv)
         }
         if launch.argv.masked != launch.argv {
-            let text = "glm-agent: warning: `ps` shows the secret arguments of this command\n"
+            let text =
+                "glm-agent: warning: `ps` shows the secret arguments of this command. "
+                + "Mount /proc with hidepid=2 to hide them from other users\n"
             _ = write(STDERR_FILENO, text, text.utf8.count)
         }
         return become(launch.argv)

@@ -18,8 +18,6 @@ enum ShardExamination: Sendable {
     /// empty if none is left.
     case orphaned(killed: [Int32], stopRequested: Bool, logTail: [String])
 
-    static let logTailLines = 40
-
     /// `known`: the shim that was last seen alive. It is used if the claim file is gone.
     init(
         _ directory: ShardDirectory, shard: ShardID, stateDirectory: String,
@@ -37,9 +35,8 @@ enum ShardExamination: Sendable {
         }
         // The shim is dead, so the status file no longer changes.
         let status = ShimStatus.read(from: directory)
-        let lines = (try? LogReader(directory).tail(lines: Self.logTailLines)) ?? []
-        // The lines become part of a command in the agreed log, and Raft refuses a large command.
-        let logTail = lines.map { $0.shortened(to: 2000) }
+        let lines = (try? LogReader(directory).tail(lines: ShardReport.logTailLines)) ?? []
+        let logTail = ShardReport.logTail(of: lines)
         if let status, status.phase == .ended {
             self = .ended(status, logTail: logTail)
             return

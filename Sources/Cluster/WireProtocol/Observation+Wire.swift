@@ -57,7 +57,7 @@ extension ShardReport: CBORRecord {
             endedAt: fields.next(), progress: fields.next())
         // The leader writes these texts into the agreed log. No correct node sends longer ones.
         why = why.shortened(to: 20_000)
-        logTail = logTail.suffix(40).map { $0.shortened(to: 2000) }
+        logTail = Self.logTail(of: logTail)
         formerCluster = try fields.next()
         hasFailedProbe = try fields.next()
     }

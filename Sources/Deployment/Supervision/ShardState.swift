@@ -156,3 +156,14 @@ public struct ShardReport: Hashable, Sendable {
     /// Whether an agent has adopted the engine and has not got any answer from it yet.
     var isUnasked: Bool { state == .loading && !hasFailedProbe }
 }
+
+extension ShardReport {
+    /// The most lines that `logTail` has.
+    public static let logTailLines = 40
+
+    /// The last lines, each shortened. They become part of a command in the agreed log, and Raft refuses a large
+    /// command.
+    public static func logTail(of lines: [String]) -> [String] {
+        lines.suffix(logTailLines).map { $0.shortened(to: 2000) }
+    }
+}

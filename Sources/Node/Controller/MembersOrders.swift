@@ -17,8 +17,12 @@ extension Controller {
         }
         let known = state.roster.nodes
         switch order {
-        case .add where isRosterFull, .invite where isRosterFull:
-            return .refused(.unsafe, "the roster is full: it has \(Self.rosterLimit) nodes")
+        case .add(let node) where hasNoRoom(for: node),
+            .invite(let node, _) where hasNoRoom(for: node):
+            return .refused(
+                .unsafe,
+                "the roster is full: it has \(Self.rosterLimit) nodes, including removed ones",
+                advice: "give the node the name of a removed node")
         case .add(let node):
             if state.repetition(of: .admit(node)) != nil { return nil }
             return state.reasonNotToAdmit(node).map { .refused(.unsafe, $0) }
@@ -46,8 +50,9 @@ extension Controller {
     /// Every node keeps the roster in its memory. Revoked nodes stay in it.
     private static let rosterLimit = 10_000
 
-    private var isRosterFull: Bool {
-        state.roster.entries.count + state.roster.departures.count >= Self.rosterLimit
+    private func hasNoRoom(for node: ConfiguredNode) -> Bool {
+        state.roster.knownNode(node.node) == nil
+            && state.roster.entries.count + state.roster.departures.count >= Self.rosterLimit
     }
 
     private var voters: [NodeID] { view.participants.voters }

@@ -41,7 +41,9 @@ extension Controller {
     private func tooLarge(_ action: Command.Action, limitBytes: Int) -> PeerAnswer? {
         let bytes = action.encoded.count
         guard bytes > limitBytes else { return nil }
-        return .refused(.unsafe, "the order has \(bytes) bytes, and the limit is \(limitBytes)")
+        return .refused(
+            .unsafe, "the order has \(bytes) bytes, and the limit is \(limitBytes)",
+            advice: "shorten its names and texts, or the profile")
     }
 
     func notAllowed(_ deployment: Deployment) -> PeerAnswer? {

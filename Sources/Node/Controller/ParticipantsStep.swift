@@ -94,11 +94,10 @@ extension Controller {
 
     /// Why a generation must end: one of its nodes is revoked. Its engine may still answer, but must get no requests.
     func revokedRank(_ record: GroupRecord) -> EndCause? {
+        guard record.phase == .running else { return nil }
         for departure in state.roster.departures where departure.credential.isRevoked {
             let node = departure.node.node
-            guard record.phase == .running, let rank = record.launched?.rank(of: node) else {
-                continue
-            }
+            guard let rank = record.launched?.rank(of: node) else { continue }
             return EndCause(
                 .byOperator, why: "\(node), which holds rank \(rank), is revoked", node: node,
                 rank: rank)

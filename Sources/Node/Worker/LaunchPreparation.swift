@@ -145,23 +145,23 @@ extension Worker {
     mutating func routerFound(_ shard: ShardID, _ finding: RouterFinding) {
         guard case .router(let spec) = launchQuestions[shard] else { return }
         launchQuestions[shard] = nil
-        let engine = deployment?.engine ?? .sglang
+        func launchAsPublished(warning: String) {
+            log(.warning, "router: \(warning)")
+            actions.append(.launch(shard, spec, deployment?.engine ?? .sglang))
+        }
         switch finding {
         case .installed(let command): launchRouter(shard, command, isBuiltIn: false)
         case .missing where deployment.flatMap({ try? profiles.of($0) })?.routerKey != nil:
-            log(
-                .warning,
-                "router: none is installed, and the built-in router cannot check --api-key")
-            actions.append(.launch(shard, spec, engine))
+            launchAsPublished(
+                warning: "none is installed, and the built-in router cannot check --api-key. "
+                    + "Install sglang-router on this node")
         case .missing:
             runsBuiltIn(shard)
             launchRouter(shard, Self.builtInRouterCommand, isBuiltIn: true)
         case .unknown(let why):
-            log(
-                .warning,
-                "router: which router is installed could not be found out, so it is "
+            launchAsPublished(
+                warning: "which router is installed could not be found out, so it is "
                     + "launched as published: \(why)")
-            actions.append(.launch(shard, spec, engine))
         }
     }
 

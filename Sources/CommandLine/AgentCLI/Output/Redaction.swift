@@ -50,14 +50,14 @@ func withoutSecrets(_ text: String) -> String {
         // SGLang logs the sizes of batches as `#new-token: 12`.
         if match.1 == "-token: " && match.2.allSatisfy(\.isNumber) { return String(match.0) }
         secrets += match.2.split { $0.isNewline || "\"'\\".contains($0) }
-        return "\(match.1)<secret>" + match.2.filter(\.isNewline)
+        return "\(match.1)\(hiddenSecret)" + match.2.filter(\.isNewline)
     }
     // A secret may also appear without its name. Short values such as `None` would match ordinary text.
     for secret in Set(secrets).sorted(by: >) where secret.count >= 8 {
-        text.replace(secret, with: "<secret>")
+        text.replace(secret, with: hiddenSecret)
     }
-    return text.replacing(#/://[^\s\/]+@/#, with: "://<secret>@")
-        .replacing(#/\b(?:hf_|sk-|ghp_)[\w\-]{20,}/#.wordBoundaryKind(.simple), with: "<secret>")
+    return text.replacing(#/://[^\s\/]+@/#, with: "://\(hiddenSecret)@")
+        .replacing(#/\b(?:hf_|sk-|ghp_)[\w\-]{20,}/#.wordBoundaryKind(.simple), with: hiddenSecret)
 }
 
 /// Replaces the secrets and the URLs of webhooks in an agent.yaml or a profile, also in comments and in a file with a
@@ -71,10 +71,10 @@ func configurationWithoutSecrets(_ text: String) -> String {
     let urls = (document?["notify"]?.elements ?? []).compactMap { $0["url"]?.scalarText }
     for value in urls + (document?.secretValues ?? [])
     where value.count >= 8 && !value.contains(where: \.isNewline) {
-        text.replace(value, with: "<secret>")
+        text.replace(value, with: hiddenSecret)
     }
     let hidden = [url, secret].reduce(" " + text) { text, pattern in
-        text.replacing(pattern) { "\($0.1)<secret>" }
+        text.replacing(pattern) { "\($0.1)\(hiddenSecret)" }
     }
     return withoutSecrets(String(hidden.dropFirst()))
 }
