@@ -181,7 +181,7 @@ let commandLine = join(
         [
             "Base", "YAML", "EventLoop", "HTTP", "ControlAPI", "AgentRuntime", "Host", "Engines",
             "RehearsalEngine", "Profiles", "Planning", "ClusterState", "Supervision", "Node",
-            "CSystem", "Ascend", "Doctor", "Diagnosis", "COpenSSL",
+            "CSystem", "Ascend", "Doctor", "Diagnosis", "COpenSSL", "Membership",
         ], tests: ["PretendNode"],
         embedsFiles: true),
     [

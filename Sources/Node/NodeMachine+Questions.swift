@@ -87,3 +87,18 @@ extension NodeMachine {
     /// The groups of the plan whose last launch failed, even if they will be launched again.
     public var failedGroups: [GroupName] { report.failedGroups }
 }
+
+extension NodeMachine {
+    /// The shards on this node whose groups have served, with the addresses of their metrics.
+    public var servingEngines: [ShardID: Endpoint] {
+        var engines: [ShardID: Endpoint] = [:]
+        for record in state.groups where record.hasServed {
+            guard let group = record.launched, group.role.isEngine,
+                let rank = group.rank(of: configuration.local)
+            else { continue }
+            let shard = ShardID(group: group.name, generation: record.generation, rank: rank)
+            engines[shard] = Endpoint(host: group.ranks[rank.value].address, port: group.http.port)
+        }
+        return engines
+    }
+}

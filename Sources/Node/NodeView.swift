@@ -232,3 +232,16 @@ extension NodePart {
 
     func absentSince(_ node: NodeID) -> Instant? { view.absentSince(node) }
 }
+
+/// The subject of a proposal. Each subject has at most one proposal under way.
+enum ProposalSubject: Hashable, Sendable {
+    case deployment, plan, election, members, roster, keys, participants, succession
+    case group(GroupName)
+}
+
+/// The state of a node without contact with a majority.
+struct QuorumLoss: Sendable {
+    let since: Instant
+    /// Whether the time limit has passed, so that the node stops all its shards.
+    var hasStoppedAll = false
+}

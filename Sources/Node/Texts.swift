@@ -42,3 +42,11 @@ extension NodeNote {
         }
     }
 }
+
+/// Remedies for operators.
+public enum Advice {
+    public static let nodes = "`glm-agent members` lists the nodes"
+    public static let groups = "`glm-agent plan` lists groups and ranks"
+    public static let missing = "`glm-agent members` shows who is missing; then try again"
+    public static let again = "try again in a moment"
+}

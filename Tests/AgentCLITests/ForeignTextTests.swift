@@ -1,10 +1,10 @@
 // Tests text from logs and other programs in our output. It must stay on its line, must not control the terminal, and
 // must not lose its important part.
 
+import Supervision
 import Base
 @testable import ClusterState
 import Node
-import Supervision
 import Testing
 
 @testable import AgentCLI
@@ -46,7 +46,7 @@ import Testing
             sequence: 1, time: StatusSamples.start, kind: .ended, node: nil, group: nil,
             generation: nil, text: hostile)
         #expect(EventView().text(of: event).hasSuffix(tamed))
-        #expect(text(of: why("failed", saying: hostile)).contains(": \(tamed)\n"))
+        #expect(text(of: why(.failed, saying: hostile)).contains(": \(tamed)\n"))
         var diagnosis = Diagnosis()
         diagnosis.report(.holders, .error, nil, hostile)
         #expect(DoctorView(diagnosis: diagnosis).text.contains(tamed))
@@ -60,7 +60,7 @@ import Testing
     }
 
     private func why(
-        _ state: String, saying why: String = "", _ failure: ClusterStatus.Failure? = nil,
+        _ state: GroupCondition, saying why: String = "", _ failure: ClusterStatus.Failure? = nil,
         restart: RestartRecord? = nil, ranks: [WhyAnswer.Rank] = []
     ) -> WhyAnswer {
         WhyAnswer(
@@ -97,28 +97,28 @@ import Testing
         let line = String(repeating: "x", count: 200) + " the reason"
         var failure = StatusSamples.failure
         failure.diagnosis = StatusSamples.diagnosis(others: line)
-        #expect(text(of: why("failed", failure)).contains("    | \(line)\n"))
+        #expect(text(of: why(.failed, failure)).contains("    | \(line)\n"))
     }
 
     @Test func `why shows the last lines of a log if no line of it is known`() {
         var failure = StatusSamples.failure
         failure.logTail = [hostile]
         failure.diagnosis = StatusSamples.diagnosis(kind: "ended", line: "exit code 1")
-        let text = text(of: why("failed", failure))
+        let text = text(of: why(.failed, failure))
         #expect(text.contains("(all: glm-agent logs a.g3.r1):\n  | \(tamed)\n"), "\(text)")
     }
 
     @Test func `why shows the current problems of the ranks before earlier failures`() {
-        let rank = WhyAnswer.Rank(rank: 1, node: "node-2", state: "ready", why: hostile)
-        let text = text(of: why("ready", ranks: [rank]))
+        let rank = WhyAnswer.Rank(rank: 1, node: "node-2", state: .ready, why: hostile)
+        let text = text(of: why(.ready, ranks: [rank]))
         #expect(
             text.hasPrefix(
                 "a is ready (generation 2)\nRank 1 on node-2 is ready: \(tamed)\n\nNo gen"),
             "\(text)")
     }
 
-    @Test(arguments: ["ready", "starting"])
-    func `why does not explain a failure from before an ordered restart`(state: String) {
+    @Test(arguments: [GroupCondition.ready, .starting])
+    func `why does not explain a failure from before an ordered restart`(state: GroupCondition) {
         var failure = StatusSamples.failure
         failure.diagnosis = StatusSamples.diagnosis()
         let restart = RestartRecord(
@@ -131,11 +131,11 @@ import Testing
     }
 
     @Test(arguments: [
-        ("backoff", false, true), ("ready", true, true), ("waiting", false, true),
-        ("waiting", true, false), ("degraded", true, false), ("stopped", false, false),
+        (GroupCondition.backoff, false, true), (.ready, true, true), (.waiting, false, true),
+        (.waiting, true, false), (.degraded, true, false), (.stopped, false, false),
     ])
     func `why explains the last failure only if it is the reason for the current state`(
-        state: String, hasServed: Bool, isReason: Bool
+        state: GroupCondition, hasServed: Bool, isReason: Bool
     ) {
         var failure = StatusSamples.failure
         failure.diagnosis = StatusSamples.diagnosis()
@@ -156,8 +156,8 @@ import Testing
 
     @Test func `a group that does not serve has no address in the output`() {
         var status = StatusSamples.stopped
-        status.groups[0].state = "starting"
-        status.router?.state = "stopped"
+        status.groups[0].state = .starting
+        status.router?.state = .stopped
         let text = StatusView(status: status, screen: Screen(colour: false, now: StatusSamples.now))
             .text
         #expect(!text.contains("http://"))

@@ -1,8 +1,9 @@
 // Tests the goals of waiting commands with recorded statuses and with small ones made here.
 
+import Membership
+import Supervision
 import Base
 @testable import Node
-import Supervision
 import Testing
 
 @testable import AgentCLI
@@ -52,7 +53,7 @@ import Testing
     }
 
     @Test func `a group that has failed too often does not serve again by itself`() {
-        let status = status(state: "failed", why: "4 failures")
+        let status = status(state: .failed, why: "4 failures")
         let progress = ServingGoal().progress(at: status)
         #expect(
             progress.pending.first?.obstacle
@@ -63,7 +64,7 @@ import Testing
     }
 
     @Test func `control characters from a log do not reach the terminal`() throws {
-        let progress = ServingGoal().progress(at: status(state: "failed", why: "\u{1B}[2Jgone"))
+        let progress = ServingGoal().progress(at: status(state: .failed, why: "\u{1B}[2Jgone"))
         let pending = try #require(progress.pending.first)
         let texts = [pending.state, pending.obstacle?.text ?? ""]
         #expect(texts.allSatisfy { $0.contains("gone") && !$0.contains("\u{1B}") })
@@ -71,16 +72,16 @@ import Testing
 
     @Test func `a command does not wait for an obstacle that only an operator can remove`() {
         let waits = "for n1: port 8000 is held by nginx"
-        #expect(pending(ServingGoal(), status(state: "waiting", why: waits)) == ["decode-0"])
-        var stuck = status(state: "waiting", why: waits)
+        #expect(pending(ServingGoal(), status(state: .waiting, why: waits)) == ["decode-0"])
+        var stuck = status(state: .waiting, why: waits)
         stuck.groups[0].standing.needsOperator = true
         #expect(pending(ServingGoal(), stuck) == ["decode-0!"])
     }
 
     @Test func `a group that waits for a node needs the node's agent or a spare`() {
-        let alone = status(state: "waiting", agent: "dead")
+        let alone = status(state: .waiting, agent: .dead)
         #expect(pending(ServingGoal(), alone) == ["decode-0?"])
-        let spared = status(state: "waiting", agent: "dead", others: ["n2"])
+        let spared = status(state: .waiting, agent: .dead, others: ["n2"])
         #expect(pending(ServingGoal(), spared) == ["decode-0"])
     }
 
@@ -94,7 +95,7 @@ import Testing
     }
 
     @Test func `an engine without an agent cannot be stopped`() {
-        let gone = status(pid: nil, agent: "dead")
+        let gone = status(pid: nil, agent: .dead)
         let progress = StoppedGoal(group: "decode-0").progress(at: gone)
         #expect(progress.pending.map(\.subject) == ["decode-0/0 on n1"])
         #expect(
@@ -115,7 +116,7 @@ import Testing
         #expect(pending(RolloutGoal(), next) == ["decode-0"])
         let halted = status(rollout: (["decode-0"], "prefill-0 does not come up", true))
         #expect(pending(RolloutGoal(), halted) == ["decode-0", "the change!"])
-        #expect(pending(RolloutGoal(), status(state: "stopped")) == [], "nobody wants it to run")
+        #expect(pending(RolloutGoal(), status(state: .stopped)) == [], "nobody wants it to run")
     }
 
     // MARK: - Drained
@@ -127,44 +128,45 @@ import Testing
     }
 
     @Test func `a drain is complete when the node is empty and the service works again`() {
-        #expect(drained(status(cordon: "draining", holder: "n2")) == ["n1"])
+        #expect(drained(status(cordon: .draining, holder: "n2")) == ["n1"])
         #expect(
-            drained(status(state: "starting", cordon: "drained", holder: "n2")) == ["decode-0"])
-        let unserved = status(cordon: "drained", holder: "n2", serving: false)
+            drained(status(state: .starting, cordon: .drained, holder: "n2")) == ["decode-0"])
+        let unserved = status(cordon: .drained, holder: "n2", serving: false)
         #expect(drained(unserved) == ["the router"])
         #expect(drained(unserved, isForced: true) == [])
-        #expect(drained(status(cordon: "drained", holder: "n2")) == [])
+        #expect(drained(status(cordon: .drained, holder: "n2")) == [])
     }
 
     @Test func `a drain cannot complete if it was cancelled or if the node's agent is gone`() {
         #expect(drained(status(holder: "n2")) == ["n1!"])
-        #expect(drained(status(agent: "dead", cordon: "draining", holder: "n2")) == ["n1?"])
+        #expect(drained(status(agent: .dead, cordon: .draining, holder: "n2")) == ["n1?"])
         #expect(
-            drained(status(state: "failed", cordon: "drained", holder: "n2")) == ["decode-0!"])
+            drained(status(state: .failed, cordon: .drained, holder: "n2")) == ["decode-0!"])
     }
 
     // MARK: - A small cluster
 
     /// One group with one rank, and a router.
     private func status(
-        state: String = "ready", why: String = "", pid: Int32? = 7, router: Int32? = 8,
-        generation: UInt64 = 1, agent: String = "alive", others: [String] = [],
-        cordon: String? = nil, holder: String = "n1", serving: Bool = true,
+        state: GroupCondition = .ready, why: String = "", pid: Int32? = 7, router: Int32? = 8,
+        generation: UInt64 = 1, agent: MemberState = .alive, others: [String] = [],
+        cordon: ClusterStatus.Member.Cordon? = nil, holder: String = "n1", serving: Bool = true,
         rollout: (pending: [String], waits: String, isHalted: Bool)? = nil
     ) -> ClusterStatus {
         var status = StatusSamples.ready
         status.serving = serving
         status.members = (["n1"] + others).map { node in
             ClusterStatus.Member(
-                node: node, address: "10.0.0.1", state: node == "n1" ? agent : "alive",
+                node: node, address: "10.0.0.1", state: node == "n1" ? agent : .alive,
                 since: StatusSamples.start, cordon: node == "n1" ? cordon : nil)
         }
         var group = status.groups[1]
         (group.state, group.why, group.generation) = (state, why, generation)
-        group.standing.serving = state == "ready"
+        group.standing.serving = state == .ready
         group.ranks = [
             .init(
-                rank: 0, node: holder, state: state, pid: pid, restarts: 0, since: nil, why: "")
+                rank: 0, node: holder, state: .init(rawValue: state.rawValue) ?? .absent, pid: pid,
+                restarts: 0, since: nil, why: "")
         ]
         status.groups = [group]
         status.router?.node = "n1"

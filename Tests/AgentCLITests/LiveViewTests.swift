@@ -1,5 +1,6 @@
 // Tests text that replaces earlier text on a terminal, and events in columns.
 
+import Supervision
 import Base
 import ClusterState
 import Node
@@ -72,7 +73,7 @@ import Testing
         let reason = "prefill-1 is failed: " + String(repeating: "a long reason ", count: 20)
         status.reasons += Array(repeating: reason, count: 9)
         var failed = status.groups[0]
-        (failed.name, failed.state, failed.why) = ("prefill-1", "failed", reason)
+        (failed.name, failed.state, failed.why) = ("prefill-1", .failed, reason)
         status.groups += [failed]
         let view = StatusView(
             status: status,

@@ -34,7 +34,7 @@ import Testing
 
     @Test func `colour does not change the width of a cell`() {
         var table = Table("A", "B")
-        table.add(Table.Cell.state("ready"), "x")
+        table.add(Table.Cell("ready", .good), "x")
         let expected = "  \u{1B}[32mready\u{1B}[0m  x"
         #expect(table.lines(colour: true).last == expected)
     }

@@ -1,5 +1,7 @@
 // Tests the parts of a rehearsal that need no cluster. EndToEndTests runs complete rehearsals.
 
+import Supervision
+import Membership
 import Base
 import ClusterState
 import EventLoop
@@ -45,7 +47,7 @@ import YAML
     func `each phase checks its own condition`(phase: RehearsalPhase) {
         var status = StatusSamples.ready
         switch phase {
-        case .formed: status.members[2].state = "suspect"
+        case .formed: status.members[2].state = .suspect
         case .elected: status.leader = nil
         case .planned: status.groups = []
         case .launched: status.router?.pid = nil
@@ -68,13 +70,13 @@ import YAML
             #expect(RehearsalPhase.whatIsGivenUp([sample.status]) == nil, "\(sample.name)")
         }
         var status = StatusSamples.ready
-        status.router?.state = "failed"
+        status.router?.state = .failed
         status.router?.why = "5 failures in a row"
         let others: [ClusterStatus?] = [nil, StatusSamples.ready]
         #expect(
             RehearsalPhase.whatIsGivenUp(others + [status])
                 == "router has failed: 5 failures in a row")
-        status.groups[1].state = "failed"
+        status.groups[1].state = .failed
         status.groups[1].why = "out of memory"
         #expect(
             RehearsalPhase.whatIsGivenUp([status]) == "decode-0 has failed: out of memory")

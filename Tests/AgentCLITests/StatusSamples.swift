@@ -1,12 +1,13 @@
 // Examples of the status of a cluster, made with the real status type.
 
+import Membership
+import Supervision
 import Ascend
 import Base
 @testable import ClusterState
 import Diagnosis
 import Doctor
 @testable import Node
-import Supervision
 
 /// The statuses of a cluster with two prefill nodes and two decode nodes.
 enum StatusSamples {
@@ -35,23 +36,23 @@ enum StatusSamples {
     private static let idle = ClusterStatus(
         node: "node-2", cluster: "glm", version: "0.1.0", term: 3, leader: "node-1",
         quorum: .init(have: 4, need: 3, voters: 4, ok: true), ageSeconds: 0.2, epoch: 1,
-        profile: "glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms", wanted: "running",
-        members: members(["alive", "alive", "alive", "alive"]),
-        groups: [prefill(state: "ready"), decode],
-        router: router(state: "ready"), ready: true, reasons: [])
+        profile: "glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms", wanted: .running,
+        members: members([.alive, .alive, .alive, .alive]),
+        groups: [prefill(state: .ready), decode],
+        router: router(state: .ready), ready: true, reasons: [])
 
     static let backoff: ClusterStatus = {
         var status = ready
-        var group = prefill(state: "backoff")
+        var group = prefill(state: .backoff)
         group.generation = 3
         group.restarts = 2
         group.why = "failure 2 of 5: rank 1 on node-2 ended: exit code 1"
         group.standing = down
         group.standing.nextLaunch = WallTime(millisecondsSinceEpoch: 1_795_547_197_000)
         group.lastFailure = failure
-        group.ranks[0].state = "stopped"
+        group.ranks[0].state = .stopped
         group.ranks[0].pid = nil
-        group.ranks[1].state = "exited"
+        group.ranks[1].state = .exited
         group.ranks[1].pid = nil
         group.ranks[1].restarts = 2
         group.ranks[1].why = "exit code 1"
@@ -85,7 +86,7 @@ enum StatusSamples {
     /// The launch gate has a finding on one node.
     static let gated: ClusterStatus = {
         var status = ready
-        var group = prefill(state: "waiting")
+        var group = prefill(state: .waiting)
         group.why =
             "for node-2: dies 4-5 held by process 4711 (python3), and 1 more (check 1; "
             + "`glm-agent doctor` shows what to do)"
@@ -103,7 +104,7 @@ enum StatusSamples {
                 evidence: "health is Alarm", remedy: "look up the codes"),
         ]
         for index in group.ranks.indices {
-            group.ranks[index].state = "absent"
+            group.ranks[index].state = .absent
             group.ranks[index].pid = nil
         }
         status.groups[0] = group
@@ -123,7 +124,7 @@ enum StatusSamples {
         status.groups[0].lastFailure = failure
         status.notes = ["node-1 has another deployment in its file than is agreed (of-old)"]
         status.router?.lastFailure = .init(
-            generation: 1, time: start, kind: "nodeLost",
+            generation: 1, time: start, kind: .nodeLost,
             why: "node-1, which held rank 0, is gone", node: "node-1", rank: 0, logTail: [])
         return status
     }()
@@ -131,9 +132,9 @@ enum StatusSamples {
     /// An agent is absent while its engine serves. Another group has restarted because of its transfer store.
     static let unwatched: ClusterStatus = {
         var status = ready
-        status.groups[0].state = "degraded"
+        status.groups[0].state = .degraded
         status.groups[0].why = "the agent of node-2 is out of reach; the engine answers"
-        status.groups[0].ranks[1].state = "unwatched"
+        status.groups[0].ranks[1].state = .unwatched
         status.groups[0].ranks[1].pid = nil
         status.groups[0].ranks[1].since = nil
         status.groups[0].ranks[1].why = "the agent of node-2 is out of reach"
@@ -154,9 +155,9 @@ enum StatusSamples {
 
     static let stopped: ClusterStatus = {
         var status = ready
-        status.groups[1].state = "stopped"
+        status.groups[1].state = .stopped
         for rank in status.groups[1].ranks.indices {
-            status.groups[1].ranks[rank].state = "absent"
+            status.groups[1].ranks[rank].state = .absent
             status.groups[1].ranks[rank].pid = nil
             status.groups[1].ranks[rank].since = nil
         }
@@ -168,7 +169,7 @@ enum StatusSamples {
     }()
 
     static let failure = ClusterStatus.Failure(
-        generation: 3, time: start, kind: "failure",
+        generation: 3, time: start, kind: .failure,
         why: "rank 1 on node-2 ended: exit code 1", node: "node-2", rank: 1,
         logTail: ["loading", "RuntimeError: out of memory"])
 
@@ -179,7 +180,7 @@ enum StatusSamples {
             have: 1, need: 3, voters: 4, missing: ["node-1", "node-3", "node-4"], ok: false,
             why: "1 of 4 voters are here, 3 are needed, missing: node-1, node-3, node-4")
         status.ageSeconds = 42.25
-        status.members = members(["dead", "alive", "dead", "suspect"])
+        status.members = members([.dead, .alive, .dead, .suspect])
         status.ready = false
         status.reasons = ["no quorum: \(status.quorum.why ?? ""); what runs goes on"]
         status.serving = nil
@@ -188,7 +189,7 @@ enum StatusSamples {
             status.groups[index].why = "it answered 42 s ago, not checked now"
             let node = status.groups[index].ranks[0].node
             status.groups[index].ranks[0] = .init(
-                rank: 0, node: node, state: "unwatched", pid: nil, restarts: 0, since: nil,
+                rank: 0, node: node, state: .unwatched, pid: nil, restarts: 0, since: nil,
                 why: "the agent of \(node) is out of reach")
         }
         status.router?.standing = unknown
@@ -204,10 +205,10 @@ enum StatusSamples {
             why: "4 of 4 voters are here, and elect a leader, which takes some seconds"),
         ageSeconds: nil, epoch: 0,
         profile: nil,
-        wanted: "running", members: members(["alive", "alive", "alive", "alive"]), groups: [],
+        wanted: .running, members: members([.alive, .alive, .alive, .alive]), groups: [],
         router: nil, ready: false, reasons: ["no leader is elected yet"])
 
-    private static func members(_ states: [String]) -> [ClusterStatus.Member] {
+    private static func members(_ states: [MemberState]) -> [ClusterStatus.Member] {
         states.enumerated().map { index, state in
             .init(
                 node: "node-\(index + 1)", address: "10.0.0.\(index + 1)", state: state,
@@ -234,27 +235,27 @@ enum StatusSamples {
             weights: "0011223344556677", environment: "8899aabbccddeeff")
     }
 
-    private static func prefill(state: String) -> ClusterStatus.Group {
+    private static func prefill(state: GroupCondition) -> ClusterStatus.Group {
         .init(
-            name: "prefill-0", role: "prefill", generation: 1, state: state, why: "",
+            name: "prefill-0", role: .prefill, generation: 1, state: state, why: "",
             master: "node-1", url: "http://10.0.0.1:8000", bootstrapPort: 8998, restarts: 0,
             lastFailure: nil, ranks: ranks(from: 1))
     }
 
     private static let decode = ClusterStatus.Group(
-        name: "decode-0", role: "decode", generation: 1, state: "ready", why: "",
+        name: "decode-0", role: .decode, generation: 1, state: .ready, why: "",
         master: "node-3", url: "http://10.0.0.3:8001", bootstrapPort: nil, restarts: 0,
         lastFailure: nil, ranks: ranks(from: 3))
 
     private static func ranks(from first: Int) -> [ClusterStatus.Rank] {
         (0...1).map { rank in
             .init(
-                rank: rank, node: "node-\(first + rank)", state: "ready",
+                rank: rank, node: "node-\(first + rank)", state: .ready,
                 pid: Int32(4000 + first + rank), restarts: 0, since: start, why: "")
         }
     }
 
-    private static func router(state: String) -> ClusterStatus.Router {
+    private static func router(state: GroupCondition) -> ClusterStatus.Router {
         .init(
             node: "node-1", url: "http://10.0.0.1:6688", state: state, generation: 1, pid: 4100,
             restarts: 0, since: start, why: "", lastFailure: nil)

@@ -1,5 +1,7 @@
 // Tests the text and JSON output of the status against recorded files. Another check compares the JSON with the schema.
 
+import Membership
+import Supervision
 import Base
 @testable import Node
 import Testing
@@ -30,7 +32,7 @@ import Testing
     @Test func `nodes with the same file differences share one line`() {
         let members = [("a", "still the old file"), ("b", nil), ("c", "still the old file")].map {
             ClusterStatus.Member(
-                node: $0, address: "10.0.0.1", state: "alive", since: StatusSamples.start,
+                node: $0, address: "10.0.0.1", state: .alive, since: StatusSamples.start,
                 fileDifferences: $1)
         }
         let text = MembersView(
@@ -75,8 +77,8 @@ import Testing
         }
     }
 
-    @Test(arguments: ["ready", "degraded"])
-    func `a group that nobody observes is shown as unwatched`(state: String) {
+    @Test(arguments: [GroupCondition.ready, .degraded])
+    func `a group that nobody observes is shown as unwatched`(state: GroupCondition) {
         var group = StatusSamples.ready.groups[0]
         group.state = state
         group.standing = ClusterStatus.Standing(isStale: true)

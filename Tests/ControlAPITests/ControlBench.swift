@@ -1,5 +1,7 @@
 // The control API with a test agent that records the requests it receives.
 
+import Supervision
+import Doctor
 import Ascend
 import Base
 @testable import ClusterState
@@ -9,7 +11,6 @@ import EventLoop
 import HTTP
 @testable import Node
 import Planning
-import Supervision
 import Testing
 import WireProtocol
 
@@ -75,8 +76,8 @@ final class RememberingAgent: ControlSource {
     var members: [ClusterStatus.Member] = []
     var clocks: [NodeID: Duration] = [:]
     var leader: String?
-    var groupState = "ready"
-    var wanted = "running"
+    var groupState = GroupCondition.ready
+    var wanted = ClusterStatus.Wanted.running
     var serving: Bool?
     let httpPort: UInt16? = 7601
     var webhooks: [WebhookStatus] = []
@@ -115,15 +116,15 @@ final class RememberingAgent: ControlSource {
     private var groups: [ClusterStatus.Group] {
         state.groups.map { record in
             let failure = ClusterStatus.Failure(
-                generation: 1, time: WallTime(millisecondsSinceEpoch: 1500), kind: "failure",
+                generation: 1, time: WallTime(millisecondsSinceEpoch: 1500), kind: .failure,
                 why: "why", node: nil, rank: nil, logTail: [])
             return ClusterStatus.Group(
-                name: record.name.name, role: "mixed", generation: record.generation.value,
+                name: record.name.name, role: .mixed, generation: record.generation.value,
                 state: groupState, why: "", master: nil, url: "", bootstrapPort: nil,
                 restarts: Int(record.generation.value) - 1, lastFailure: failure,
                 ranks: ["", "is stopped"].enumerated().map { index, why in
                     ClusterStatus.Rank(
-                        rank: index, node: "a", state: "ready", pid: nil, restarts: 0, since: nil,
+                        rank: index, node: "a", state: .ready, pid: nil, restarts: 0, since: nil,
                         why: why)
                 })
         }
@@ -155,16 +156,18 @@ final class RememberingAgent: ControlSource {
 
     func diagnose(
         _ visit: DoctorVisit, onProgress: @escaping (String) -> Void,
-        completion: @escaping (JSONValue) -> Void
+        completion: @escaping (Diagnosis) -> Void
     ) {
         onProgress("1 of 2 nodes have answered")
-        completion(["worst": "ok"])
+        completion(Diagnosis(of: ClusterExamination(nodes: [])))
     }
 
     func takeInventories(
-        onProgress: @escaping (String) -> Void, completion: @escaping (JSONValue) -> Void
+        onProgress: @escaping (String) -> Void, completion: @escaping (InventoriesAnswer) -> Void
     ) {
         onProgress("1 of 2 nodes have answered")
-        completion(["nodes": [["node": "a", "error": "out of reach"]]])
+        var node = InventoriesAnswer.Node(NodeID("a"))
+        node.error = "out of reach"
+        completion(InventoriesAnswer(nodes: [node]))
     }
 }

@@ -7,9 +7,10 @@ import Testing
 
 @Suite struct MergedLogTests {
     private var ranks: [FollowedRank] {
-        [("0 a", 0), ("1 b", 1)].map { label, rank in
+        ["a", "b"].enumerated().map { rank, node in
             FollowedRank(
-                name: "decode-0/\(rank)", label: label, shard: "decode-0.g1.r\(rank)", next: 0)
+                name: "decode-0/\(rank)", label: RankLabel(rank: rank, node: node),
+                shard: "decode-0.g1.r\(rank)", next: 0)
         }
     }
 

@@ -1,5 +1,6 @@
 // Requests to the control server over a real socket, and the answers of engines and routers.
 
+import Doctor
 import Base
 import CBOR
 import ClusterState
@@ -161,12 +162,12 @@ private final class SimulatedAgent: ControlSource {
 
     func diagnose(
         _ visit: DoctorVisit, onProgress: @escaping (String) -> Void,
-        completion: @escaping (JSONValue) -> Void
-    ) { completion([:]) }
+        completion: @escaping (Diagnosis) -> Void
+    ) { completion(Diagnosis(of: ClusterExamination(nodes: []))) }
 
     func takeInventories(
-        onProgress: @escaping (String) -> Void, completion: @escaping (JSONValue) -> Void
-    ) { completion([:]) }
+        onProgress: @escaping (String) -> Void, completion: @escaping (InventoriesAnswer) -> Void
+    ) { completion(InventoriesAnswer(nodes: [])) }
 }
 
 private let soundMetrics = SGLang.Metric.allCases.flatMap(\.names).map { name in

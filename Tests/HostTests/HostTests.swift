@@ -51,6 +51,17 @@ struct HostTests {
         #expect(ProcessTable.processIDs(among: names, in: proc) == expected)
     }
 
+    @Test(
+        arguments: [(nil, ["--ulimit=core=0"]), (["--ulimit=core=-1"], ["--ulimit=core=-1"])]
+            as [([String]?, [String])])
+    func `a container writes no core dump unless the operator allows it`(
+        options: [String]?, expected: [String]
+    ) {
+        let container = Container(
+            ContainerImage(name: "a:1", dockerOptions: options), root: HostRoot())
+        #expect(container.running(["true"]).filter { $0.contains("--ulimit=core") } == expected)
+    }
+
     @Test func `a signal reaches a process until the process has ended`() throws {
         let loop = try Loop()
         var exit: ChildExit?

@@ -23,8 +23,11 @@ struct AgreedLog {
     private var writes: [PersistToken] = []
     private var proposals: UInt64 = 0
 
-    /// The log of `node-1`, the leader of a cluster with four nodes.
-    init(_ shape: Shape = .onePrefill, engine: EngineKind = .rehearsal) throws {
+    /// The log of `node-1`, the leader of a cluster with four nodes. `edit` changes the text of the profile.
+    init(
+        _ shape: Shape = .onePrefill, engine: EngineKind = .rehearsal,
+        edit: (String) -> String = { $0 }
+    ) throws {
         let scenario = try SimulationConfiguration.scenario(
             seed: 1, profileName: shape.rawValue, nodeCount: 4, asPublished: true)
         let nodes = (1...4).map {
@@ -32,7 +35,7 @@ struct AgreedLog {
         }
         let deployment = Deployment(
             profileName: scenario.deployment.profileName,
-            profileYAML: scenario.deployment.profileYAML,
+            profileYAML: edit(scenario.deployment.profileYAML),
             modelPath: scenario.deployment.modelPath, engine: engine)
         configuration = NodeConfiguration(
             cluster: "test", version: "0", local: nodes[0].node, interface: "eth0", nodes: nodes,

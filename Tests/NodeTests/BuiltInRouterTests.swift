@@ -129,7 +129,7 @@ import Testing
     @Test func `a router that is stopped during the check can be launched later`() throws {
         var (cluster, node, shard) = try searching()
         #expect(try cluster.ask(node, .propose(.stop(Self.router))).isAccepted)
-        cluster.wait { (try? $0.status(node).router?.state) == "stopped" }
+        cluster.wait { (try? $0.status(node).router?.state) == .stopped }
         // This answer arrives too late and must have no effect.
         cluster.simulation.give(.routerFound(shard, .missing), to: node)
         cluster.pass(.seconds(2))

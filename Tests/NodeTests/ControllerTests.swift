@@ -57,6 +57,15 @@ import WireProtocol
         #expect(log.applied.state.plan != nil)
     }
 
+    @Test mutating func `a plan with a host name is not proposed, and the status says why`() throws
+    {
+        log = try AgreedLog { $0.replacing("127.0.0.1", with: "localhost") }
+        report(from: log.configuration.nodes)
+        settle()
+        #expect(log.applied.state.plan == nil)
+        #expect(controller.planFailure?.hasSuffix("`router.host` is an IP address") == true)
+    }
+
     @Test mutating func `every planned group is launched when all nodes are free`() {
         for _ in 0..<3 {
             report(from: log.configuration.nodes)

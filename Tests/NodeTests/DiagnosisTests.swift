@@ -1,5 +1,6 @@
 // Tests that log findings reach the replicated state, both with the end of a generation and after it.
 
+import Supervision
 import Base
 import ClusterState
 import Diagnosis
@@ -99,7 +100,7 @@ import Testing
         try cluster.killShard("decode-0", rank: 0)
         cluster.wait { (try? $0.group("decode-0", by: witness).lastFailure) != nil }
         let failure = try #require(cluster.group("decode-0", by: witness).lastFailure)
-        #expect(failure.kind == "nodeLost" && failure.node == cluster.name(lost))
+        #expect(failure.kind == .nodeLost && failure.node == cluster.name(lost))
         #expect(failure.why.contains("is gone; rank 0 on"), "\(failure.why)")
         #expect(failure.diagnosis?.kind == "process-killed" && failure.diagnosis?.rank == .master)
     }

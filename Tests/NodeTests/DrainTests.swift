@@ -18,7 +18,9 @@ import WireProtocol
         return try cluster.ask(asked, .propose(.cordon(NodeID(cluster.name(node)), kind)))
     }
 
-    private func cordon(_ cluster: Cluster, _ node: Int, seenFrom index: Int) throws -> String? {
+    private func cordon(_ cluster: Cluster, _ node: Int, seenFrom index: Int) throws
+        -> ClusterStatus.Member.Cordon?
+    {
         try cluster.status(index).members.first { $0.node == cluster.name(node) }?.cordon
     }
 
@@ -37,7 +39,7 @@ import WireProtocol
         #expect(!cluster.processes.contains { $0.node == cluster.name(drained) })
         #expect(cluster.processes(of: "prefill-0") == prefill)
         for index in cluster.indices {
-            cluster.wait { (try? self.cordon($0, drained, seenFrom: index)) == "drained" }
+            cluster.wait { (try? self.cordon($0, drained, seenFrom: index)) == .drained }
         }
         let record = try cluster.machine(spare).state.restartLedger.last(of: GroupName("decode-0"))
         #expect(record?.asker == "operator")
@@ -59,7 +61,7 @@ import WireProtocol
         var cluster = try Cluster(.onePrefill, nodes: 6)
         cluster.settle()
         #expect(try order(&cluster, cluster.nodes(of: "decode-0")[1], .drain, of: 0).isAccepted)
-        cluster.wait { (try? $0.group("decode-0", by: 0).state) == "starting" }
+        cluster.wait { (try? $0.group("decode-0", by: 0).state) == .starting }
         #expect(try order(&cluster, cluster.nodes(of: "prefill-0")[0], .drain, of: 0).isAccepted)
         cluster.settle()
         for group in ["prefill-0", "decode-0"] {
@@ -77,9 +79,9 @@ import WireProtocol
         cluster.pass(.seconds(3))
         #expect(try order(&cluster, drained, .drain, of: asked).isAccepted)
         cluster.pass(.seconds(20))
-        #expect(try cordon(cluster, drained, seenFrom: asked) == "draining")
+        #expect(try cordon(cluster, drained, seenFrom: asked) == .draining)
         cluster.simulation.startAgent(drained)
-        cluster.wait { (try? self.cordon($0, drained, seenFrom: asked)) == "drained" }
+        cluster.wait { (try? self.cordon($0, drained, seenFrom: asked)) == .drained }
     }
 
     @Test func `a healthy node that was declared dead can be cordoned soon afterwards`() throws {
@@ -172,10 +174,10 @@ import WireProtocol
         #expect(told.contains("no spare can take decode-0 rank 1, so decode-0 ends"), "\(told)")
         #expect(told.contains("no request is answered until it serves again"), "\(told)")
         cluster.wait { $0.processes(of: "decode-0").isEmpty }
-        cluster.wait { (try? self.cordon($0, drained, seenFrom: 0)) == "drained" }
+        cluster.wait { (try? self.cordon($0, drained, seenFrom: 0)) == .drained }
         cluster.pass(.seconds(10))
         let group = try cluster.group("decode-0", by: 0)
-        #expect(group.state == "waiting")
+        #expect(group.state == .waiting)
         #expect(group.why.hasPrefix("for a spare: \(cluster.name(drained))"), "\(group.why)")
         #expect(cluster.processes(of: "prefill-0") == prefill)
         #expect(

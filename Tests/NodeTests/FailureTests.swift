@@ -40,7 +40,7 @@ import WireProtocol
         for index in cluster.indices {
             let group = try cluster.group("prefill-0", by: index)
             let failure = try #require(group.lastFailure)
-            #expect(failure.generation == 1 && failure.rank == 1 && failure.kind == "failure")
+            #expect(failure.generation == 1 && failure.rank == 1 && failure.kind == .failure)
             #expect(failure.logTail == ["last words of prefill-0.g1.r1"])
             #expect(group.restarts == 1, "the operator's restart is not counted")
             #expect(
@@ -95,9 +95,9 @@ import WireProtocol
         cluster.pass(.seconds(20))
         for index in cluster.indices where index != lost {
             let group = try cluster.group("decode-0", by: index)
-            #expect(group.state == "waiting")
+            #expect(group.state == .waiting)
             #expect(group.why.contains("for \(cluster.name(lost)), which holds rank 1"))
-            #expect(try cluster.group("prefill-0", by: index).state == "ready")
+            #expect(try cluster.group("prefill-0", by: index).state == .ready)
             #expect(try !cluster.status(index).ready)
         }
         #expect(cluster.processes(outside: "decode-0") == others)
@@ -120,7 +120,7 @@ import WireProtocol
         let others = cluster.processes(outside: "decode-0")
         cluster.simulation.crashHost(lost)
         cluster.wait { (try? $0.nodes(of: "decode-0")[1]) == spare }
-        cluster.wait { (try? $0.group("decode-0", by: spare).state) == "ready" }
+        cluster.wait { (try? $0.group("decode-0", by: spare).state) == .ready }
         #expect(cluster.processes(outside: "decode-0") == others)
 
         let launches = cluster.launches
@@ -141,7 +141,7 @@ import WireProtocol
             $0.hangChance = 0
             $0.failsAtStart = { $0.group.name == "decode-0" && $0.rank == NodeRank(1) }
         }
-        cluster.wait(.seconds(60)) { (try? $0.group("decode-0", by: 1).state) == "failed" }
+        cluster.wait(.seconds(60)) { (try? $0.group("decode-0", by: 1).state) == .failed }
         let state = try cluster.machine(1).state
         let record = state.record(of: GroupName("decode-0"))
         guard case .failed(let cause) = record.phase else {
@@ -166,7 +166,7 @@ import WireProtocol
         // than the first.
         let (first, last) = (try #require(waits.first), try #require(waits.last))
         #expect(last > first, "\(waits)")
-        cluster.wait { (try? $0.group("prefill-0", by: 1).state) == "ready" }
+        cluster.wait { (try? $0.group("prefill-0", by: 1).state) == .ready }
         #expect(try cluster.group("prefill-0", by: 1).generation == 1)
     }
 
@@ -181,9 +181,9 @@ import WireProtocol
         cluster.pass(.seconds(20))
         let witness = try #require(cluster.indices.first { $0 != lost })
         for name in ["prefill-0", "prefill-1", "prefill-3", "decode-0"] {
-            #expect(try cluster.group(name, by: witness).state == "ready", "\(name)")
+            #expect(try cluster.group(name, by: witness).state == .ready, "\(name)")
         }
-        #expect(try cluster.group("prefill-2", by: witness).state == "waiting")
+        #expect(try cluster.group("prefill-2", by: witness).state == .waiting)
         #expect(others.isSubset(of: cluster.processes))
     }
 

@@ -111,7 +111,7 @@ import Testing
         cluster.pass(.milliseconds(500))
         for index in cluster.indices {
             let group = try cluster.group("decode-0", by: index)
-            #expect(group.state == "degraded" && group.standing.serving == false)
+            #expect(group.state == .degraded && group.standing.serving == false)
             #expect(group.why == "rank 0 on \(master.node): \(line)")
             #expect(group.ranks[0].why == line)
         }
@@ -149,7 +149,7 @@ import Testing
         cluster.simulation.give(.logFound(other.shard, [found]), to: index)
         cluster.wait { (try? $0.group("decode-0", by: 0).lastFailure) != nil }
         let failure = try #require(cluster.group("decode-0", by: 0).lastFailure)
-        #expect(failure.kind == "failure" && failure.diagnosis?.kind == "EI0016")
+        #expect(failure.kind == .failure && failure.diagnosis?.kind == "EI0016")
         #expect(failure.diagnosis?.rank == NodeRank(1))
     }
 }

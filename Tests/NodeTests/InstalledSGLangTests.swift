@@ -127,7 +127,7 @@ import Testing
         cluster.wait { tells($0, "looks for the SGLang of decode-0.g1.r0") }
         let decode = GroupName("decode-0")
         #expect(try cluster.ask(0, .propose(.stop(decode))).isAccepted)
-        cluster.wait { (try? $0.group("decode-0", by: 0).state) == "stopped" }
+        cluster.wait { (try? $0.group("decode-0", by: 0).state) == .stopped }
         #expect(cluster.processes(of: "decode-0").isEmpty)
         let late = ShardID(group: decode, generation: Generation(1), rank: .master)
         let node = try cluster.nodes(of: "decode-0")[0]

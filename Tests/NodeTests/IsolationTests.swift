@@ -60,7 +60,7 @@ import Testing
         cluster.wait(.seconds(30)) { (try? $0.group("decode-0", by: victim).generation) == 2 }
         cluster.settle()
         let failure = try #require(cluster.group("decode-0", by: victim).lastFailure)
-        #expect(failure.kind == "failure" && failure.generation == 1)
+        #expect(failure.kind == .failure && failure.generation == 1)
         let events = try cluster.machine(victim).state.ledger.filter { $0.kind == .ended }
         let told = events.filter { $0.text.contains("isolation: stop-after") }
         #expect(!told.isEmpty, "\(events.map(\.text))")

@@ -41,12 +41,12 @@ import Testing
     {
         var cluster = try cluster(obstructed: 3)
         // prefill-0 uses the first two nodes, and decode-0 uses the others.
-        cluster.wait { (try? $0.group("prefill-0", by: 0).state) == "ready" }
+        cluster.wait { (try? $0.group("prefill-0", by: 0).state) == .ready }
         cluster.pass(.seconds(20))
         #expect(cluster.processes(of: "decode-0").isEmpty, "none starts, the clean one neither")
         for index in cluster.indices {
             let group = try cluster.group("decode-0", by: index)
-            #expect(group.state == "waiting" && group.generation == 0)
+            #expect(group.state == .waiting && group.generation == 0)
             #expect(group.why.hasPrefix("for node-4: \(Self.held)"), "\(group.why)")
             #expect(try !cluster.status(index).ready)
             #expect(group.gate.map(\.node?.name) == ["node-4"])
@@ -60,7 +60,7 @@ import Testing
 
     @Test func `an examination also checks the connections to services that already run`() throws {
         var cluster = try cluster(obstructed: 3)
-        cluster.wait { (try? $0.group("prefill-0", by: 0).state) == "ready" }
+        cluster.wait { (try? $0.group("prefill-0", by: 0).state) == .ready }
         let before = cluster.simulation.transcript.count
         cluster.pass(.seconds(10))
         let prefill = try #require(try cluster.machine(0).state.plan?.group(GroupName("prefill-0")))
@@ -116,7 +116,7 @@ import Testing
         cluster.pass(.seconds(3))
         #expect(cluster.processes == running)
         let told = try cluster.group("decode-0", by: 0)
-        #expect(told.state == "ready" && told.why.contains(Self.held), "\(told.why)")
+        #expect(told.state == .ready && told.why.contains(Self.held), "\(told.why)")
         cluster.pass(.seconds(20))
         #expect(cluster.processes == running)
 
@@ -166,7 +166,7 @@ import Testing
             cluster.pass(.seconds(3))
         }
         cluster.wait(.seconds(60)) {
-            (try? $0.group("prefill-1", by: 0)).map { $0.generation == 2 && $0.state == "ready" }
+            (try? $0.group("prefill-1", by: 0)).map { $0.generation == 2 && $0.state == .ready }
                 ?? false
         }
         cluster.pass(.seconds(3))
@@ -240,7 +240,7 @@ import Testing
         cluster.simulation.hosts[ill].obstacles = [Self.held]
         try cluster.killShard("prefill-0", rank: rank)
         cluster.wait(.seconds(120)) { (try? $0.nodes(of: "prefill-0").contains(ill)) == false }
-        cluster.wait(.seconds(60)) { (try? $0.group("prefill-0", by: 0).state) == "ready" }
+        cluster.wait(.seconds(60)) { (try? $0.group("prefill-0", by: 0).state) == .ready }
     }
 
     @Test func `a spare with a launch obstacle is replaced by another spare`() throws {
@@ -255,7 +255,7 @@ import Testing
         cluster.simulation.crashHost(lost)
         cluster.wait(.seconds(60)) { (try? $0.nodes(of: "decode-0").contains(spares[0])) == true }
         cluster.wait(.seconds(60)) { (try? $0.nodes(of: "decode-0").contains(spares[1])) == true }
-        cluster.wait { (try? $0.group("decode-0", by: spares[1]).state) == "ready" }
+        cluster.wait { (try? $0.group("decode-0", by: spares[1]).state) == .ready }
         cluster.pass(.seconds(60))
         #expect(try cluster.nodes(of: "decode-0").contains(spares[1]), "and it stays there")
         let told = cluster.simulation.transcript.filter { $0.contains("is passed over") }
@@ -286,7 +286,7 @@ import Testing
     @Test func `an operator's own command waits for its nodes if the file requires it`() throws {
         let command = EngineKind.command(["/usr/local/bin/in-container"])
         var cluster = try cluster(obstructed: 3, engine: command, gatesCommands: true)
-        cluster.wait { (try? $0.group("prefill-0", by: 0).state) == "ready" }
+        cluster.wait { (try? $0.group("prefill-0", by: 0).state) == .ready }
         cluster.pass(.seconds(20))
         #expect(cluster.processes(of: "decode-0").isEmpty)
         let why = try cluster.group("decode-0", by: 0).why
@@ -339,7 +339,7 @@ import Testing
         var cluster = try cluster(obstructed: nil)
         cluster.settle()
         try cluster.killShard("decode-0", rank: 0)
-        cluster.wait { (try? $0.group("decode-0", by: 0).state) == "backoff" }
+        cluster.wait { (try? $0.group("decode-0", by: 0).state) == .backoff }
         let began = cluster.simulation.now
         cluster.wait { (try? $0.group("decode-0", by: 0).generation) == 2 }
         // In the simulation, the backoff is at most 500 ms, and an examination takes 400 ms.

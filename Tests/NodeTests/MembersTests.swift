@@ -43,10 +43,10 @@ import WireProtocol
         let before = cluster.processes
         for index in [4, 5] {
             cluster.simulation.addNode(index)
-            cluster.wait { (try? $0.role(of: index)) == (index == 4 ? "voter" : "learner") }
+            cluster.wait { (try? $0.role(of: index)) == (index == 4 ? .voter : .learner) }
             cluster.wait { (try? $0.status(index).ready) == true }
         }
-        #expect(try cluster.status(5).members.map(\.role).filter { $0 == "voter" }.count == 5)
+        #expect(try cluster.status(5).members.map(\.role).filter { $0 == .voter }.count == 5)
         let asked = cluster.follower
         for index in [5, 4] {
             let answer = try cluster.ask(
@@ -113,7 +113,7 @@ import WireProtocol
         #expect(try cluster.status(asked).members.count == 4)
         let add = MembersOrder.add(cluster.simulation.nodes[gone])
         #expect(try cluster.ask(asked, .members(add)).isAccepted)
-        cluster.wait { (try? $0.role(of: gone)) == "voter" }
+        cluster.wait { (try? $0.role(of: gone)) == .voter }
         cluster.wait { (try? $0.status(gone).ready) == true }
     }
 
@@ -122,7 +122,7 @@ import WireProtocol
         cluster.simulation.addNode(5)
         cluster.wait { (try? $0.status(5).ready) == true }
         // An unfinished change of the voters would block the next order.
-        cluster.wait { (try? $0.role(of: 5)) == "voter" }
+        cluster.wait { (try? $0.role(of: 5)) == .voter }
         let leader = try #require(cluster.leader)
         let absent = cluster.simulation.nodes[4]
         #expect(try cluster.ask(leader, .members(.add(absent))).isAccepted)
@@ -144,7 +144,7 @@ import WireProtocol
         cluster.wait { (try? $0.machine(asked).consensus.participants.all.count) == 4 }
         let add = MembersOrder.add(cluster.simulation.nodes[gone])
         #expect(try cluster.ask(asked, .members(add)).isAccepted)
-        cluster.wait { (try? $0.role(of: gone)) == "voter" }
+        cluster.wait { (try? $0.role(of: gone)) == .voter }
         let cordon = try cluster.ask(asked, .propose(.cordon(node, .cordon)))
         #expect(cordon.isAccepted, "\(cordon)")
     }
@@ -160,7 +160,7 @@ import WireProtocol
             cluster.wait(.seconds(60)) {
                 (try? $0.nodes(of: "decode-0").contains(spare)) == true
             }
-            cluster.wait { (try? $0.group("decode-0", by: spare).state) == "ready" }
+            cluster.wait { (try? $0.group("decode-0", by: spare).state) == .ready }
             if !cluster.simulation.hosts[victim].engines.isEmpty { return (cluster, victim) }
         }
         throw NoLostEngine()
@@ -224,7 +224,7 @@ import WireProtocol
         let asked = cluster.follower
         let node = NodeID(cluster.name(asked))
         #expect(try cluster.ask(asked, .members(.demote(node))).isAccepted)
-        cluster.wait { (try? $0.role(of: asked)) == "learner" }
+        cluster.wait { (try? $0.role(of: asked)) == .learner }
         let serial = try cluster.roster().serial
         let orders: [MembersOrder] = [
             .add(cluster.simulation.nodes[asked]), .promote(leader), .demote(node), .lead(leader),
@@ -262,7 +262,7 @@ import WireProtocol
         let order = MembersOrder.remove(NodeID(cluster.name(victim)), isForced: true)
         #expect(try cluster.ask(cluster.follower, .members(order)).isAccepted)
         cluster.wait { (try? $0.nodes(of: "decode-0").contains(spare)) == true }
-        cluster.wait { (try? $0.group("decode-0", by: spare).state) == "ready" }
+        cluster.wait { (try? $0.group("decode-0", by: spare).state) == .ready }
         cluster.wait { $0.simulation.hosts[victim].engines.isEmpty }
         #expect(cluster.processes(of: "prefill-0") == prefill)
     }
@@ -276,11 +276,11 @@ import WireProtocol
         cluster.wait { $0.leader == other }
         let demoted = NodeID(cluster.name(leader))
         #expect(try cluster.ask(other, .members(.demote(demoted))).isAccepted)
-        cluster.wait { (try? $0.role(of: leader)) == "learner" }
+        cluster.wait { (try? $0.role(of: leader)) == .learner }
         let lead = try cluster.ask(other, .members(.lead(demoted)))
         #expect(lead.refusal == .unsafe)
         #expect(try cluster.ask(other, .members(.promote(demoted))).isAccepted)
-        cluster.wait { (try? $0.role(of: leader)) == "voter" }
+        cluster.wait { (try? $0.role(of: leader)) == .voter }
     }
 
     @Test func `a file with other nodes is reported and has no effect`() throws {
@@ -383,7 +383,7 @@ extension Cluster {
     }
 
     /// The role of a node in the status of the leader.
-    fileprivate func role(of index: Int) throws -> String? {
+    fileprivate func role(of index: Int) throws -> ClusterStatus.Member.Role? {
         try status(leader ?? 0).members.first { $0.node == name(index) }?.role
     }
 }

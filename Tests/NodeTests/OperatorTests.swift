@@ -36,7 +36,7 @@ import WireProtocol
         #expect(try cluster.ask(asked, .apply).isAccepted)
         for name in ["prefill-0", "decode-0"] {
             cluster.wait { (try? $0.group(name, by: asked).generation) == 2 }
-            cluster.wait { (try? $0.group(name, by: asked).state) == "ready" }
+            cluster.wait { (try? $0.group(name, by: asked).state) == .ready }
         }
         #expect(try cluster.machine(asked).state.deployment == new)
         let serial = try cluster.machine(asked).state.deploymentSerial
@@ -103,7 +103,7 @@ import WireProtocol
         for index in cluster.indices {
             #expect(try cluster.ask(index, .propose(.stop(group))).isAccepted)
             cluster.wait { $0.processes(of: "decode-0").isEmpty }
-            cluster.wait { (try? $0.group("decode-0", by: index).state) == "stopped" }
+            cluster.wait { (try? $0.group("decode-0", by: index).state) == .stopped }
             #expect(try cluster.ask(index, .propose(.start(group))).isAccepted)
             cluster.settle()
             let before = try cluster.group("decode-0", by: index).generation
@@ -163,7 +163,7 @@ import WireProtocol
         cluster.settle()
         #expect(try cluster.ask(2, .propose(.stop(nil))).isAccepted)
         cluster.wait { $0.processes.isEmpty }
-        #expect(try cluster.status(1).wanted == "stopped")
+        #expect(try cluster.status(1).wanted == .stopped)
         cluster.pass(.seconds(10))
         #expect(cluster.processes.isEmpty)
         #expect(try cluster.ask(3, .propose(.start(nil))).isAccepted)
@@ -175,7 +175,7 @@ import WireProtocol
             $0.restartBudget = 1
             $0.failsAtStart = { $0.group.name == "decode-0" && $0.generation.value == 1 }
         }
-        cluster.wait { (try? $0.group("decode-0", by: 1).state) == "failed" }
+        cluster.wait { (try? $0.group("decode-0", by: 1).state) == .failed }
         cluster.pass(.seconds(10))
         #expect(try cluster.group("decode-0", by: 1).generation == 1)
         #expect(try cluster.ask(1, .propose(.restart(GroupName("decode-0")))).isAccepted)
@@ -332,7 +332,7 @@ import WireProtocol
         let follower = cluster.follower
         let status = try cluster.status(follower)
         #expect(try #require(status.ageSeconds) < 2)
-        #expect(status.groups.flatMap(\.ranks).allSatisfy { $0.state == "ready" && $0.pid != nil })
+        #expect(status.groups.flatMap(\.ranks).allSatisfy { $0.state == .ready && $0.pid != nil })
         cluster.simulation.isolate(follower)
         cluster.pass(.seconds(12))
         #expect(try #require(try cluster.status(follower).ageSeconds) > 10)

@@ -57,7 +57,7 @@ import WireProtocol
             guard let leader = cluster.leader, let status = try? cluster.status(leader) else {
                 continue
             }
-            let down = status.groups.filter { $0.role != "store" && $0.state != "ready" }
+            let down = status.groups.filter { $0.role != .store && $0.state != .ready }
             mostDown = max(mostDown, down.count)
             seen.formUnion(status.rollout?.pending ?? [])
         }
@@ -91,7 +91,7 @@ import WireProtocol
         let others = cluster.processes(outside: "prefill-0")
         let new = try changed(cluster, "environment: {GLM_TEST: \"1\"}")
         #expect(try apply(&cluster, new).isAccepted)
-        cluster.wait(.seconds(120)) { (try? $0.group("prefill-0", by: 0).state) == "failed" }
+        cluster.wait(.seconds(120)) { (try? $0.group("prefill-0", by: 0).state) == .failed }
         cluster.pass(.seconds(20))
         #expect(others.isSubset(of: cluster.processes))
         let status = try cluster.status(0)
@@ -116,15 +116,15 @@ import WireProtocol
         let hung = try #require(
             cluster.processes(of: "prefill-1").first { $0.shard.rank == .master })
         cluster.simulation.wedge(cluster.index(hung.node), hung.shard)
-        cluster.wait { (try? $0.group("prefill-1", by: 0).state) == "degraded" }
+        cluster.wait { (try? $0.group("prefill-1", by: 0).state) == .degraded }
         let new = try changed(cluster, "environment: {GLM_TEST: \"1\"}")
         #expect(try apply(&cluster, new).isAccepted)
         var wasDegraded = false
         cluster.wait(.seconds(60)) { cluster in
             let state = try? cluster.group("prefill-1", by: 0).state
-            if state == "degraded" { wasDegraded = true }
+            if state == .degraded { wasDegraded = true }
             let untouched = first.isSubset(of: cluster.processes)
-            #expect(untouched || state == "ready", "\(cluster.story)")
+            #expect(untouched || state == .ready, "\(cluster.story)")
             return !untouched
         }
         #expect(wasDegraded)
@@ -138,7 +138,7 @@ import WireProtocol
         #expect(try apply(&cluster, new, atOnce: true).isAccepted)
         cluster.wait { cluster in
             guard let status = try? cluster.status(0) else { return false }
-            return status.groups.filter { $0.role != "store" }.allSatisfy { $0.state != "ready" }
+            return status.groups.filter { $0.role != .store }.allSatisfy { $0.state != .ready }
         }
         cluster.wait(.seconds(120)) { self.isDone($0, 2) }
     }

@@ -59,7 +59,7 @@ import Testing
         let away = try cluster.nodes(of: "decode-0")[1]
         cluster.simulation.crashAgent(away)
         let asked = try #require(cluster.indices.first { $0 != away })
-        cluster.wait { (try? $0.group("decode-0", by: asked).state) == "degraded" }
+        cluster.wait { (try? $0.group("decode-0", by: asked).state) == .degraded }
         let status = try cluster.status(asked)
         #expect(!status.ready && status.serving == true)
         #expect(try cluster.group("decode-0", by: asked).standing.serving == true)
@@ -97,10 +97,10 @@ import Testing
         for index in left {
             #expect(try !cluster.status(index).quorum.ok)
             let ranks = try cluster.group("decode-0", by: index).ranks
-            #expect(ranks.map(\.state) == ["ready", "unwatched"], "\(ranks)")
+            #expect(ranks.map(\.state) == [.ready, .unwatched], "\(ranks)")
             #expect(ranks[1].why == "the agent of \(cluster.name(decode[1])) is out of reach")
             let other = try cluster.group("prefill-0", by: index).ranks
-            #expect(other.map(\.state) == ["ready", "unwatched"], "\(other)")
+            #expect(other.map(\.state) == [.ready, .unwatched], "\(other)")
         }
     }
 
@@ -176,7 +176,7 @@ import Testing
         let name = cluster.name(leader)
         #expect(status.groups.contains { $0.ranks.contains { $0.node == name } })
         #expect(!status.groups.contains { $0.why.contains("\(name) is out of reach") })
-        #expect(status.groups.allSatisfy { $0.state == "ready" }, "\(status.groups.map(\.why))")
+        #expect(status.groups.allSatisfy { $0.state == .ready }, "\(status.groups.map(\.why))")
     }
 
     @Test func `a lost scheduler and a lost node are explained with a remedy`() throws {
@@ -199,7 +199,7 @@ import Testing
         let asked = try #require(cluster.indices.first { $0 != lost })
         cluster.simulation.crashHost(lost)
         cluster.wait(.seconds(60)) {
-            (try? $0.group("decode-0", by: asked).lastFailure?.kind) == "nodeLost"
+            (try? $0.group("decode-0", by: asked).lastFailure?.kind) == .nodeLost
         }
         let loss = try #require(cluster.group("decode-0", by: asked).lastFailure)
         #expect(loss.diagnosis?.kind == "node-lost")
@@ -226,7 +226,7 @@ import Testing
     @Test func `the status shows the time of the next launch after a failure`() throws {
         var cluster = try settled()
         try cluster.killShard("decode-0", rank: 1)
-        cluster.wait { (try? $0.group("decode-0", by: 0).state) == "backoff" }
+        cluster.wait { (try? $0.group("decode-0", by: 0).state) == .backoff }
         for index in cluster.indices {
             cluster.wait { (try? $0.group("decode-0", by: index).standing.nextLaunch) != nil }
             #expect(try cluster.group("decode-0", by: index).standing.serving == false)

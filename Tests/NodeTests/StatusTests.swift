@@ -1,5 +1,6 @@
 // Tests the quorum, the differences between files, the notes and their order in the status.
 
+import Supervision
 import Base
 import ClusterState
 @testable import Node
@@ -99,9 +100,9 @@ import WireProtocol
             $0.restartBudget = 1
             $0.failsAtStart = { $0.group.name == "decode-0" }
         }
-        cluster.wait { (try? $0.group("decode-0", by: 1).state) == "failed" }
+        cluster.wait { (try? $0.group("decode-0", by: 1).state) == .failed }
         #expect(try cluster.ask(1, .propose(.restart(GroupName("prefill-0")))).isAccepted)
-        cluster.wait { (try? $0.group("prefill-0", by: 1).state) == "starting" }
+        cluster.wait { (try? $0.group("prefill-0", by: 1).state) == .starting }
         let reasons = try cluster.status(1).reasons
         #expect(reasons.first?.contains("times in a row") == true, "\(reasons)")
         #expect(reasons.dropFirst().first?.hasPrefix("prefill-0 ") == true)

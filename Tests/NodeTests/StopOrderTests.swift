@@ -43,7 +43,7 @@ import Testing
         cluster.settle()
         let nodes = try cluster.nodes(of: "decode-0")
         cluster.simulation.crashAgent(nodes[0])
-        cluster.wait { (try? $0.group("decode-0", by: nodes[1]).state) == "degraded" }
+        cluster.wait { (try? $0.group("decode-0", by: nodes[1]).state) == .degraded }
         let asked = cluster.simulation.now
         // The answer may arrive after an engine has ended.
         cluster.simulation.invariants.operatorTouched(Self.decode)

@@ -1,6 +1,7 @@
 // Tests a broken connection between the leader and one node while other nodes reach both. Nobody declares the node
 // dead, but the leader cannot use data from a node that it does not reach.
 
+import Membership
 import Base
 import ClusterState
 import Consensus
@@ -84,7 +85,7 @@ import WireProtocol
         #expect(
             try cluster.machine(relay).status(
                 at: cluster.simulation.now, wall: cluster.simulation.wall(of: relay)
-            ).members.allSatisfy { $0.state == "alive" })
+            ).members.allSatisfy { $0.state == .alive })
 
         let rank = try #require(try cluster.nodes(of: "decode-0").firstIndex(of: far))
         try cluster.killShard("decode-0", rank: rank)
@@ -92,7 +93,7 @@ import WireProtocol
             guard let group = try? cluster.group("decode-0", by: cluster.leader ?? 0) else {
                 return false
             }
-            return group.generation > 1 && group.state == "ready"
+            return group.generation > 1 && group.state == .ready
         }
         #expect(try !cluster.nodes(of: "decode-0").contains(far))
     }

@@ -17,7 +17,8 @@ import Testing
         var comparison = Comparison(profile: profile, fixture: fixture)
         try comparison.compareAll()
         #expect(comparison.unlisted == [], "differences that no deviation tells")
-        let idle = Set(profile.deviations.map(\.place)).subtracting(comparison.effective)
+        let idle = Set(profile.deviations.map(\.place.description)).subtracting(
+            comparison.effective)
         #expect(idle == [], "deviations without effect")
     }
 
@@ -179,7 +180,7 @@ private struct Comparison {
         _ place: String, published: String, ours: String, _ values: [[String: String]]
     ) -> Bool {
         if published == ours { return true }
-        let deviation = profile.deviations.first { $0.place == place }
+        let deviation = profile.deviations.first { $0.place.description == place }
         if let deviation, resolved(deviation.published) == published,
             values.map({ Template(deviation.ours).expanded($0) }).joined(separator: ", ") == ours
         {

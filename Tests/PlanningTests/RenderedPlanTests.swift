@@ -89,7 +89,8 @@ import Testing
 
     @Test func `each deviation shows the value that is in the script`() throws {
         let rendered = try rendered("glm-5.1-w4a8-2p1d-48p-in128k-out1k-prefix90-50ms")
-        let shown = Dictionary(uniqueKeysWithValues: rendered.deviations.map { ($0.place, $0) })
+        let shown = Dictionary(
+            uniqueKeysWithValues: rendered.deviations.map { ($0.place.description, $0) })
         let prefill = try #require(shown["prefill environment SGLANG_HOST_IP"])
         #expect(prefill.ours == "10.0.0.1")
         #expect(
@@ -111,7 +112,7 @@ import Testing
 
     @Test func `a deviation that concerns no single value keeps its own text`() throws {
         let rendered = try rendered("glm-5.1-w4a8-1p1d-48p-in65k-out1k5-prefix100-33ms")
-        let twice = rendered.deviations.first { $0.place.hasSuffix("--enable-dp-attention") }
+        let twice = rendered.deviations.first { $0.place.name == "--enable-dp-attention" }
         #expect(twice?.ours == "given once")
     }
 

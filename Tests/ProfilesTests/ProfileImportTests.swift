@@ -75,7 +75,7 @@ private func loop(over array: String, _ commands: String) -> String {
         #expect(try imported.variable("HCCL_SOCKET_IFNAME", of: .mixed) == "={interface}")
         #expect(profile.benchmark?.arguments.first == Argument("--host", ["{service_host}"]))
         #expect(
-            profile.deviations.filter { $0.place.contains("argument") }.map(\.place) == [
+            profile.deviations.filter { $0.place.kind == .argument }.map(\.place.description) == [
                 "mixed argument --host", "mixed argument --dist-init-addr",
                 "mixed argument --node-rank", "mixed argument --enable-metrics",
             ])

@@ -1,10 +1,10 @@
 // The agent's part in the doctor: it answers the questions of all agents, and runs examinations itself.
 
+public import Doctor
+import Base
 import Ascend
-public import Base
 import ClusterState
 public import ControlAPI
-import Doctor
 import EventLoop
 import Host
 import Node
@@ -85,7 +85,7 @@ extension Agent {
 
     public func diagnose(
         _ visit: DoctorVisit, onProgress: @escaping (String) -> Void,
-        completion: @escaping (JSONValue) -> Void
+        completion: @escaping (Diagnosis) -> Void
     ) {
         visitors[visit, default: []].append((onProgress, completion))
         // Only one examination of each kind runs at a time. Further callers get its result too.
@@ -100,20 +100,20 @@ extension Agent {
             var diagnosis = diagnosis
             diagnosis.failedGroups = failedGroups
             for visitor in visitors.removeValue(forKey: visit) ?? [] {
-                visitor.completion(diagnosis.json)
+                visitor.completion(diagnosis)
             }
         }.start { [weak self] in self?.clockAhead(of: $0) }
     }
 
     /// Collects the inventories of all nodes, with the same question as the doctor.
     public func takeInventories(
-        onProgress: @escaping (String) -> Void, completion: @escaping (JSONValue) -> Void
+        onProgress: @escaping (String) -> Void, completion: @escaping (InventoriesAnswer) -> Void
     ) {
         survey(of: members, onProgress: onProgress).put(members, for: FactsAnswer.self) { _ in
             .facts(launchOf: nil)
         } then: { [weak self] answers in
             guard let self else { return }
-            answers.gather(inventory) { completion(InventoriesAnswer(nodes: $0).json) }
+            answers.gather(inventory) { completion(InventoriesAnswer(nodes: $0)) }
         }
     }
 
@@ -144,4 +144,4 @@ extension Agent {
 }
 
 /// A caller that waits for a diagnosis.
-typealias DoctorVisitor = (onProgress: (String) -> Void, completion: (JSONValue) -> Void)
+typealias DoctorVisitor = (onProgress: (String) -> Void, completion: (Diagnosis) -> Void)

@@ -4,6 +4,7 @@
 public import Base
 public import ClusterState
 public import Node
+public import Supervision
 public import Planning
 
 /// `GET /v1/members`.
@@ -42,7 +43,7 @@ public struct PlanAnswer: Codable, Sendable {
 /// `GET /v1/why`: the part of the status that concerns one group.
 public struct WhyAnswer: Codable, Sendable {
     public let group: String
-    public let state: String
+    public let state: GroupCondition
     public let generation: UInt64
     public let why: String
     public let waitsFor: String?
@@ -58,7 +59,7 @@ public struct WhyAnswer: Codable, Sendable {
     public struct Rank: Codable, Sendable {
         public let rank: Int
         public let node: String
-        public let state: String
+        public let state: ClusterStatus.Rank.State
         public let why: String
     }
 

@@ -1,5 +1,6 @@
 // Returns the log of one shard, or the merged logs of all ranks of a group.
 
+import Membership
 import Base
 import ClusterState
 import HTTP
@@ -100,8 +101,8 @@ extension ControlServer {
     /// Why the node's agent is absent. Nil if it may answer.
     private func absence(of node: NodeID) -> String? {
         switch source.status.members.first(where: { $0.node == node.name })?.state {
-        case "dead": "is dead"
-        case "left": "was stopped"
+        case .dead: "is dead"
+        case .left: "was stopped"
         default: nil
         }
     }
@@ -114,7 +115,7 @@ extension ControlServer {
             let name = "\(question.name)/\(index)"
             let node = source.state.nodeOfShard(name)?.node ?? place.node
             return FollowedRank(
-                name: name, label: "\(index) \(node)",
+                name: name, label: RankLabel(rank: index, node: node.name),
                 shard: source.state.newestShard(name)?.description,
                 next: 0)
         }

@@ -266,9 +266,9 @@ public final class ControlServer {
     }
 
     /// Sends one line for each step of progress, and then the answer as the last line.
-    private func sendProgress(
+    private func sendProgress<Answer: Encodable>(
         of question: (
-            _ onProgress: @escaping (String) -> Void, _ completion: @escaping (JSONValue) -> Void
+            _ onProgress: @escaping (String) -> Void, _ completion: @escaping (Answer) -> Void
         ) -> Void,
         to stream: HTTPStream
     ) {
@@ -279,7 +279,7 @@ public final class ControlServer {
             },
             { answer in
                 guard !stream.isClosed else { return }
-                stream.write(answer.compact + "\n")
+                stream.write(answer.json.compact + "\n")
                 stream.finish()
             })
     }

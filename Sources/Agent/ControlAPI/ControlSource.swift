@@ -1,5 +1,7 @@
 // The data and the functions of the agent that the control API needs.
 
+public import Doctor
+import Membership
 public import Base
 public import ClusterState
 public import Node
@@ -48,10 +50,10 @@ public protocol ControlSource: AnyObject {
     /// seconds.
     func diagnose(
         _ visit: DoctorVisit, onProgress: @escaping (String) -> Void,
-        completion: @escaping (JSONValue) -> Void)
+        completion: @escaping (Diagnosis) -> Void)
     /// Asks every node for its inventory. The functions are called as in `diagnose`.
     func takeInventories(
-        onProgress: @escaping (String) -> Void, completion: @escaping (JSONValue) -> Void)
+        onProgress: @escaping (String) -> Void, completion: @escaping (InventoriesAnswer) -> Void)
 }
 
 extension PlanAnswer {
@@ -62,7 +64,7 @@ extension PlanAnswer {
         let engines = state.plan?.groups.filter { $0.role.isEngine } ?? []
         let held = Set(engines.flatMap(\.ranks).map(\.node.name))
         let free = members.filter {
-            $0.state == "alive" && $0.cordon == nil && !held.contains($0.node)
+            $0.state == .alive && $0.cordon == nil && !held.contains($0.node)
         }
         self.init(
             epoch: state.epoch, profile: state.deployment?.profileName,

@@ -1,6 +1,7 @@
 // Follows the log of a rank across generations. Each generation of a group writes new log files, which appear some time
 // after its launch.
 
+import ClusterState
 import Base
 import EventLoop
 import HTTP
@@ -11,8 +12,8 @@ import WireProtocol
 struct FollowedRank {
     /// The name from the request, or a name such as `decode-0/1` if the request names a group.
     let name: String
-    /// The prefix of its lines. Nil if only one rank is followed.
-    var label: String?
+    /// Nil if only one rank is followed.
+    var label: RankLabel?
     /// The shard whose log is read. Nil if the rank was never launched.
     var shard: String?
     var next: UInt64

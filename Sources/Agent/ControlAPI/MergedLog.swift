@@ -5,6 +5,21 @@ import Base
 import Diagnosis
 import EventLoop
 
+/// The beginning of each line of a merged log: `1 node-4 | `.
+public struct RankLabel {
+    public let rank: Int
+    public let node: String
+
+    var text: String { "\(rank) \(node) | " }
+
+    /// The label of a line, and the rest of the line. Nil if the line has no label.
+    public static func split(_ line: String) -> (label: RankLabel, rest: String)? {
+        let parts = line.split(separator: " ", maxSplits: 3, omittingEmptySubsequences: false)
+        guard parts.count == 4, let rank = Int(parts[0]), parts[2] == "|" else { return nil }
+        return (RankLabel(rank: rank, node: String(parts[1])), String(parts[3]))
+    }
+}
+
 /// Splits the log of one rank into lines and finds the time of each line.
 struct TimedLines {
     typealias Line = (microseconds: Int64, text: Substring)
@@ -25,7 +40,6 @@ struct TimedLines {
             return (last, line)
         }
     }
-
 }
 
 extension [FollowedRank] {
@@ -42,7 +56,7 @@ extension [FollowedRank] {
         let earliest = since.map { $0.millisecondsSinceEpoch * 1000 } ?? .min
         var lines: [(time: Int64, text: String)] = []
         for index in indices {
-            let label = self[index].label.map { "\($0) | " } ?? ""
+            let label = self[index].label?.text ?? ""
             lines += self[index].lines.take(texts[index]).filter { $0.microseconds >= earliest }
                 .map { ($0.microseconds, "\(label)\($0.text)\n") }
         }

@@ -34,7 +34,7 @@ struct Metrics {
         if let serving = status.serving {
             gauge("serving", "Whether a request is answered.", serving)
         }
-        gauge("wanted", "Whether the deployment should run.", status.wanted == "running")
+        gauge("wanted", "Whether the deployment should run.", status.wanted == .running)
         gauge("is_leader", "Whether this agent leads.", status.leader == status.node)
         gauge("has_leader", "Whether this agent knows a leader.", status.leader != nil)
         gauge("term", "The term of the consensus.", Double(status.term))
@@ -50,7 +50,7 @@ struct Metrics {
     private mutating func addMembers(_ status: ClusterStatus, _ state: ReplicatedState) {
         family("members", "gauge", "The configured nodes by the state of their agent.") {
             MemberState.allCases.map { state in
-                let count = status.members.count { $0.state == state.rawValue }
+                let count = status.members.count { $0.state == state }
                 return Sample("", [("state", state.rawValue)], Double(count))
             }
         }
@@ -74,7 +74,7 @@ struct Metrics {
         func add(_ name: String, _ type: String, _ help: String, _ samples: (Group) -> [Sample]) {
             family("group_" + name, type, help) {
                 groups.flatMap { group in
-                    let labels = [("group", group.name), ("role", group.role)]
+                    let labels = [("group", group.name), ("role", group.role.rawValue)]
                     return samples(group).map { Sample($0.suffix, labels + $0.labels, $0.value) }
                 }
             }
@@ -82,12 +82,12 @@ struct Metrics {
         func one(_ value: Double?) -> [Sample] { value.map { [Sample("", [], $0)] } ?? [] }
         let tally = { (group: Group) in state.restartLedger.tally(of: GroupName(group.name)) }
         add("state", "gauge", "The state of each group and of the router.") { group in
-            GroupCondition.allCases.map(\.rawValue).map {
-                Sample("", [("state", $0)], group.state == $0 ? 1 : 0)
+            GroupCondition.allCases.map {
+                Sample("", [("state", $0.rawValue)], group.state == $0 ? 1 : 0)
             }
         }
         add("needs_operator", "gauge", "Whether only an operator can make it serve again.") {
-            one($0.standing.needsOperator || $0.state == GroupCondition.failed.rawValue ? 1 : 0)
+            one($0.standing.needsOperator || $0.state == .failed ? 1 : 0)
         }
         add("generation", "gauge", "The newest launch.") { one(Double($0.generation)) }
         add("restarts_total", "counter", "Launches that were restarts.") {
@@ -137,7 +137,7 @@ struct Metrics {
         let stages = traffic.chain.map { ([("stage", $0.stage.rawValue)], $0) }
         table(stages, "stage_requests", "The requests in a stage.") { $0.requests }
         table(stages, "stage_seconds", "The time of one request in a stage.") { $0.seconds }
-        let groups = traffic.groups.map { ([("group", $0.name), ("role", $0.role)], $0) }
+        let groups = traffic.groups.map { ([("group", $0.name), ("role", $0.role.rawValue)], $0) }
         table(groups, "group_running_requests", "Requests that it computes.") { $0.running }
         table(groups, "group_waiting_requests", "Requests in its queues.") { $0.waiting }
         table(groups, "group_cache_usage_ratio", "The used part of its KV cache.") { $0.cacheUsage }

@@ -1,6 +1,8 @@
 // Everything that is wrong now, with its explanation. `glm-agent why` prints this list. The page marks something as
 // faulty only if it is in this list, so every mark has its sentences.
 
+import Membership
+import Supervision
 import Ascend
 import Base
 import ClusterState
@@ -20,11 +22,11 @@ public struct ProblemsAnswer: Codable, Sendable {
         all += Problem.ofCluster(status)
         let lacksEngine = status.groups.contains { $0.standing.serving == false }
         // If the whole deployment is stopped, the problem of the cluster explains all groups.
-        for group in status.allGroups where status.wanted != "stopped" {
+        for group in status.allGroups where status.wanted != .stopped {
             let answer = WhyAnswer(group, status, state)
             guard var problem = Problem(answer, group.standing) else { continue }
             // A router without engines is a consequence, and must not look like a second cause.
-            if group.role == "router", group.state == "degraded", lacksEngine {
+            if group.role == .router, group.state == .degraded, lacksEngine {
                 problem.severity = .warning
             }
             all.append(problem)
@@ -55,16 +57,16 @@ extension Problem {
     fileprivate init?(_ answer: WhyAnswer, _ standing: ClusterStatus.Standing) {
         // The title already has the state of a group that waits.
         let current = Array(answer.stateSentences.suffix(1)) + answer.rankSentences
-        let phrases = [
-            "ready": "reports a problem", "failed": "has failed",
-            "backoff": "is down until its next launch",
+        let phrases: [GroupCondition: String] = [
+            .ready: "reports a problem", .failed: "has failed",
+            .backoff: "is down until its next launch",
         ]
         let phrase = phrases[answer.state] ?? "is \(answer.state)"
         self.init(
             severity: .warning, group: answer.group, title: "\(answer.group) \(phrase)",
             sentences: current)
         switch (answer.state, answer.presentFailure) {
-        case ("ready", _):
+        case (.ready, _):
             // Without a leader, every group has the remark that nobody checks it.
             let isUnchecked = standing.isStale && answer.serving != false
             if isUnchecked || !answer.hasNewProblem { return nil }
@@ -75,9 +77,9 @@ extension Problem {
             severity = .error
             nodes = (failure.diagnosis?.node.name ?? failure.node).map { [$0] } ?? []
             dies = failure.diagnosis?.die.map { [$0] } ?? []
-        case ("starting", nil), ("stopping", nil): return nil
-        case ("stopped", nil): break
-        case ("waiting", nil): if standing.needsOperator { severity = .error }
+        case (.starting, nil), (.stopping, nil): return nil
+        case (.stopped, nil): break
+        case (.waiting, nil): if standing.needsOperator { severity = .error }
         default: if answer.serving == false { severity = .error }
         }
     }
@@ -90,18 +92,18 @@ extension Problem {
             }
         }
         if !status.quorum.ok { return problem(.error, "\(status.node) has no leader") }
-        if status.wanted == "stopped" { return problem(.warning, "The deployment is stopped") }
+        if status.wanted == .stopped { return problem(.warning, "The deployment is stopped") }
         return status.groups.isEmpty ? problem(.warning, "No group is planned") : []
     }
 
     /// Agents in the same state share one problem, so that the loss of a rack does not hide all other problems.
     fileprivate static func ofAgents(_ members: [ClusterStatus.Member]) -> [Problem] {
-        let expected = members.filter { $0.role != "leaving" && $0.cordon != "drained" }
+        let expected = members.filter { $0.role != .leaving && $0.cordon != .drained }
         let check = "check the node and its network, and run `systemctl status glm-agent` there"
-        let table: [(state: String, severity: Severity, title: String, remedy: String)] = [
-            ("dead", .error, "No contact with", check),
-            ("suspect", .warning, "Late answers from", "if this repeats, \(check)"),
-            ("left", .warning, "The agent was stopped on", "run `systemctl start glm-agent` there"),
+        let table: [(state: MemberState, severity: Severity, title: String, remedy: String)] = [
+            (.dead, .error, "No contact with", check),
+            (.suspect, .warning, "Late answers from", "if this repeats, \(check)"),
+            (.left, .warning, "The agent was stopped on", "run `systemctl start glm-agent` there"),
         ]
         return table.compactMap { row in
             let nodes = expected.filter { $0.state == row.state }.map(\.node)

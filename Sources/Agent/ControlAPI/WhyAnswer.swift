@@ -1,5 +1,6 @@
 // The answer to `glm-agent why GROUP`, and the sentences that both the command line and the page show.
 
+import Supervision
 import Base
 import ClusterState
 import Diagnosis
@@ -11,7 +12,7 @@ extension WhyAnswer {
         let ranks = group.ranks.filter { !$0.why.isEmpty }
         self.init(
             group: name, state: group.state, generation: group.generation, why: group.why,
-            waitsFor: Self.waits(group, isAllStopped: status.wanted == "stopped"),
+            waitsFor: Self.waits(group, isAllStopped: status.wanted == .stopped),
             serving: group.standing.serving, nextLaunch: group.standing.nextLaunch,
             restarts: group.restarts, lastFailure: group.lastFailure,
             lastRestart: group.lastRestart,
@@ -23,11 +24,11 @@ extension WhyAnswer {
 
     private static func waits(_ group: ClusterStatus.Group, isAllStopped: Bool) -> String? {
         switch group.state {
-        case "waiting", "backoff": group.why
-        case "failed": "for an operator: glm-agent restart \(group.name)"
+        case .waiting, .backoff: group.why
+        case .failed: "for an operator: glm-agent restart \(group.name)"
         // If the whole deployment is stopped, starting one group is not enough.
-        case "stopped" where isAllStopped: "for an operator: glm-agent start"
-        case "stopped": "for an operator: glm-agent start \(group.name)"
+        case .stopped where isAllStopped: "for an operator: glm-agent start"
+        case .stopped: "for an operator: glm-agent start \(group.name)"
         default: nil
         }
     }
@@ -43,9 +44,9 @@ extension WhyAnswer {
         let hasEndedSince = generation > failed + 1 || lastRestart?.ended.value ?? 0 > failed
         let isPresent =
             switch state {
-            case "backoff", "failed": true
-            case "degraded", "stopped": false
-            case "ready": !hasEndedSince
+            case .backoff, .failed: true
+            case .degraded, .stopped: false
+            case .ready: !hasEndedSince
             default: !hasEndedSince && lastRestart?.readyAt == nil
             }
         return isPresent ? lastFailure : nil
@@ -53,7 +54,7 @@ extension WhyAnswer {
 
     /// Whether the generation after the last failure has a problem of its own.
     public var hasNewProblem: Bool {
-        state == "waiting" || (state == "ready" && !(why.isEmpty && ranks.isEmpty))
+        state == .waiting || (state == .ready && !(why.isEmpty && ranks.isEmpty))
     }
 
     /// The state of the group, and what it waits for.
@@ -61,7 +62,7 @@ extension WhyAnswer {
         let head = "\(group) is \(state) (generation \(generation))"
         guard let waitsFor else { return [head + (why.isEmpty ? "" : ": \(why.printable)")] }
         return [
-            head, "\(state == "backoff" ? "It pauses after" : "It waits:") \(waitsFor.printable)",
+            head, "\(state == .backoff ? "It pauses after" : "It waits:") \(waitsFor.printable)",
         ]
     }
 
@@ -74,7 +75,7 @@ extension WhyAnswer {
     public func sentences(
         of failure: ClusterStatus.Failure, emphasized: (String) -> String = { $0 }
     ) -> (what: String, why: String, remedy: String) {
-        let wait = state == "failed" ? " The group waits for `glm-agent restart \(group)`." : ""
+        let wait = state == .failed ? " The group waits for `glm-agent restart \(group)`." : ""
         guard let diagnosis = failure.diagnosis else {
             return (
                 "What failed first: \(failure.why.printable)", "Why: no log names a cause.",

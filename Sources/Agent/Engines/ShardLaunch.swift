@@ -75,12 +75,12 @@ public struct ShardLaunch: JSONInlined, Hashable, Sendable {
 }
 
 /// The variables that show to which shard and agent a process belongs.
-enum Stamp {
+public enum Stamp {
     static let shard = "GLM_AGENT_SHARD"
     static let group = "GLM_AGENT_GROUP"
     static let generation = "GLM_AGENT_GENERATION"
     /// The state directory. It tells apart several agents on one host, as in a rehearsal.
-    static let state = "GLM_AGENT_STATE"
+    public static let state = "GLM_AGENT_STATE"
 }
 
 extension ShardLaunch {

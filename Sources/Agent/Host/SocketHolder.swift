@@ -29,7 +29,7 @@ public enum SocketHolder {
 
     /// The blocking sockets, listeners first.
     private static func sockets(inTheWayOf endpoint: Endpoint) -> [Socket] {
-        let port = hexadecimal(endpoint.port)
+        let port = endpoint.port.hexadecimal.uppercased()
         let addresses = addresses(inTheWayOf: endpoint.host)
         let rows = ProcFile.rows("/proc/net/tcp") + ProcFile.rows("/proc/net/tcp6")
         // Columns: sl, local, remote, state, queues, timer, retransmits, uid, timeout, inode. State 0A is LISTEN.
@@ -58,13 +58,7 @@ public enum SocketHolder {
         let isIPv6 = host.contains(":")
         var words = [UInt32](repeating: 0, count: isIPv6 ? 4 : 1)
         guard inet_pton(isIPv6 ? AF_INET6 : AF_INET, host, &words) == 1 else { return nil }
-        return words.map { hexadecimal($0) }.joined()
-    }
-
-    /// The number as the tables show it: in upper case, with all leading zeros of its type.
-    private static func hexadecimal(_ number: some FixedWidthInteger) -> String {
-        let digits = String(number, radix: 16, uppercase: true)
-        return String(repeating: "0", count: number.bitWidth / 4 - digits.count) + digits
+        return words.map(\.hexadecimal).joined().uppercased()
     }
 
     private static func holders(ofInode inode: String) -> [ProcessEntry] {

@@ -19,7 +19,7 @@ public struct StateIdentity: Hashable, Sendable {
 
     /// The identity of a new directory.
     static func new(node: NodeID, cluster: String, machine: UInt64) -> StateIdentity {
-        let id = UInt64.random(in: .min ... .max).sixteenDigits
+        let id = UInt64.random(in: .min ... .max).hexadecimal
         return StateIdentity(node: node, cluster: cluster, id: id, machine: machine)
     }
 
@@ -53,7 +53,7 @@ extension StateIdentity {
     var file: [UInt8] {
         let document = Document(
             format: Self.format, node: node, cluster: cluster, id: id,
-            machine: machine.sixteenDigits)
+            machine: machine.hexadecimal)
         return Array(document.json.sealed.pretty.utf8)
     }
 

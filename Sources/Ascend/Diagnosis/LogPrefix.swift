@@ -5,6 +5,8 @@
 //     [ERROR] 2026-03-04-05:06:07 (PID:4711, Device:3, RankID:3) text       torch_npu
 //     EI0006: [PID: 4711] 2026-03-04-05:06:07.123.456 text                  CANN, below the line of torch_npu
 
+import Base
+
 public struct LogPrefix: Hashable, Sendable {
     /// The time as written. It is local time without a time zone.
     public private(set) var time: LocalTime?
@@ -102,21 +104,11 @@ public struct LocalTime: Hashable, Sendable {
             microseconds += Int64(group) * resolution
             place = fraction
         }
-        let days = Self.daysSinceEpoch(year: year, month: month, day: day)
-        let seconds = Int64(days * 86_400 + hour * 3600 + minute * 60 + second)
+        let days = WallTime.daysSinceEpoch(year: Int64(year), month: Int64(month), day: Int64(day))
+        let seconds = days * 86_400 + Int64(hour * 3600 + minute * 60 + second)
         self.microseconds = seconds * 1_000_000 + microseconds
         self.resolution = resolution
         isUTC = place.take("Z")
         cursor = place
-    }
-
-    /// Counts in eras of 400 years since 0000-03-01.
-    private static func daysSinceEpoch(year: Int, month: Int, day: Int) -> Int {
-        let shifted = month <= 2 ? year - 1 : year
-        let era = shifted / 400
-        let yearOfEra = shifted - era * 400
-        let dayOfYear = (153 * (month + (month > 2 ? -3 : 9)) + 2) / 5 + day - 1
-        return era * 146_097 + yearOfEra * 365 + yearOfEra / 4 - yearOfEra / 100 + dayOfYear
-            - 719_468
     }
 }

@@ -14,7 +14,7 @@ public struct DiskID: Hashable, Comparable, Sendable, CustomStringConvertible {
 
     public static func < (left: DiskID, right: DiskID) -> Bool { left.value < right.value }
 
-    public var description: String { value.sixteenDigits }
+    public var description: String { value.hexadecimal }
 }
 
 /// The disk on which a node keeps its promises, and the current run of the node.

@@ -20,7 +20,7 @@ public struct Incarnation: Hashable, Comparable, Sendable, CustomStringConvertib
 }
 
 /// What membership believes about a member.
-public enum MemberState: String, Hashable, Sendable, CaseIterable {
+public enum MemberState: String, Codable, Hashable, Sendable, CaseIterable {
     case alive, suspect, dead, left
 
     /// Whether the member is dead or has left.

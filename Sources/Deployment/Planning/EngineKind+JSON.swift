@@ -4,13 +4,15 @@ import Ascend
 import Base
 
 extension EngineKind: Codable {
+    private struct Command: Codable { let command: [String] }
+
     /// `"sglang"`, `"rehearsal"`, or an object with the operator's command or image.
     public func encode(to encoder: any Encoder) throws {
         switch self {
         case .sglang: try "sglang".encode(to: encoder)
         case .rehearsal: try "rehearsal".encode(to: encoder)
         case .container(let image): try image.encode(to: encoder)
-        case .command(let prefix): try (["command": prefix.json] as JSONValue).encode(to: encoder)
+        case .command(let prefix): try Command(command: prefix).encode(to: encoder)
         }
     }
 
@@ -20,7 +22,7 @@ extension EngineKind: Codable {
         case "sglang": self = .sglang
         case "rehearsal": self = .rehearsal
         case _ where json["image"] != nil: self = .container(try ContainerImage(json: json))
-        default: self = .command(try json.read("command"))
+        default: self = .command(try Command(json: json).command)
         }
     }
 }

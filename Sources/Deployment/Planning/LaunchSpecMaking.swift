@@ -108,7 +108,7 @@ extension Profile {
     /// The deviations of the benchmark from its publication, with the actual values.
     public func benchmarkDeviations(modelPath: String, service: Endpoint) -> [Deviation] {
         let values = benchmarkValues(modelPath, service)
-        return deviations.filter { $0.place.hasPrefix("benchmark ") }.map { deviation in
+        return deviations.filter { $0.place.role == nil }.map { deviation in
             Deviation(
                 place: deviation.place, published: deviation.published,
                 ours: Template(deviation.ours).expanded(values), why: deviation.why)

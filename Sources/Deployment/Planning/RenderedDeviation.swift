@@ -12,14 +12,12 @@ struct RenderedDeviation {
     /// The deviation with the value of the first affected shard. If other shards have other values, the reason mentions
     /// it.
     func shown(_ deviation: Deviation) -> Deviation {
-        let words = deviation.place.split(separator: " ").map(String.init)
-        guard words.count == 3 else { return deviation }
-        let values = values(part: words[0], kind: words[1], words[2])
+        let values = values(at: deviation.place)
         guard let first = values.first else { return deviation }
         var shown = deviation
         shown.ours = first ?? deviation.ours
         if values.contains(where: { $0 != first }),
-            let master = specs.first(where: { $0.role.rawValue == words[0] })
+            let master = specs.first(where: { $0.role == deviation.place.role })
         {
             shown.why += " (This is the value of \(master.group) rank \(master.rank); it differs "
             shown.why += "between the shards.)"
@@ -28,14 +26,15 @@ struct RenderedDeviation {
     }
 
     /// The value in each affected command. Nil if the deviation is not about a value.
-    private func values(part: String, kind: String, _ name: String) -> [String?] {
-        if part == "benchmark" {
+    private func values(at place: Deviation.Place) -> [String?] {
+        let name = place.name
+        if place.role == nil {
             let argument = profile.benchmark?.arguments.first { $0.flag == name }
             return benchmark.map { [value(of: argument, in: $0)] } ?? []
         }
-        return specs.filter { $0.role.rawValue == part }.map { spec in
-            if kind == "environment" {
-                return spec.environment[name] ?? "absent"
+        return specs.filter { $0.role == place.role }.map { spec in
+            if place.kind == .environment {
+                return spec.environment[name] ?? Deviation.absent
             }
             return value(of: argument(name, of: spec.role), in: spec.argv)
         }
@@ -50,7 +49,7 @@ struct RenderedDeviation {
 
     /// The values after the flag, for each occurrence of the flag. Nil for a flag without values.
     private func value(of argument: Argument?, in argv: [String]) -> String? {
-        guard let argument else { return "absent" }
+        guard let argument else { return Deviation.absent }
         guard !argument.values.isEmpty else { return nil }
         let places = argv.indices.filter { argv[$0] == argument.flag }
         return places.map { place in

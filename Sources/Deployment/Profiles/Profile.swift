@@ -156,14 +156,43 @@ public struct BenchmarkProfile: Hashable, Sendable {
 
 /// One difference between a profile and its publication.
 public struct Deviation: Codable, Hashable, Sendable {
-    /// For example `prefill environment SGLANG_HOST_IP`. The first word is the role, `router` or `benchmark`, the
-    /// second is `environment` or `argument`, and the third is the name.
-    public let place: String
+    /// What differs. Its text is for example `prefill environment SGLANG_HOST_IP` or `benchmark argument --host`.
+    public struct Place: JSONScalar, Hashable, Sendable, CustomStringConvertible {
+        public enum Kind: String, Sendable { case environment, argument, command }
+
+        /// Nil for the benchmark.
+        public let role: Role?
+        public let kind: Kind
+        /// The variable or the flag. Empty for a command.
+        public let name: String
+
+        public init(_ role: Role?, _ kind: Kind, _ name: String = "") {
+            (self.role, self.kind, self.name) = (role, kind, name)
+        }
+
+        public init?(scalar text: String) {
+            let words = text.split(separator: " ").map(String.init)
+            guard words.count >= 2, let kind = Kind(rawValue: words[1]) else { return nil }
+            self.init(Role(rawValue: words[0]), kind, words.dropFirst(2).first ?? "")
+            guard description == words.joined(separator: " "), name.isEmpty == (kind == .command)
+            else { return nil }
+        }
+
+        public var scalar: String { description }
+        public var description: String {
+            "\(role?.rawValue ?? "benchmark") \(kind.rawValue)" + (name.isEmpty ? "" : " \(name)")
+        }
+    }
+
+    /// The value of `published` or `ours` if that side does not have the variable or the flag.
+    public static let absent = "absent"
+
+    public let place: Place
     public let published: String
     public var ours: String
     public var why: String
 
-    public init(place: String, published: String, ours: String, why: String) {
+    public init(place: Place, published: String, ours: String, why: String) {
         self.place = place
         self.published = published
         self.ours = ours

@@ -199,12 +199,12 @@ extension YAMLReader {
     }
 
     private func readDeviations() -> [Deviation] {
-        (entries(of: "deviations by their place") ?? []).compactMap { place, value in
-            let words = place.split(separator: " ").map(String.init)
-            let parts = Self.roleNames + ["router", "benchmark"]
-            let kinds = ["environment", "argument"]
-            if words.count != 3 || !parts.contains(words[0]) || !kinds.contains(words[1]) {
+        (entries(of: "deviations by their place") ?? []).compactMap { text, value in
+            guard let place = Deviation.Place(scalar: text), place.kind != .command,
+                place.role != .store
+            else {
                 value.report("expected a place such as \"prefill argument --host\"")
+                return nil
             }
             guard let texts = value.texts(["published", "ours", "why"]) else { return nil }
             return Deviation(place: place, published: texts[0], ours: texts[1], why: texts[2])

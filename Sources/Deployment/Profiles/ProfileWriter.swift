@@ -81,7 +81,7 @@ extension BenchmarkProfile: Writable {
 }
 
 extension Deviation: Entry {
-    fileprivate var name: String { place }
+    fileprivate var name: String { place.description }
     var node: YAMLNode { .fields(["published": published, "ours": ours, "why": why]) }
 }
 

@@ -118,7 +118,7 @@ public struct RankView: Hashable, Sendable {
 }
 
 /// The state of a group in one word.
-public enum GroupCondition: String, Hashable, Sendable, CaseIterable {
+public enum GroupCondition: String, Codable, Hashable, Sendable, CaseIterable {
     /// The group waits for a node, a report or another group.
     case waiting
     case starting

@@ -65,29 +65,29 @@ public enum ExitStatus: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension ExitStatus: Codable {
-    /// An object with the case as its one member.
+    /// The JSON form. It has one of these members.
+    private struct Members: Codable {
+        var code, signal: Int32?
+        var notStarted: String?
+        var unknown: Bool?
+
+        enum CodingKeys: SparseKey, VerbatimKey { case code, signal, notStarted, unknown }
+    }
+
     public func encode(to encoder: any Encoder) throws {
-        let json: JSONValue =
-            switch self {
-            case .code(let code): ["code": code.json]
-            case .signal(let number): ["signal": number.json]
-            case .notStarted(let reason): ["notStarted": reason.json]
-            case .unknown: ["unknown": true]
-            }
-        try json.encode(to: encoder)
+        switch self {
+        case .code(let code): try Members(code: code).encode(to: encoder)
+        case .signal(let number): try Members(signal: number).encode(to: encoder)
+        case .notStarted(let reason): try Members(notStarted: reason).encode(to: encoder)
+        case .unknown: try Members(unknown: true).encode(to: encoder)
+        }
     }
 
     public init(from decoder: any Decoder) throws {
-        let json = try JSONValue(from: decoder)
-        if let code: Int32 = try json.read("code") {
-            self = .code(code)
-        } else if let number: Int32 = try json.read("signal") {
-            self = .signal(number)
-        } else if let reason: String = try json.read("notStarted") {
-            self = .notStarted(reason)
-        } else {
-            self = .unknown
-        }
+        let members = try Members(from: decoder)
+        self =
+            members.code.map(Self.code) ?? members.signal.map(Self.signal)
+            ?? members.notStarted.map(Self.notStarted) ?? .unknown
     }
 }
 

@@ -92,7 +92,7 @@ extension ClusterSimulation {
                 "\(shard)\(hosts[index].engines[shard]?.isWedged == true ? " (wedged)" : "")"
             }
             let own = status.groups.flatMap { group in
-                group.ranks.filter { $0.node == nodes[index].node.name && $0.state != "ready" }
+                group.ranks.filter { $0.node == nodes[index].node.name && $0.state != .ready }
                     .map { "\(group.name)/\($0.rank) is \($0.state) (\($0.why))" }
             }
             return "\(nodes[index].node): \(own.joined(separator: ", ")), "

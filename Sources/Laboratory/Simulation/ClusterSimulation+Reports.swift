@@ -50,7 +50,7 @@ extension ClusterSimulation {
                 continue
             }
             for group in status.groups {
-                for rank in group.ranks where ["absent", "unwatched"].contains(rank.state) {
+                for rank in group.ranks where [.absent, .unwatched].contains(rank.state) {
                     return
                         "\(nodes[index].node) says that rank \(rank.rank) of \(group.name) is \(rank.state): "
                         + rank.why

@@ -15,15 +15,9 @@ import WireProtocol
 
 /// The knowledge and the decisions of a leader.
 struct Controller: NodePart, Sendable {
-    /// The subject of a proposal. Each subject has at most one proposal under way.
-    enum Subject: Hashable, Sendable {
-        case deployment, plan, election, members, roster, keys, participants, succession
-        case group(GroupName)
-    }
-
     /// An action that the controller asks its node to take.
     enum Step: Sendable {
-        case propose(Command.Action, about: Subject)
+        case propose(Command.Action, about: ProposalSubject)
         case change(ParticipantsChange)
         case handOver(to: NodeID)
         case act(NodeAction)
@@ -65,7 +59,7 @@ struct Controller: NodePart, Sendable {
     /// The groups for which the log already asks for an operator.
     var complaints: Set<GroupName> = []
     /// The subjects of the proposals under way. They prevent a second proposal about the same subject.
-    private(set) var underway: Set<Subject> = []
+    private(set) var underway: Set<ProposalSubject> = []
     /// How long a decode group needs to notice that a prefill group is gone.
     var decodePatience = Duration.zero
     /// Why there is no plan, or no new plan.
@@ -165,7 +159,7 @@ struct Controller: NodePart, Sendable {
         let machines: [GroupName: GroupMachine]
         let gates: [GroupName: LaunchGate]
         let canaryFindings: [CanaryEngine: Canary.Finding]
-        let underway: Set<Subject>
+        let underway: Set<ProposalSubject>
 
         init(_ controller: Controller) {
             let view = controller.view
@@ -223,7 +217,7 @@ struct Controller: NodePart, Sendable {
     }
 
     /// A proposal was committed or refused.
-    mutating func settled(_ subject: Subject, isRefused: Bool, at now: Instant) {
+    mutating func settled(_ subject: ProposalSubject, isRefused: Bool, at now: Instant) {
         underway.remove(subject)
         // A node whose log is behind needs time to catch up.
         if subject == .participants, isRefused { participantsDue = now + .seconds(1) }
@@ -237,7 +231,7 @@ struct Controller: NodePart, Sendable {
 
     // MARK: - Steps
 
-    mutating func propose(_ action: Command.Action, about subject: Subject) {
+    mutating func propose(_ action: Command.Action, about subject: ProposalSubject) {
         guard !underway.contains(subject), notUnderstood(action) == nil, action.flaw == nil
         else { return }
         underway.insert(subject)

@@ -1,7 +1,11 @@
-// The changes that a new deployment would make, for `POST /v1/diff`.
+// The changes that a new deployment would make, for `POST /v1/diff`, and how the leader finds them.
 
+import ClusterState
 public import Base
+import ClusterState
 public import Planning
+import Profiles
+import WireProtocol
 
 /// The groups of the new plan in its order, followed by the groups that would end.
 public struct DeploymentDifference: Codable, Hashable, Sendable {
@@ -31,5 +35,69 @@ public struct DeploymentDifference: Codable, Hashable, Sendable {
         public let node: NodeID?
         public let oldNode: NodeID?
         public let difference: LaunchDifference
+    }
+}
+
+extension Controller {
+    /// What a deployment would change, or why this cannot be determined.
+    func preview(of new: Deployment) -> PeerAnswer {
+        do {
+            let difference = try difference(to: new)
+            return notAllowed(new) ?? .document(difference.json.compact)
+        } catch {
+            return .refused(.unavailable, "\(new.profileName): \(error)")
+        }
+    }
+
+    private func difference(to new: Deployment) throws -> DeploymentDifference {
+        let profile = try Profile.parse(new.profileYAML, file: new.profileName)
+        let next = try Planner.plan(
+            profile: profile, candidates: candidates(where: isUsable), previous: state.plan,
+            epoch: state.epoch.next
+        ).get()
+        let groups = try next.groups.map { try difference(of: $0, to: new) }
+        let restarting = Set(groups.filter { $0.change == .restarts }.map(\.group))
+        let ended = (state.plan?.groups ?? []).filter { next.group($0.name) == nil }
+        var also: [GroupName] = []
+        if let owner = next.storeOwner, restarting.contains(owner) {
+            also = next.groups.filter {
+                $0.store != nil && $0.name != owner && $0.role != .router
+                    && !restarting.contains($0.name)
+            }.map(\.name)
+        }
+        return DeploymentDifference(
+            profile: new.profileName, from: state.deployment?.profileName,
+            groups: groups + ended.map { .init(group: $0.name, change: .ends) },
+            restartWithTheStore: also, storeOwner: next.storeOwner)
+    }
+
+    private func difference(
+        of group: PlannedGroup, to new: Deployment
+    ) throws -> DeploymentDifference.Group {
+        let record = state.record(of: group.name)
+        let running = record.phase == .running ? record.launched : nil
+        var launches = view.launches
+        var before: [LaunchSpec] = []
+        if let running, let old = state.deployment(ofSerial: record.launchedSerial) {
+            before = try launches.specs(of: running, record.generation, old)
+            let same = try launches.specs(of: group, record.generation, new)
+            if running == group, before == same, old.engine == new.engine {
+                return .init(group: group.name, change: .none)
+            }
+        }
+        // The port where the ranks meet changes with each generation. Use the same generation, so that this does not
+        // count as a difference.
+        let generation = running == nil ? record.generation.next : record.generation
+        let after = try launches.specs(of: group, generation, new)
+        let ranks = (0..<max(before.count, after.count)).map { rank in
+            let old = rank < before.count ? before[rank] : nil
+            let new = rank < after.count ? after[rank] : nil
+            return DeploymentDifference.Rank(
+                rank: rank, node: new?.node, oldNode: old?.node,
+                difference: LaunchDifference(old, new))
+        }
+        return .init(
+            group: group.name, change: running == nil ? .starts : .restarts,
+            generation: record.generation.next, ranks: ranks)
     }
 }

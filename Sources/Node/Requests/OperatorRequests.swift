@@ -83,27 +83,15 @@ extension Requests {
     private mutating func readLog(
         _ id: RequestID, _ name: String, lastLines: Int, from: UInt64?, seeing view: NodeView
     ) -> [Output] {
-        let parts = name.split(separator: ".g")
-        var known: [String] = []
-        for record in view.agreed.state.groups {
-            let nodes = record.launched?.nodes ?? []
-            for (rank, node) in nodes.enumerated() {
-                known.append("\(record.name)/\(rank)")
-                let isShort = name == known.last || nodes.count == 1 && name == record.name.name
-                let isFull =
-                    parts.count == 2 && parts[0] == record.name.name
-                    && parts[1].hasSuffix(".r\(rank)")
-                guard isShort || isFull else { continue }
-                let shard = isShort ? record.shard(NodeRank(rank)).description : name
-                return node == view.configuration.local
-                    ? [.act(.readLog(.local(id), shard: shard, lastLines: lastLines, from: from))]
-                    : ask(
-                        node, .log(shard: shard, lastLines: lastLines, from: from), id, seeing: view
-                    )
-            }
+        let state = view.agreed.state
+        guard let node = state.nodeOfShard(name)?.node else {
+            let text = unknown("shard", name, known: state.shardNames.sorted())
+            return [.act(.answer(id, .refused(.notFound, text, advice: Advice.groups)))]
         }
-        let text = unknown("shard", name, known: known)
-        return [.act(.answer(id, .refused(.notFound, text, advice: Advice.groups)))]
+        let shard = state.newestShard(name)?.description ?? name
+        return node == view.configuration.local
+            ? [.act(.readLog(.local(id), shard: shard, lastLines: lastLines, from: from))]
+            : ask(node, .log(shard: shard, lastLines: lastLines, from: from), id, seeing: view)
     }
 }
 

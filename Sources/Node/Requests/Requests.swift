@@ -18,12 +18,12 @@ struct Requests: Sendable {
         /// The operator asks what this deployment would change. Any node can answer with its own knowledge.
         case compare(Deployment, RequestID)
         /// A proposal of the controller was committed or refused.
-        case settled(Controller.Subject, isRefused: Bool)
+        case settled(ProposalSubject, isRefused: Bool)
     }
 
     /// The receiver of a proposal's result.
     enum Origin: Hashable, Sendable {
-        case controller(Controller.Subject)
+        case controller(ProposalSubject)
         case asker(Recipient)
     }
 

@@ -6,6 +6,8 @@ public import Base
 public import ClusterState
 public import Diagnosis
 public import Doctor
+public import Membership
+public import Supervision
 
 /// The cluster as one node knows it.
 public struct ClusterStatus: Codable, Hashable, Sendable {
@@ -23,8 +25,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var ageSeconds: Double?
     public var epoch: UInt64
     public var profile: String?
-    /// The state that the operator wants: `running` or `stopped`.
-    public var wanted: String
+    /// The state that the operator wants.
+    public var wanted: Wanted
     public var members: [Member]
     public var groups: [Group]
     public var router: Router?
@@ -40,6 +42,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var rollout: Rollout?
     /// How fast requests are answered, and where they wait. Nil while no engine group serves.
     public var traffic: TrafficStatus?
+
+    public enum Wanted: String, Codable, Sendable { case running, stopped }
 
     /// The progress of a changed deployment.
     public struct Rollout: Codable, Hashable, Sendable {
@@ -70,26 +74,34 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     }
 
     public struct Member: Codable, Hashable, Sendable {
+        public enum Role: String, Codable, Sendable {
+            case voter, learner
+            /// The node was added, but is not yet in the log.
+            case joining
+            /// The node was removed, but is still in the log.
+            case leaving
+        }
+
+        public enum Cordon: String, Codable, Sendable { case cordoned, draining, drained }
+
         public var node: String
         public var address: String
-        public var state: String
+        public var state: MemberState
         public var since: WallTime
-        /// `voter`, `learner`, `joining` (added, but not yet in the log) or `leaving` (removed, but still in the log).
-        public var role = "voter"
+        public var role = Role.voter
         /// How the node's file differs from the agreed state, as text. Nil if it does not differ.
         public var fileDifferences: String?
-        /// `cordoned`, `draining` or `drained`. Nil if no operator has cordoned the node.
-        public var cordon: String?
+        /// Nil if no operator has cordoned the node.
+        public var cordon: Cordon?
         /// The last inventory digest of the node. It arrives by gossip, without a leader. Nil if none has arrived yet.
         public var inventory: InventoryDigest?
     }
 
     public struct Group: Codable, Hashable, Sendable {
         public var name: String
-        public var role: String
+        public var role: Role
         public var generation: UInt64
-        /// `waiting`, `starting`, `ready`, `degraded`, `stopping`, `backoff`, `failed`, `stopped`.
-        public var state: String
+        public var state: GroupCondition
         public var why: String
         public var standing = Standing()
         public var master: String?
@@ -138,7 +150,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var generation: UInt64
         public var time: WallTime
         /// `failure` or `nodeLost`.
-        public var kind: String
+        public var kind: EndCause.Kind
         public var why: String
         public var node: String?
         public var rank: Int?
@@ -148,9 +160,17 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     }
 
     public struct Rank: Codable, Hashable, Sendable {
+        /// The cases of `ShardState`, and two for a rank without a current report.
+        public enum State: String, Codable, Sendable {
+            case waiting, starting, loading, ready, unresponsive, stopping, exited, stopped
+            /// The rank may run, but its agent does not report.
+            case unwatched
+            case absent
+        }
+
         public var rank: Int
         public var node: String
-        public var state: String
+        public var state: State
         public var pid: Int32?
         public var restarts: Int
         public var since: WallTime?
@@ -168,7 +188,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public struct Router: Codable, Hashable, Sendable {
         public var node: String
         public var url: String
-        public var state: String
+        public var state: GroupCondition
         public var generation: UInt64
         public var pid: Int32?
         public var restarts: Int
@@ -179,7 +199,6 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var repairs: RepairSummary?
         public var lastRestart: RestartRecord?
     }
-
 }
 
 extension ClusterStatus {
@@ -187,13 +206,43 @@ extension ClusterStatus {
     public var allGroups: [Group] {
         guard let router else { return groups }
         let rank = Rank(
-            rank: 0, node: router.node, state: router.state, pid: router.pid,
+            rank: 0, node: router.node, state: Rank.State(ofRouter: router.state), pid: router.pid,
             restarts: router.restarts, since: router.since, why: "")
         let group = Group(
-            name: Role.router.rawValue, role: Role.router.rawValue, generation: router.generation,
+            name: Role.router.rawValue, role: .router, generation: router.generation,
             state: router.state, why: router.why, standing: router.standing, url: router.url,
             restarts: router.restarts, lastFailure: router.lastFailure, repairs: router.repairs,
             lastRestart: router.lastRestart, ranks: [rank])
         return groups + [group]
+    }
+}
+
+extension ClusterStatus.Rank.State {
+    init(_ state: ShardState) {
+        self =
+            switch state {
+            case .waiting: .waiting
+            case .starting: .starting
+            case .loading: .loading
+            case .ready: .ready
+            case .unresponsive: .unresponsive
+            case .stopping: .stopping
+            case .exited: .exited
+            case .stopped: .stopped
+            }
+    }
+
+    /// The status has no state for the rank of the router, so it follows from the condition of the router.
+    fileprivate init(ofRouter condition: GroupCondition) {
+        self =
+            switch condition {
+            case .waiting, .backoff: .waiting
+            case .starting: .starting
+            case .ready: .ready
+            case .degraded: .unresponsive
+            case .stopping: .stopping
+            case .failed: .exited
+            case .stopped: .stopped
+            }
     }
 }

@@ -33,8 +33,8 @@ extension StatusReport {
         let ledger = state.restartLedger
         let restart = ledger.last(of: group.name)
         return ClusterStatus.Group(
-            name: group.name.name, role: group.role.rawValue,
-            generation: record.generation.value, state: condition.rawValue, why: judgement.why,
+            name: group.name.name, role: group.role,
+            generation: record.generation.value, state: condition, why: judgement.why,
             standing: judgement.standing,
             master: shown.distInit.flatMap { _ in shown.ranks.first?.node.name },
             url: "\(shown.role == .store ? "tcp" : "http")://\(shown.http)",
@@ -69,7 +69,7 @@ extension StatusReport {
             guard let report = reported, !isUnwatched else {
                 return ClusterStatus.Rank(
                     rank: index, node: planned.node.name,
-                    state: isUnwatched ? "unwatched" : "absent", pid: nil,
+                    state: isUnwatched ? .unwatched : .absent, pid: nil,
                     restarts: record.restarts, since: nil, why: why ?? "")
             }
             // Only rank 0 can show that the engine serves. The other ranks stay in the state `loading`.
@@ -91,7 +91,7 @@ extension StatusReport {
                 state == .ready && report.why.isEmpty
                 ? failingRequests(of: shard, on: planned.node) : nil
             return ClusterStatus.Rank(
-                rank: index, node: planned.node.name, state: state.rawValue,
+                rank: index, node: planned.node.name, state: .init(state),
                 pid: report.processID, restarts: record.restarts, since: since,
                 why: failing ?? report.why,
                 progress: progress.map { .init(phase: $0.phase, fraction: $0.fraction) })
@@ -178,7 +178,7 @@ extension StatusReport {
     /// requests. A restarted agent does not know the groups until a leader has contacted it.
     func serving(_ groups: [ClusterStatus.Group], _ router: ClusterStatus.Router?) -> Bool? {
         guard view.agreed.isCaughtUp else { return nil }
-        let engines = groups.filter { $0.role != Role.store.rawValue }
+        let engines = groups.filter { $0.role != .store }
         guard !engines.isEmpty else {
             // After the loss of all disks, engines may serve that no plan contains yet.
             let reported = view.knownReports.flatMap(\.shards)
@@ -203,7 +203,7 @@ extension ClusterStatus.Failure {
     init(_ failure: GroupFailure) {
         let cause = failure.cause
         self.init(
-            generation: failure.generation.value, time: failure.time, kind: cause.kind.rawValue,
+            generation: failure.generation.value, time: failure.time, kind: cause.kind,
             why: cause.why, node: cause.node?.name, rank: cause.rank?.value,
             logTail: cause.logTail, diagnosis: cause.diagnosis.map { .init($0) })
     }

@@ -143,14 +143,14 @@ extension StatusReport {
 
     /// `cordoned`, `draining` or `drained`. Nil if the node is not cordoned. A node counts as drained only if it
     /// reports that nothing runs there.
-    func cordonWord(of node: NodeID) -> String? {
+    func cordonState(of node: NodeID) -> ClusterStatus.Member.Cordon? {
         guard let cordon = state.cordon(of: node) else { return nil }
-        guard cordon.isDraining else { return "cordoned" }
+        guard cordon.isDraining else { return .cordoned }
         let left = state.ranks(of: node).filter {
             // A forced drain ends a rank even if no other node can take it.
             cordon.kind != .force || state.record(of: $0.group).phase == .running
         }
         let runsNothing = report(of: node)?.shards.allSatisfy(\.state.isOver) == true
-        return left.isEmpty && runsNothing ? "drained" : "draining"
+        return left.isEmpty && runsNothing ? .drained : .draining
     }
 }

@@ -29,7 +29,7 @@ extension StatusReport {
             reasons.append("no plan: \(planFailure ?? whyUnplanned)")
         }
         var ofGroups: [(urgency: Int, text: String)] = []
-        for group in groups where group.state != GroupCondition.ready.rawValue {
+        for group in groups where group.state != .ready {
             let serves = groups.contains { $0.role == group.role && $0.standing.serving != false }
             ofGroups.append(
                 (
@@ -39,9 +39,9 @@ extension StatusReport {
                         + (serves ? "" : "; no \(group.role) group serves")
                 ))
         }
-        if let router, router.state != GroupCondition.ready.rawValue {
+        if let router, router.state != .ready {
             // If the router lacks workers, the reasons above already explain it.
-            let follows = router.state == GroupCondition.degraded.rawValue && !ofGroups.isEmpty
+            let follows = router.state == .degraded && !ofGroups.isEmpty
             let urgency = follows ? 3 : urgency(router.state)
             ofGroups.append((urgency, "the router is \(text(router.state, router.why))"))
         }
@@ -49,8 +49,8 @@ extension StatusReport {
         return reasons + ofGroups.sorted { $0.urgency < $1.urgency }.map(\.text)
     }
 
-    private func urgency(_ state: String) -> Int {
-        switch GroupCondition(rawValue: state) {
+    private func urgency(_ state: GroupCondition) -> Int {
+        switch state {
         case .failed: 0
         case .backoff, .degraded: 1
         case .stopped: 3
@@ -58,11 +58,11 @@ extension StatusReport {
         }
     }
 
-    private func text(_ state: String, _ why: String) -> String {
+    private func text(_ state: GroupCondition, _ why: String) -> String {
         switch state {
-        case GroupCondition.stopped.rawValue: "stopped by the operator"
-        case GroupCondition.backoff.rawValue: "down until its next launch" + detail(why)
-        default: state + detail(why)
+        case .stopped: "stopped by the operator"
+        case .backoff: "down until its next launch" + detail(why)
+        default: state.rawValue + detail(why)
         }
     }
 

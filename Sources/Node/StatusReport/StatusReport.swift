@@ -46,7 +46,7 @@ struct StatusReport: NodePart {
             leader: consensus.leader?.name, quorum: quorum,
             ageSeconds: view.leaderViewAt.map { (now - $0).inSeconds }, epoch: state.epoch.value,
             profile: state.deployment?.profileName,
-            wanted: state.isWanted ? "running" : "stopped",
+            wanted: state.isWanted ? .running : .stopped,
             members: memberStatus, groups: engines, router: router,
             ready: reasons.isEmpty, serving: serving(engines, router), reasons: reasons,
             notes: [unagreedFile, pendingDeployment, rolloutNote].compactMap { $0 }
@@ -103,18 +103,18 @@ struct StatusReport: NodePart {
             let since = wall + ((member?.since ?? now) - now)
             return ClusterStatus.Member(
                 node: node.node.name, address: node.address,
-                state: member?.state.rawValue ?? MemberState.dead.rawValue, since: since,
+                state: member?.state ?? .dead, since: since,
                 role: role(of: node.node), fileDifferences: fileDifferences(of: node.node),
-                cordon: cordonWord(of: node.node),
+                cordon: cordonState(of: node.node),
                 inventory: member.flatMap { InventoryDigest($0.metadata) })
         }
     }
 
-    private func role(of node: NodeID) -> String {
-        if !view.contacts.isMember(node) { return "leaving" }
+    private func role(of node: NodeID) -> ClusterStatus.Member.Role {
+        if !view.contacts.isMember(node) { return .leaving }
         let participants = consensus.participants
-        if participants.quorum.contains(node) { return "voter" }
-        return participants.contains(node) ? "learner" : "joining"
+        if participants.quorum.contains(node) { return .voter }
+        return participants.contains(node) ? .learner : .joining
     }
 
     // MARK: - Notes

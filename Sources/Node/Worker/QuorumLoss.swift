@@ -8,13 +8,6 @@
 import Base
 import Supervision
 
-/// The state of a node without contact with a majority.
-struct QuorumLoss: Sendable {
-    let since: Instant
-    /// Whether the time limit has passed, so that the node stops all its shards.
-    var hasStoppedAll = false
-}
-
 extension Worker {
     /// Measures the time without contact, and stops the shards after the limit. After a start of the agent the time
     /// begins at zero, because the time before is not known.

@@ -29,19 +29,11 @@ public struct ClusterNumber: JSONScalar, Hashable, Comparable, Sendable, CustomS
         left.value < right.value
     }
 
-    public var description: String { value.sixteenDigits }
+    public var description: String { value.hexadecimal }
 
     public var scalar: String { description }
     public init?(scalar: String) {
         guard let value = UInt64(scalar, radix: 16) else { return nil }
         self.init(value)
-    }
-}
-
-extension UInt64 {
-    /// The number as 16 hexadecimal digits, with leading zeros.
-    public var sixteenDigits: String {
-        let digits = String(self, radix: 16)
-        return String(repeating: "0", count: 16 - digits.count) + digits
     }
 }

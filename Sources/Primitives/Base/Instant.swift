@@ -129,14 +129,17 @@ extension WallTime {
         else {
             return nil
         }
-        // Counts the days since 0000-03-01. A year that starts in March has its leap day at the end.
-        let (year, month) =
-            numbers[1] > 2 ? (numbers[0], numbers[1]) : (numbers[0] - 1, numbers[1] + 12)
-        let days =
-            365 * year + year / 4 - year / 100 + year / 400 + (153 * (month - 3) + 2) / 5
-            + numbers[2] - 1 - 719_468
+        let days = Self.daysSinceEpoch(year: numbers[0], month: numbers[1], day: numbers[2])
         let seconds = ((days * 24 + numbers[3]) * 60 + numbers[4]) * 60 + numbers[5]
         self.init(millisecondsSinceEpoch: seconds * 1000 + numbers[6])
+    }
+
+    /// The days from 1970-01-01 to that date. Months and days count from 1.
+    public static func daysSinceEpoch(year: Int64, month: Int64, day: Int64) -> Int64 {
+        // Counts the days since 0000-03-01. A year that starts in March has its leap day at the end.
+        let (year, month) = month > 2 ? (year, month) : (year - 1, month + 12)
+        return 365 * year + year / 4 - year / 100 + year / 400 + (153 * (month - 3) + 2) / 5 + day
+            - 1 - 719_468
     }
 }
 

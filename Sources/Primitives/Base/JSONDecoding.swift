@@ -42,7 +42,7 @@ extension Decodable {
 
 extension JSONValue {
     /// Reads a member. A missing member counts as null.
-    public func read<Value: Decodable>(_ name: String) throws(JSONMismatch) -> Value {
+    func read<Value: Decodable>(_ name: String) throws(JSONMismatch) -> Value {
         let member = self[name] ?? .null
         do {
             return try Value(from: JSONReader(json: member))

@@ -17,8 +17,6 @@ extension JSONValue {
     }
 
     private static func seal(of members: [Member]) -> String {
-        let sum = CRC32C.checksum(JSONValue.object(members).compact.utf8)
-        let digits = String(sum, radix: 16)
-        return String(repeating: "0", count: 8 - digits.count) + digits
+        CRC32C.checksum(JSONValue.object(members).compact.utf8).hexadecimal
     }
 }

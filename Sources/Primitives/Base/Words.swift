@@ -156,6 +156,23 @@ public struct ShardID: Codable, Hashable, Comparable, Sendable, CustomStringConv
     public var description: String { "\(group).g\(generation).r\(rank)" }
 }
 
+extension ShardID {
+    /// Parses the form of ``description``, such as `prefill-0.g3.r1`.
+    public init?(directoryName name: String) {
+        let parts = name.split(separator: ".", omittingEmptySubsequences: false)
+        let group = parts.dropLast(2).joined(separator: ".")
+        guard !group.isEmpty, !group.utf8.contains(UInt8(ascii: "/")),
+            let generation = UInt64(parts[parts.count - 2].dropFirst()),
+            let rank = Int(parts[parts.count - 1].dropFirst())
+        else { return nil }
+        self.init(
+            group: GroupName(group),
+            generation: Generation(generation), rank: NodeRank(rank))
+        // This checks the letters g and r, and refuses numbers such as `+3` and `03`.
+        guard description == name else { return nil }
+    }
+}
+
 extension String {
     /// Whether the text can be used unquoted in file names, log lines and command lines.
     public var isSafeName: Bool {

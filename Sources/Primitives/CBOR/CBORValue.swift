@@ -67,8 +67,3 @@ extension CBORValue: CustomStringConvertible {
         }
     }
 }
-
-/// The bytes as lower-case hexadecimal text, two digits per byte.
-public func hexadecimal(_ bytes: [UInt8]) -> String {
-    bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
-}

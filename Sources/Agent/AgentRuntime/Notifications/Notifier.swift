@@ -79,7 +79,7 @@ final class Notifier {
     /// The ledger gets no events without a leader. So the first of the nodes that still reach each other reports this.
     private func postLeaderless() {
         let status = agent.status
-        let first = status.members.first { $0.state == MemberState.alive.rawValue }
+        let first = status.members.first { $0.state == .alive }
         guard first?.node == status.node, !agent.machine.isOutside, let why = status.quorum.why
         else { return }
         post(

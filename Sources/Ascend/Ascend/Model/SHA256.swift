@@ -1,5 +1,6 @@
 // SHA-256 from OpenSSL. It identifies files by content. An operator can compare the result with `sha256sum`.
 
+import Base
 import COpenSSL
 
 /// The hash of the text as 64 lower-case hexadecimal digits.
@@ -8,5 +9,5 @@ public func sha256(_ text: String) -> String { sha256(bytes: Array(text.utf8)) }
 public func sha256(bytes: [UInt8]) -> String {
     var digest = [UInt8](repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
     SHA256(bytes, bytes.count, &digest)
-    return digest.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+    return hexadecimal(digest)
 }

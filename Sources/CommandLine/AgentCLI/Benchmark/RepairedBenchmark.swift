@@ -66,7 +66,7 @@ struct RepairedBenchmark {
         profile.benchmark?.command[0] = python
         repairs.append(
             Deviation(
-                place: "benchmark command", published: command[0], ours: python,
+                place: .init(nil, .command), published: command[0], ours: python,
                 why: "The interpreter that the engines are started with has sglang."))
     }
 
@@ -82,7 +82,7 @@ struct RepairedBenchmark {
         profile.benchmark?.arguments = arguments
         repairs.append(
             Deviation(
-                place: "benchmark argument \(flag)", published: published ?? "absent",
+                place: .init(nil, .argument, flag), published: published ?? Deviation.absent,
                 ours: value, why: why))
     }
 

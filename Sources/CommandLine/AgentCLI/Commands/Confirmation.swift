@@ -80,8 +80,8 @@ struct Stakes: Equatable {
 extension Stakes {
     /// Asks the serving engines, and reads the events.
     init(of status: ClusterStatus, _ invocation: Invocation) throws {
-        for group in status.groups where group.standing.serving == true && group.role != "store" {
-            requests[group.role, default: []].append(Self.requests(at: group.url))
+        for group in status.groups where group.standing.serving == true && group.role != .store {
+            requests[group.role.rawValue, default: []].append(Self.requests(at: group.url))
         }
         load = Self.lastLoad(try invocation.control.events())
     }

@@ -76,8 +76,8 @@ private func configurationToInstall(
                     + "`secret_file` names on this machine.")
         }
         // The default generator uses getrandom(2).
-        let digits = (0..<64).map { _ in String(Int.random(in: 0..<16), radix: 16) }
-        shared.secret = NodeFile((digits.joined() + "\n").utf8)
+        let bytes = (0..<32).map { _ in UInt8.random(in: .min ... .max) }
+        shared.secret = NodeFile((hexadecimal(bytes) + "\n").utf8)
     }
     return shared
 }

@@ -1,5 +1,6 @@
 // `glm-agent logs`: shows and follows the log of a shard, or the merged logs of a group.
 
+import ControlAPI
 import Base
 import Engines
 import Glibc
@@ -99,13 +100,11 @@ private struct LogRecord: Encodable {
     enum CodingKeys: SparseKey { case shard, node, line }
 }
 
-/// Lines of a group begin with the rank and the node: `1 node-4 | text`.
 private func fact(_ line: String, of name: String, isOfGroup: Bool) -> LogRecord {
-    let parts = line.split(separator: " ", maxSplits: 3, omittingEmptySubsequences: false)
-    guard isOfGroup, parts.count == 4, Int(parts[0]) != nil, parts[2] == "|" else {
+    guard isOfGroup, let (label, rest) = RankLabel.split(line) else {
         return LogRecord(shard: name, line: line)
     }
-    return LogRecord(shard: "\(name)/\(parts[0])", node: String(parts[1]), line: String(parts[3]))
+    return LogRecord(shard: "\(name)/\(label.rank)", node: label.node, line: rest)
 }
 
 /// Parses a time: a duration before now, or a local time of today or of another day.

@@ -115,7 +115,7 @@ func importProfile(_ invocation: Invocation) throws -> ExitCode {
     for remark in remarks.warnings { console.complain("\(remark)") }
     for deviation in profile.deviations {
         let change =
-            deviation.published == "absent" ? "added" : "instead of \(deviation.published)"
+            deviation.published == Deviation.absent ? "added" : "instead of \(deviation.published)"
         console.complain("\(deviation.place): \(deviation.ours), \(change). \(deviation.why)")
     }
     console.outRaw(profile.yaml)

@@ -26,7 +26,7 @@ func stopGroups(_ invocation: Invocation) throws -> ExitCode {
         guard try invocation.confirmsOutage(by: \.stop, of: group) else { return .failure }
     }
     let status = try invocation.control.status()
-    if group == nil, !invocation.arguments.has(.yes), status.wanted != "stopped" {
+    if group == nil, !invocation.arguments.has(.yes), status.wanted != .stopped {
         let warning =
             "this stops every group of \(status.cluster): no request is answered "
             + "until you run `glm-agent start` and the engines have loaded again"

@@ -41,7 +41,8 @@ func showWhy(_ invocation: Invocation) throws -> ExitCode {
             "\(path) cannot be written: \(error.message)",
             whatToDo: "Name another file with --output.", exitCode: .failure)
     }
-    return invocation.show(["file": path.json] as JSONValue) { _ in
+    struct Written: Encodable { let file: String }
+    return invocation.show(Written(file: path)) { _ in
         "Wrote \(path). Addresses and secrets are replaced.\n"
             + "Read it before you publish it: it has node names and paths, and logs may have prompts.\n"
     }

@@ -2,6 +2,9 @@
 // (https://no-color.org).
 
 import Base
+import Membership
+import Node
+import Supervision
 
 /// The meaning of a piece of text.
 enum Style: Sendable {
@@ -18,15 +21,30 @@ enum Style: Sendable {
         }
     }
 
-    /// The style for the state of a member, a group or a shard.
-    init(state: String) {
+    init(state: MemberState) {
         switch state {
-        case "alive", "ready": self = .good
-        case "suspect", "waiting", "starting", "loading", "stopping", "degraded", "backoff",
-            "unwatched":
-            self = .attention
-        case "dead", "failed", "exited", "unresponsive": self = .bad
-        default: self = .plain
+        case .alive: self = .good
+        case .suspect: self = .attention
+        case .dead: self = .bad
+        case .left: self = .plain
+        }
+    }
+
+    init(state: GroupCondition) {
+        switch state {
+        case .ready: self = .good
+        case .waiting, .starting, .stopping, .degraded, .backoff: self = .attention
+        case .failed: self = .bad
+        case .stopped: self = .plain
+        }
+    }
+
+    init(state: ClusterStatus.Rank.State) {
+        switch state {
+        case .ready: self = .good
+        case .waiting, .starting, .loading, .stopping, .unwatched: self = .attention
+        case .exited, .unresponsive: self = .bad
+        case .stopped, .absent: self = .plain
         }
     }
 }

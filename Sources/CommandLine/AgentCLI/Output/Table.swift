@@ -16,9 +16,6 @@ struct Table {
         }
 
         var description: String { text }
-
-        /// A cell that shows a state in its colour.
-        static func state(_ state: String) -> Cell { Cell(state, Style(state: state)) }
     }
 
     private let titles: [String]

@@ -114,7 +114,7 @@ final class Rehearsal {
     /// At most two shards that do not serve. Their logs explain most.
     private func troubledShards() -> [String] {
         let shards = (report.status?.groups ?? []).flatMap { group in
-            group.ranks.filter { $0.state != "ready" }.map { "\(group.name)/\($0.rank)" }
+            group.ranks.filter { $0.state != .ready }.map { "\(group.name)/\($0.rank)" }
         }
         return Array(shards.prefix(2))
     }

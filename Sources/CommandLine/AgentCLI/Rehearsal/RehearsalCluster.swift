@@ -4,6 +4,7 @@
 // If the rehearsal itself is killed, it cannot do that. So the standard input of all agents and shims is a pipe from
 // the rehearsal, and they end when it closes.
 
+import Supervision
 import Base
 import ControlAPI
 import Engines
@@ -135,8 +136,8 @@ final class RehearsalCluster {
     /// - Throws: why the start failed.
     func startWhatIsStopped() throws -> String? {
         guard let status = status() else { return nil }
-        let names = status.groups.filter { $0.state == "stopped" }.map(\.name)
-        let isAllStopped = status.wanted == "stopped"
+        let names = status.groups.filter { $0.state == .stopped }.map(\.name)
+        let isAllStopped = status.wanted == .stopped
         guard isAllStopped || !names.isEmpty else { return nil }
         let what = isAllStopped ? "the deployment" : names.joined(separator: ", ")
         let found = "found \(what) stopped by an earlier run in \(site.directory)"
@@ -196,7 +197,7 @@ final class RehearsalCluster {
     private func leftovers() -> [ProcessEntry] {
         ProcessTable().entries.filter { process in
             guard process.processID != getpid(), !process.hasEnded else { return false }
-            let stamp = "GLM_AGENT_STATE=\(site.directory)/"
+            let stamp = "\(Stamp.state)=\(site.directory)/"
             return process.environment.contains { ($0 + "/").hasPrefix(stamp) }
                 || isShim(process)
         }

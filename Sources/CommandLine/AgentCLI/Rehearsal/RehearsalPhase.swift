@@ -1,5 +1,7 @@
 // The phases of a starting cluster, derived from the nodes' status. The functions are pure, so tests need no cluster.
 
+import Membership
+import Supervision
 import Node
 
 /// A phase of a starting cluster. Each one requires the earlier ones.
@@ -24,7 +26,7 @@ enum RehearsalPhase: String, CaseIterable, Sendable {
         case .formed:
             return answered.allSatisfy { status in
                 status.members.count == statuses.count
-                    && status.members.allSatisfy { $0.state == "alive" }
+                    && status.members.allSatisfy { $0.state == .alive }
             }
         case .elected:
             let leaders = Set(answered.map(\.leader))
@@ -50,7 +52,7 @@ enum RehearsalPhase: String, CaseIterable, Sendable {
         guard let first else { return "no node answers" }
         switch self {
         case .formed:
-            let alive = answered.map { "\($0.members.count { $0.state == "alive" })" }
+            let alive = answered.map { "\($0.members.count { $0.state == .alive })" }
             return "members seen alive: \(alive.joined(separator: ", "))"
         case .elected: return "term \(first.term), no common leader"
         case .planned: return first.reasons.first ?? "no plan yet"
@@ -61,7 +63,7 @@ enum RehearsalPhase: String, CaseIterable, Sendable {
 
     /// The group that has failed too often, and why; nil if there is none. Only an operator can start it again.
     static func whatIsGivenUp(_ statuses: [ClusterStatus?]) -> String? {
-        statuses.compactMap { $0 }.flatMap(\.allGroups).first { $0.state == "failed" }
+        statuses.compactMap { $0 }.flatMap(\.allGroups).first { $0.state == .failed }
             .map { "\($0.name) has failed: \($0.why)" }
     }
 }

@@ -1,5 +1,6 @@
 // Follows the effects of a drill. It uses only the status, the events and the restarts, which a person can read too.
 
+import Membership
 import Base
 import ClusterState
 import ControlAPI
@@ -122,7 +123,7 @@ struct DrillWatch {
     }
 
     private var isBack: Bool {
-        status.members.first { $0.node == injection.node }?.state == "alive"
+        status.members.first { $0.node == injection.node }?.state == .alive
     }
 
     // MARK: - Results
@@ -159,7 +160,7 @@ struct DrillWatch {
                 return isThawedUnnoticed
                     ? report(passed: false, why: "thawed before it was noticed") : nil
             }
-            let isFailed = status.allGroups.first { $0.name == group }?.state == "failed"
+            let isFailed = status.allGroups.first { $0.name == group }?.state == .failed
             guard isFailed || (record.readyAt != nil && status.ready) else { return nil }
             return report(passed: !isFailed)
         }

@@ -45,7 +45,8 @@ struct MembersView {
                 inventory == nil ? "" : number.shown.or("?")
             }
             table.add(
-                member.node, member.address, member.node == answer.leader ? "leader" : member.role,
+                member.node, member.address,
+                member.node == answer.leader ? "leader" : member.role.rawValue,
                 Table.Cell.member(member), screen.age(of: member.since), cell(inventory?.dieCount),
                 dies(inventory?.unhealthyDies), dies(inventory?.heldDies),
                 cell(inventory?.superPodID), cell(inventory?.serverIndex), inventory?.software ?? ""

@@ -1,5 +1,6 @@
 // A short status for small terminals, with one line per group, so that an outage is always visible.
 
+import Supervision
 import Node
 
 extension StatusView {
@@ -24,12 +25,12 @@ extension StatusView {
     /// The urgency of a group's state. 0 is the most urgent.
     private static func level(_ group: ClusterStatus.Group) -> Int {
         switch (group.state, group.standing.serving) {
-        case ("failed", _): 0
+        case (.failed, _): 0
         // An operator stopped the group intentionally.
-        case ("stopped", _): 3
+        case (.stopped, _): 3
         case (_, false?): 1
         case (_, nil): 2
-        case ("ready", _): 5
+        case (.ready, _): 5
         default: 4
         }
     }

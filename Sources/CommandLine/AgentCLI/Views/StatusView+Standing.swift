@@ -18,7 +18,7 @@ extension StatusView {
 
     /// Names the roles in which no group answers. If `serving` is nil, names those for which this is unknown.
     private func silent(where serving: Bool?) -> String {
-        let groups = status.allGroups.filter { $0.role != "store" }
+        let groups = status.allGroups.filter { $0.role != .store }
         let noView = "\(status.node) has not heard yet from the leader what runs"
         guard !groups.isEmpty else { return serving == nil ? noView : "no group is planned" }
         let ofRole = Dictionary(grouping: groups, by: \.role)
@@ -28,7 +28,7 @@ extension StatusView {
         }
         guard !roles.isEmpty else { return noView }
         return roles.map { role in
-            let isRouter = role == "router"
+            let isRouter = role == .router
             guard serving == false else {
                 return "no data on \(isRouter ? "the router" : "a \(role) group")"
             }
@@ -68,12 +68,12 @@ extension Table.Cell {
     static func state(of group: ClusterStatus.Group) -> Table.Cell {
         let word =
             switch (group.state, group.standing.serving) {
-            case ("degraded", true?): "degraded, serves"
-            case ("degraded", false?): "degraded, down"
-            case ("ready", nil) where group.standing.isStale,
-                ("degraded", nil) where group.standing.isStale:
+            case (.degraded, true?): "degraded, serves"
+            case (.degraded, false?): "degraded, down"
+            case (.ready, nil) where group.standing.isStale,
+                (.degraded, nil) where group.standing.isStale:
                 "unwatched"
-            default: group.state
+            default: group.state.rawValue
             }
         return Table.Cell(word, Style(state: group.state))
     }

@@ -1,6 +1,7 @@
 // The text output of `glm-agent status`. It uses only the published status, so a script can read everything that a
 // person sees.
 
+import Membership
 import Supervision
 import ClusterState
 import Ascend
@@ -97,7 +98,8 @@ struct StatusView {
             for note in obstacles(of: group) + past(of: group) { table.addNote(note) }
             for rank in group.ranks {
                 table.add(
-                    "", rank.rank, rank.node, Table.Cell.state(rank.state), "", rank.pid,
+                    "", rank.rank, rank.node,
+                    Table.Cell(rank.state.rawValue, Style(state: rank.state)), "", rank.pid,
                     rank.restarts, screen.age(of: rank.since),
                     rank.progress.map { "loads: \($0.text)" } ?? rank.why)
             }
@@ -108,12 +110,12 @@ struct StatusView {
     /// The address of a group or router that serves. Others have no address here, so that nobody tries to use it.
     private func place(of group: ClusterStatus.Group) -> String {
         switch group.state {
-        case "ready", "degraded":
+        case .ready, .degraded:
             [
                 group.url, group.bootstrapPort.map { "bootstrap \($0)" },
                 group.master.map { "master \($0)" },
             ].compactMap { $0 }.joined(separator: ", ")
-        case "stopped": "stopped by the operator"
+        case .stopped: "stopped by the operator"
         default: ""
         }
     }
@@ -129,7 +131,7 @@ struct StatusView {
     }
 
     private func past(of group: ClusterStatus.Group) -> [String] {
-        if isBrief, group.state == "ready" { return [] }
+        if isBrief, group.state == .ready { return [] }
         // Only `why` shows a restart that an operator has ordered, because operators know their own orders.
         let unordered = group.lastRestart?.kind == .byOperator ? nil : group.lastRestart
         let restart = screen.text(of: unordered, after: group.lastFailure)
@@ -195,9 +197,11 @@ extension ClusterStatus.Progress {
 extension Table.Cell {
     /// The state of a member, and whether it is cordoned.
     static func member(_ member: ClusterStatus.Member) -> Table.Cell {
-        guard let cordon = member.cordon else { return .state(member.state) }
+        guard let cordon = member.cordon else {
+            return Table.Cell(member.state.rawValue, Style(state: member.state))
+        }
         return Table.Cell(
             "\(member.state), \(cordon)",
-            member.state == "alive" ? .attention : Style(state: member.state))
+            member.state == .alive ? .attention : Style(state: member.state))
     }
 }

@@ -1,6 +1,7 @@
 // The text output of `glm-agent why GROUP`. A failure takes three lines: what failed first and where, why, and what to
 // do. The evidence follows on request: the state of the group, the log lines, and what the other ranks logged.
 
+import Supervision
 import Base
 import ClusterState
 import ControlAPI
@@ -46,7 +47,7 @@ struct WhyView {
 
     /// The last restart, unless a failure of the group caused it.
     private var restart: [String] {
-        guard answer.state != "stopped" else { return [] }
+        guard answer.state != .stopped else { return [] }
         return screen.text(of: answer.lastRestart, after: answer.lastFailure)
             .map { ["", $0] } ?? []
     }

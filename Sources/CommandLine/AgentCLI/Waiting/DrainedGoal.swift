@@ -1,5 +1,6 @@
 // The goal of `glm-agent drain`: the node is empty, and the groups that had a rank there serve again.
 
+import Supervision
 import Base
 import ClusterState
 import Node
@@ -14,14 +15,14 @@ struct DrainedGoal: Goal {
         let cordon = status.members.first { $0.node == node }?.cordon
         var progress = GoalState(
             done: "done: \(node) is empty; to use it again: glm-agent uncordon \(node)")
-        if cordon == nil || cordon == "cordoned" {
+        if cordon == nil || cordon == .cordoned {
             let why = "somebody has ended the drain of \(node): `glm-agent events` shows when"
             progress.pending = [
                 Pending(subject: node, state: "is no longer drained", obstacle: .lasting(why))
             ]
             return progress
         }
-        if cordon != "drained" {
+        if cordon != .drained {
             progress.pending = [
                 Pending(subject: node, state: "is draining", obstacle: silence(in: status))
             ]
@@ -56,8 +57,8 @@ struct DrainedGoal: Goal {
 
     /// Whether the group serves again, is stopped, or has no node to run on.
     private func isSettled(_ group: ClusterStatus.Group) -> Bool {
-        ["ready", "degraded", "stopped"].contains(group.state)
-            || (isForced && group.state == "waiting" && group.holdsRank(on: node))
+        [.ready, .degraded, .stopped].contains(group.state)
+            || (isForced && group.state == .waiting && group.holdsRank(on: node))
     }
 
     private struct Report: Encodable {
@@ -67,7 +68,7 @@ struct DrainedGoal: Goal {
 
     private struct GroupReport: Codable {
         let group: String
-        let state: String
+        let state: GroupCondition
         let generation: UInt64
         let restart: RestartRecord?
     }

@@ -23,7 +23,7 @@ struct RolloutGoal: Goal {
                             + "  \(left) \(names.count == 1 ? "runs" : "run") as before. To undo the change: "
                             + "glm-agent apply --undo")))
         }
-        if status.wanted != "stopped" {
+        if status.wanted != .stopped {
             progress.done = "done: every group runs the wanted deployment, and serves"
         }
         return progress

@@ -1,5 +1,6 @@
 // The goal of `glm-agent restart`, `start`, `apply` and `wait ready`: the groups serve.
 
+import Supervision
 import Base
 import Node
 
@@ -13,7 +14,7 @@ struct ServingGoal: Goal {
     var skipsStopped = false
 
     func progress(at status: ClusterStatus) -> GoalState {
-        let isStopped = status.wanted == "stopped"
+        let isStopped = status.wanted == .stopped
         let groups = status.allGroups.filter { group == nil || $0.name == group }
         var progress = GoalState(done: "done: \(group ?? "every group") serves")
         if skipsStopped, isStopped {
@@ -34,11 +35,11 @@ struct ServingGoal: Goal {
         let why = group.why.printable
         let isNew = ended.map { group.generation > $0 } ?? true
         switch group.state {
-        case "ready" where isNew: return nil
-        case "degraded" where isNew && group.standing.serving == true: return nil
-        case "stopped":
+        case .ready where isNew: return nil
+        case .degraded where isNew && group.standing.serving == true: return nil
+        case .stopped:
             return skipsStopped ? nil : .stopped(name, start: "glm-agent start \(name)")
-        case "failed":
+        case .failed:
             return Pending(
                 subject: name, state: "has failed too often: \(why)",
                 obstacle: .lasting(
@@ -48,12 +49,12 @@ struct ServingGoal: Goal {
                 ))
         default: break
         }
-        let ranks = group.ranks.filter { $0.state != "ready" }
+        let ranks = group.ranks.filter { $0.state != .ready }
         // After a drain the plan already names the new node, on which nothing stops.
-        let busy = group.state == "stopping" ? ranks.filter { $0.pid != nil } : ranks
+        let busy = group.state == .stopping ? ranks.filter { $0.pid != nil } : ranks
         let places = busy.map(\.node).joined(separator: ", ")
         // The progress and the times of the ranks describe their start.
-        let starting = group.state == "starting" ? ranks : []
+        let starting = group.state == .starting ? ranks : []
         return Pending(
             subject: name,
             state: "generation \(group.generation) \(group.state)"
@@ -71,7 +72,7 @@ struct ServingGoal: Goal {
     private func missingNode(
         of group: ClusterStatus.Group, _ status: ClusterStatus
     ) -> Pending.Obstacle? {
-        guard ["waiting", "stopping"].contains(group.state), !status.hasSpare else {
+        guard [.waiting, .stopping].contains(group.state), !status.hasSpare else {
             return nil
         }
         for node in group.ranks.map(\.node) {

@@ -1,5 +1,6 @@
 // Accessors for the status that goals use.
 
+import Membership
 import Base
 import Node
 
@@ -17,8 +18,8 @@ extension ClusterStatus {
     func absence(of node: String) -> (how: String, since: WallTime)? {
         guard let member = members.first(where: { $0.node == node }) else { return nil }
         switch member.state {
-        case "dead": return ("does not answer", member.since)
-        case "left": return ("was stopped", member.since)
+        case .dead: return ("does not answer", member.since)
+        case .left: return ("was stopped", member.since)
         default: return nil
         }
     }
@@ -27,7 +28,7 @@ extension ClusterStatus {
     var hasSpare: Bool {
         let holders = groups.flatMap(\.ranks).map(\.node)
         return members.contains {
-            $0.state == "alive" && $0.cordon == nil && !holders.contains($0.node)
+            $0.state == .alive && $0.cordon == nil && !holders.contains($0.node)
         }
     }
 

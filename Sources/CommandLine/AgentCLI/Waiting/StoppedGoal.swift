@@ -28,7 +28,7 @@ struct StoppedGoal: Goal {
         _ rank: ClusterStatus.Rank, of group: ClusterStatus.Group, _ status: ClusterStatus
     ) -> Pending? {
         let node = rank.node
-        let number = group.role == Role.router.rawValue ? "" : "/\(rank.rank)"
+        let number = group.role == .router ? "" : "/\(rank.rank)"
         let subject = "\(group.name)\(number) on \(node)"
         if let absence = status.absence(of: node) {
             return Pending(
@@ -39,11 +39,11 @@ struct StoppedGoal: Goal {
                         + "Start the agent (`systemctl start glm-agent` there): it then stops the "
                         + "engine."))
         }
-        guard rank.pid != nil || rank.state == "starting" else { return nil }
+        guard rank.pid != nil || rank.state == .starting else { return nil }
         let process = rank.pid.map { " (process \($0))" } ?? ""
         return Pending(
             subject: subject, state: "still runs\(process)",
-            since: rank.state == "stopping" ? rank.since : nil)
+            since: rank.state == .stopping ? rank.since : nil)
     }
 }
 

@@ -94,7 +94,7 @@ extension Profile {
         profile.router?.command = command
         profile.router?.arguments = translated.arguments
         profile.router?.translations = translated.translations
-        profile.deviations.removeAll { $0.place.hasPrefix("router ") }
+        profile.deviations.removeAll { $0.place.role == .router }
         return profile
     }
 

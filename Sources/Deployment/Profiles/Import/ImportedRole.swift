@@ -39,7 +39,7 @@ struct ImportedRole {
         if arguments.named(["--enable-metrics"]) == nil {
             profile.arguments = [Argument("--enable-metrics", [])]
             deviate(
-                "argument --enable-metrics", from: nil, to: "given once",
+                .argument, "--enable-metrics", from: nil, to: "given once",
                 because:
                     "The agent reads the metrics for `glm-agent top` and `glm-agent why --slow`.")
         }
@@ -95,7 +95,7 @@ struct ImportedRole {
         func add(_ names: [String], _ value: String, because why: String) {
             guard arguments.named(names) == nil else { return }
             arguments.append(Argument(names[0], [value]))
-            deviate("argument \(names[0])", from: nil, to: value, because: why)
+            deviate(.argument, names[0], from: nil, to: value, because: why)
         }
         if nodes > 1 {
             add(
@@ -119,7 +119,7 @@ struct ImportedRole {
         if flag == "--host", !["0.0.0.0", "::"].contains(value) {
             if value.hasPrefix("127.") || value == "localhost" {
                 deviate(
-                    "argument --host", from: value, to: "{address}",
+                    .argument, "--host", from: value, to: "{address}",
                     because: "On the loopback address only the node itself reaches the engine.")
             }
             return Argument(flag, ["{address}"])
@@ -143,7 +143,7 @@ struct ImportedRole {
         func add(_ name: String, _ value: String, because why: String) {
             if environment.contains(where: { $0.name == name }) { return }
             environment.append(NamedValue(name, value))
-            deviate("environment \(name)", from: nil, to: value, because: why)
+            deviate(.environment, name, from: nil, to: value, because: why)
         }
         if environment.contains(where: { $0.value == "={interface}" }) {
             add(
@@ -171,7 +171,7 @@ struct ImportedRole {
             return "tcp://{store}"
         case "HCCL_SOCKET_IFNAME" where value.isInterface:
             deviate(
-                "environment HCCL_SOCKET_IFNAME", from: value, to: "={interface}",
+                .environment, "HCCL_SOCKET_IFNAME", from: value, to: "={interface}",
                 because: "HCCL takes a bare name for the beginning of a name. With = it is exact.")
             return "={interface}"
         case let name where name.hasSuffix("_SOCKET_IFNAME") && value.isInterface:
@@ -181,11 +181,13 @@ struct ImportedRole {
     }
 
     private mutating func deviate(
-        _ place: String, from published: String?, to ours: String, because why: String
+        _ kind: Deviation.Place.Kind, _ name: String, from published: String?, to ours: String,
+        because why: String
     ) {
         profile.deviations.append(
             Deviation(
-                place: "\(role) \(place)", published: published ?? "absent", ours: ours, why: why))
+                place: .init(role, kind, name), published: published ?? Deviation.absent,
+                ours: ours, why: why))
     }
 
     // MARK: Placeholders

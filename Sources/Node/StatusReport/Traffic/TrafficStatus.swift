@@ -47,7 +47,7 @@ public struct TrafficStatus: Codable, Hashable, Sendable {
     /// The requests of one engine group.
     public struct Group: Codable, Hashable, Sendable {
         public var name: String
-        public var role: String
+        public var role: Role
         public var figures = Figures()
         /// The number of requests that the group computes.
         public var running: Double?

@@ -1,26 +1,11 @@
 // Connects the engine metrics with the node. A node adds the summaries of its shards to the report that it sends to the
 // leader anyway. No decision depends on them. They are added up only when somebody asks for a status.
 
-public import Base
+import Base
 import ClusterState
 import Planning
 import Profiles
 import WireProtocol
-
-extension NodeMachine {
-    /// The shards on this node whose groups have served, with the addresses of their metrics.
-    public var servingEngines: [ShardID: Endpoint] {
-        var engines: [ShardID: Endpoint] = [:]
-        for record in state.groups where record.hasServed {
-            guard let group = record.launched, group.role.isEngine,
-                let rank = group.rank(of: configuration.local)
-            else { continue }
-            let shard = ShardID(group: group.name, generation: record.generation, rank: rank)
-            engines[shard] = Endpoint(host: group.ranks[rank.value].address, port: group.http.port)
-        }
-        return engines
-    }
-}
 
 extension StatusReport {
     /// Nil while no engine group serves.

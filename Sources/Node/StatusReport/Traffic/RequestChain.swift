@@ -111,7 +111,7 @@ extension TrafficStatus {
 extension TrafficStatus.Group {
     fileprivate init(_ group: GroupMetrics, isIdle: Bool) {
         self.init(
-            name: group.name.name, role: group.role.rawValue, missing: group.missing?.description)
+            name: group.name.name, role: group.role, missing: group.missing?.description)
         guard var metrics = group.metrics else { return }
         cacheUsage = metrics.meanCacheUsage
         if isIdle { metrics = EngineMetrics() }
