@@ -30,7 +30,7 @@ LANES = {"waiting": 6, "fixed ports": 1, "computing": 3}
 # their tests suggests.
 LONG = re.compile("SimulationTests|.*/(Canary|HungDisk|RealRouter|Bench|LostDisks|Drill|TwoClusters|Loading)Tests")
 # These tests run only at night, or if PATTERN is given. Tests/README.md gives the reasons.
-NIGHTLY = "PlantedBugTests|a failing scenario is simplified|RealRouterTests/(?!`the real router drops)"
+NIGHTLY = "PlantedBugTests|RealRouterTests/(?!`the real router drops)"
 IS_NIGHT = "GLM_TEST_NIGHTLY" in os.environ
 
 

@@ -1,7 +1,6 @@
 // Compares the launch of a running group before and after a change of the deployment. A group whose launch stays the
 // same is not restarted.
 
-import WireProtocol
 import Ascend
 import Base
 import ClusterState
@@ -79,5 +78,3 @@ struct LaunchComparison: Sendable {
         }
     }
 }
-
-// MARK: - Preview of a deployment

@@ -1,13 +1,13 @@
 // Read access to a node for the agent and the simulator.
 
-import WireProtocol
 public import Base
 public import ClusterState
 public import Consensus
+import Diagnosis
 public import Membership
 public import Planning
 public import Profiles
-import Diagnosis
+import WireProtocol
 
 extension NodeMachine {
     /// The agreed state, as far as this node has applied it.

@@ -1,7 +1,7 @@
 // The text of times, nodes and notes in sentences.
 
-import WireProtocol
 import Base
+import WireProtocol
 
 extension WallTime {
     /// The time of `instant` as text, to the second. `self` is the current time.

@@ -1,8 +1,8 @@
 // Tests text from logs and other programs in our output. It must stay on its line, must not control the terminal, and
 // must not lose its important part.
 
-import Supervision
 import Base
+import Supervision
 @testable import ClusterState
 import Node
 import Testing

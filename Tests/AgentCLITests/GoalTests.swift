@@ -1,8 +1,8 @@
 // Tests the goals of waiting commands with recorded statuses and with small ones made here.
 
+import Base
 import Membership
 import Supervision
-import Base
 @testable import Node
 import Testing
 

@@ -1,9 +1,9 @@
 // Tests text that replaces earlier text on a terminal, and events in columns.
 
-import Supervision
 import Base
 import ClusterState
 import Node
+import Supervision
 import Testing
 
 @testable import AgentCLI

@@ -1,15 +1,15 @@
 // Tests the parts of a rehearsal that need no cluster. EndToEndTests runs complete rehearsals.
 
-import Supervision
-import Membership
 import Base
 import ClusterState
 import EventLoop
 import Glibc
 import Host
+import Membership
 import Node
 import Planning
 import Profiles
+import Supervision
 import Testing
 import YAML
 

@@ -1,9 +1,9 @@
 // Examples of the status of a cluster, made with the real status type.
 
-import Membership
-import Supervision
 import Ascend
 import Base
+import Membership
+import Supervision
 @testable import ClusterState
 import Diagnosis
 import Doctor

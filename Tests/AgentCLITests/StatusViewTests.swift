@@ -1,8 +1,8 @@
 // Tests the text and JSON output of the status against recorded files. Another check compares the JSON with the schema.
 
+import Base
 import Membership
 import Supervision
-import Base
 @testable import Node
 import Testing
 

@@ -1,9 +1,9 @@
 // The control API with a test agent that records the requests it receives.
 
-import Supervision
-import Doctor
 import Ascend
 import Base
+import Doctor
+import Supervision
 @testable import ClusterState
 import Consensus
 import ControlAPI

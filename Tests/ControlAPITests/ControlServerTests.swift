@@ -1,13 +1,13 @@
 // Tests the control API with a real listener and a test agent that only records requests.
 
-import Supervision
-import Membership
 import Base
 import ClusterState
 import Consensus
 import ControlAPI
 import EventLoop
 import HTTP
+import Membership
+import Supervision
 @testable import Node
 import Planning
 import Testing

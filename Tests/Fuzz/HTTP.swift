@@ -1,9 +1,9 @@
 // Requests to the control server over a real socket, and the answers of engines and routers.
 
-import Doctor
 import Base
 import CBOR
 import ClusterState
+import Doctor
 import EventLoop
 import Glibc
 import Planning

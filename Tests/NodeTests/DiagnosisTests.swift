@@ -1,10 +1,10 @@
 // Tests that log findings reach the replicated state, both with the end of a generation and after it.
 
-import Supervision
 import Base
 import ClusterState
 import Diagnosis
 import Node
+import Supervision
 import Testing
 
 @testable import Simulation

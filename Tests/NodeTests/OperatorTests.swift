@@ -207,7 +207,7 @@ import WireProtocol
                 == .refused(
                     .notFound,
                     "there is no shard \"decod-0/1\"; did you mean \"decode-0/1\"? There are: "
-                        + "decode-0/0, decode-0/1, prefill-0/0, prefill-0/1, router/0",
+                        + "prefill-0/0, prefill-0/1, decode-0/0, decode-0/1, router/0",
                     advice: Advice.groups))
     }
 

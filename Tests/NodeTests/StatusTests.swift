@@ -1,8 +1,8 @@
 // Tests the quorum, the differences between files, the notes and their order in the status.
 
-import Supervision
 import Base
 import ClusterState
+import Supervision
 @testable import Node
 import Planning
 import Testing

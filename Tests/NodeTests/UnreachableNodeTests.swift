@@ -1,10 +1,10 @@
 // Tests a broken connection between the leader and one node while other nodes reach both. Nobody declares the node
 // dead, but the leader cannot use data from a node that it does not reach.
 
-import Membership
 import Base
 import ClusterState
 import Consensus
+import Membership
 import Node
 import Planning
 import Supervision

@@ -1,5 +1,5 @@
 // Tests that the invariants detect bugs. Each planted bug in the environment must break a matching invariant within a
-// few simulations.
+// few simulations. A scenario that fails in this way must be reduced to a small one.
 
 import Testing
 
@@ -41,5 +41,25 @@ import Testing
             others.append("seed \(seed): \(violation.prefix(150))")
         }
         Issue.record("\(bug) is not found in 60 seeds, but \(others)")
+    }
+
+    @Test(arguments: [PlantedBug.enginesDieWithAgent, .forgetsEndedShards])
+    func `a failing scenario is simplified until a person can read it`(bug: PlantedBug) throws {
+        var failing: (scenario: SimulationConfiguration, violation: String)?
+        for seed in 1...60 as ClosedRange<UInt64> where failing == nil {
+            var scenario = try SimulationConfiguration.scenario(seed: seed)
+            scenario.plantedBug = bug
+            scenario.convergenceLimit = .seconds(20)
+            var simulation = ClusterSimulation(scenario)
+            if let violation = simulation.run().violation { failing = (scenario, violation) }
+        }
+        let found = try #require(failing)
+        var shrinker = Shrinker(found.scenario, violation: found.violation, runLimit: 80)
+        shrinker.run()
+        let small = shrinker.smallest
+        #expect(small.faults.count <= 8, "\(small.text)")
+        #expect((small.neededNodeCount...found.scenario.nodeCount).contains(small.nodeCount))
+        var replayed = ClusterSimulation(try SimulationConfiguration(text: small.text))
+        #expect(replayed.run().violation == shrinker.violation)
     }
 }

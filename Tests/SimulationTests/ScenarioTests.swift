@@ -1,4 +1,4 @@
-// Tests scenarios as text, and the simplification of failing scenarios.
+// Tests scenarios as text.
 
 import Base
 import Planning
@@ -45,26 +45,6 @@ import Testing
             try SimulationConfiguration(text: text)
         }
         #expect(error?.line == line)
-    }
-
-    @Test(arguments: [PlantedBug.enginesDieWithAgent, .forgetsEndedShards])
-    func `a failing scenario is simplified until a person can read it`(bug: PlantedBug) throws {
-        var failing: (scenario: SimulationConfiguration, violation: String)?
-        for seed in 1...60 as ClosedRange<UInt64> where failing == nil {
-            var scenario = try SimulationConfiguration.scenario(seed: seed)
-            scenario.plantedBug = bug
-            scenario.convergenceLimit = .seconds(20)
-            var simulation = ClusterSimulation(scenario)
-            if let violation = simulation.run().violation { failing = (scenario, violation) }
-        }
-        let found = try #require(failing)
-        var shrinker = Shrinker(found.scenario, violation: found.violation, runLimit: 80)
-        shrinker.run()
-        let small = shrinker.smallest
-        #expect(small.faults.count <= 8, "\(small.text)")
-        #expect((small.neededNodeCount...found.scenario.nodeCount).contains(small.nodeCount))
-        var replayed = ClusterSimulation(try SimulationConfiguration(text: small.text))
-        #expect(replayed.run().violation == shrinker.violation)
     }
 
     @Test func `counting the states does not change a run`() throws {

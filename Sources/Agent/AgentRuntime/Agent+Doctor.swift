@@ -1,10 +1,10 @@
 // The agent's part in the doctor: it answers the questions of all agents, and runs examinations itself.
 
-public import Doctor
-import Base
 import Ascend
+import Base
 import ClusterState
 public import ControlAPI
+public import Doctor
 import EventLoop
 import Host
 import Node

@@ -4,8 +4,8 @@
 public import Base
 public import ClusterState
 public import Node
-public import Supervision
 public import Planning
+public import Supervision
 
 /// `GET /v1/members`.
 public struct MembersAnswer: Codable, Sendable {

@@ -1,9 +1,9 @@
 // Returns the log of one shard, or the merged logs of all ranks of a group.
 
-import Membership
 import Base
 import ClusterState
 import HTTP
+import Membership
 import Node
 import Planning
 import WireProtocol

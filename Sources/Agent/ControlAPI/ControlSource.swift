@@ -1,9 +1,9 @@
 // The data and the functions of the agent that the control API needs.
 
-public import Doctor
-import Membership
 public import Base
 public import ClusterState
+public import Doctor
+import Membership
 public import Node
 public import Planning
 import Profiles

@@ -1,8 +1,8 @@
 // Follows the log of a rank across generations. Each generation of a group writes new log files, which appear some time
 // after its launch.
 
-import ClusterState
 import Base
+import ClusterState
 import EventLoop
 import HTTP
 import Node

@@ -1,13 +1,13 @@
 // Everything that is wrong now, with its explanation. `glm-agent why` prints this list. The page marks something as
 // faulty only if it is in this list, so every mark has its sentences.
 
-import Membership
-import Supervision
 import Ascend
 import Base
 import ClusterState
 import Doctor
+import Membership
 import Node
+import Supervision
 
 /// `GET /v1/problems`.
 public struct ProblemsAnswer: Codable, Sendable {

@@ -1,10 +1,10 @@
 // The answer to `glm-agent why GROUP`, and the sentences that both the command line and the page show.
 
-import Supervision
 import Base
 import ClusterState
 import Diagnosis
 public import Node
+import Supervision
 
 extension WhyAnswer {
     init(_ group: ClusterStatus.Group, _ status: ClusterStatus, _ state: ReplicatedState) {

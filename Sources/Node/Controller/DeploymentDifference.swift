@@ -1,6 +1,5 @@
 // The changes that a new deployment would make, for `POST /v1/diff`, and how the leader finds them.
 
-import ClusterState
 public import Base
 import ClusterState
 public import Planning

@@ -17,7 +17,7 @@ import WireProtocol
 /// The results of examining the nodes of one group.
 struct LaunchGate: Equatable, Sendable {
     /// The launch for which the nodes are examined.
-    struct ProposalSubject: Hashable, Sendable {
+    struct Subject: Hashable, Sendable {
         let nodes: [NodeID]
         let generation: Generation
         let deployment: UInt64
@@ -31,7 +31,7 @@ struct LaunchGate: Equatable, Sendable {
         let begunAt: Instant
     }
 
-    let subject: ProposalSubject
+    let subject: Subject
     /// The examination under way.
     var round: Round?
     /// The findings of the last examination. Nil before the first one ends.
@@ -74,8 +74,8 @@ extension Controller {
         }
     }
 
-    private func subject(of group: PlannedGroup) -> LaunchGate.ProposalSubject {
-        LaunchGate.ProposalSubject(
+    private func subject(of group: PlannedGroup) -> LaunchGate.Subject {
+        LaunchGate.Subject(
             nodes: group.nodes, generation: state.record(of: group.name).generation,
             deployment: state.deploymentSerial, isForMove: !newcomers(to: group).isEmpty)
     }

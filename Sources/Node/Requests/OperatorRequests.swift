@@ -85,7 +85,7 @@ extension Requests {
     ) -> [Output] {
         let state = view.agreed.state
         guard let node = state.nodeOfShard(name)?.node else {
-            let text = unknown("shard", name, known: state.shardNames.sorted())
+            let text = unknown("shard", name, known: state.shardNames)
             return [.act(.answer(id, .refused(.notFound, text, advice: Advice.groups)))]
         }
         let shard = state.newestShard(name)?.description ?? name

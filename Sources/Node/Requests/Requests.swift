@@ -1,9 +1,9 @@
 // The open requests of operators, and the proposals that wait for their commit. Each request gets one answer. If its
 // time runs out, the answer is a refusal.
 
-import Planning
 import Base
 import Consensus
+import Planning
 import WireProtocol
 
 /// Everything on this node that waits for an answer.

@@ -141,8 +141,7 @@ extension StatusReport {
 
     // MARK: - Drained nodes
 
-    /// `cordoned`, `draining` or `drained`. Nil if the node is not cordoned. A node counts as drained only if it
-    /// reports that nothing runs there.
+    /// Nil if the node is not cordoned. A node counts as drained only if it reports that nothing runs there.
     func cordonState(of node: NodeID) -> ClusterStatus.Member.Cordon? {
         guard let cordon = state.cordon(of: node) else { return nil }
         guard cordon.isDraining else { return .cordoned }

@@ -2,12 +2,12 @@
 // An agent without webhooks has no notifier.
 
 import Base
+import ClusterState
 public import ControlAPI
 import EventLoop
 import HTTP
 import Membership
 import Node
-import ClusterState
 
 final class Notifier {
     /// An election is much shorter than this time.

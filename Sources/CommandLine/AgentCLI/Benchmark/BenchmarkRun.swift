@@ -1,10 +1,10 @@
 // Runs one benchmark and makes its report.
 
-import Planning
-import Host
 import Base
 import ControlAPI
 import EventLoop
+import Host
+import Planning
 import Profiles
 
 /// A run against a target.

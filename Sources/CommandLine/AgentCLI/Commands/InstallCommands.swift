@@ -1,8 +1,8 @@
 // `glm-agent install`, `upgrade` and `config`: the commands that keep the files of all nodes the same.
 
 import Base
-import YAML
 import EventLoop
+import YAML
 
 func installNodes(_ invocation: Invocation) throws -> ExitCode {
     let nodes = try RemoteNode.connect(invocation)

@@ -1,7 +1,7 @@
 // `glm-agent logs`: shows and follows the log of a shard, or the merged logs of a group.
 
-import ControlAPI
 import Base
+import ControlAPI
 import Engines
 import Glibc
 import HTTP

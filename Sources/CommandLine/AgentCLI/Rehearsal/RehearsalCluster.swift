@@ -4,7 +4,6 @@
 // If the rehearsal itself is killed, it cannot do that. So the standard input of all agents and shims is a pipe from
 // the rehearsal, and they end when it closes.
 
-import Supervision
 import Base
 import ControlAPI
 import Engines
@@ -12,6 +11,7 @@ import EventLoop
 import Glibc
 import Host
 import Node
+import Supervision
 
 /// The running agents and everything that they have started.
 final class RehearsalCluster {

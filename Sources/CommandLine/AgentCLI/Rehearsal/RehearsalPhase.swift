@@ -1,8 +1,8 @@
 // The phases of a starting cluster, derived from the nodes' status. The functions are pure, so tests need no cluster.
 
 import Membership
-import Supervision
 import Node
+import Supervision
 
 /// A phase of a starting cluster. Each one requires the earlier ones.
 enum RehearsalPhase: String, CaseIterable, Sendable {

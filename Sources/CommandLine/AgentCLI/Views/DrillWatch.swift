@@ -1,9 +1,9 @@
 // Follows the effects of a drill. It uses only the status, the events and the restarts, which a person can read too.
 
-import Membership
 import Base
 import ClusterState
 import ControlAPI
+import Membership
 import Node
 import Supervision
 

@@ -1,7 +1,7 @@
 // A short status for small terminals, with one line per group, so that an outage is always visible.
 
-import Supervision
 import Node
+import Supervision
 
 extension StatusView {
     /// The groups and the router, those with the most serious problems first.

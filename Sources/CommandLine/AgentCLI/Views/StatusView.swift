@@ -1,14 +1,14 @@
 // The text output of `glm-agent status`. It uses only the published status, so a script can read everything that a
 // person sees.
 
-import Membership
-import Supervision
-import ClusterState
 import Ascend
 import Base
+import ClusterState
 import Diagnosis
 import Doctor
+import Membership
 import Node
+import Supervision
 
 /// A status as lines of text.
 struct StatusView {

@@ -1,12 +1,12 @@
 // The text output of `glm-agent why GROUP`. A failure takes three lines: what failed first and where, why, and what to
 // do. The evidence follows on request: the state of the group, the log lines, and what the other ranks logged.
 
-import Supervision
 import Base
 import ClusterState
 import ControlAPI
 import Diagnosis
 import Node
+import Supervision
 
 /// The answer as lines of text.
 struct WhyView {

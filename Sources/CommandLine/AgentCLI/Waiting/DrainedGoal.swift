@@ -1,9 +1,9 @@
 // The goal of `glm-agent drain`: the node is empty, and the groups that had a rank there serve again.
 
-import Supervision
 import Base
 import ClusterState
 import Node
+import Supervision
 
 struct DrainedGoal: Goal {
     let node: String

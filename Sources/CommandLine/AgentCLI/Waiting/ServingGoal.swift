@@ -1,8 +1,8 @@
 // The goal of `glm-agent restart`, `start`, `apply` and `wait ready`: the groups serve.
 
-import Supervision
 import Base
 import Node
+import Supervision
 
 struct ServingGoal: Goal {
     /// The group; nil for all groups of the profile.

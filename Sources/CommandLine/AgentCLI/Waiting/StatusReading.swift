@@ -1,7 +1,7 @@
 // Accessors for the status that goals use.
 
-import Membership
 import Base
+import Membership
 import Node
 
 extension ClusterStatus {
