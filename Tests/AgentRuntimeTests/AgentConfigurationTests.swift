@@ -173,6 +173,19 @@ import YAML
         }
     }
 
+    @Test func `the tokens are compared between the nodes, and the status does not show them`()
+        throws
+    {
+        let hash = String(repeating: "a", count: 64)
+        let values = try ["read", "change"].map { role in
+            let access = "access: {tokens: [{name: ci, role: \(role), sha256: \(hash)}]}\n"
+            return try #require(
+                parse(Self.smallest + access).settings.first { $0.name == "access.tokens" }
+            ).value
+        }
+        #expect(values[0] != values[1] && !values[0].contains("aaaaaaaa"))
+    }
+
     @Test func `the file of a node that joins may name fewer nodes than the profile needs`() throws
     {
         #expect(try !parse(Self.smallest).joins)

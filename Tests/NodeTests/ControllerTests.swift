@@ -66,6 +66,21 @@ import WireProtocol
         #expect(controller.planFailure?.hasSuffix("`router.host` is an IP address") == true)
     }
 
+    @Test mutating func `a full roster takes no new node, but a member still gets a token`() throws
+    {
+        let others = (5...10_000).map {
+            ConfiguredNode(node: NodeID("node-\($0)"), address: "10.1.\($0 / 256).\($0 % 256)")
+        }
+        log.agree(.enrol(log.configuration.nodes + others))
+        controller.view = view
+        var generator = SeededGenerator(seed: 1)
+        let token = JoinToken(using: &generator, expires: WallTime(millisecondsSinceEpoch: 1))
+        let new = ConfiguredNode(node: NodeID("new"), address: "10.2.0.1")
+        let refusal = try #require(controller.refusal(of: .add(new), log.consensus))
+        #expect("\(refusal)".contains("the roster is full"))
+        #expect(controller.refusal(of: .invite(others[0], token), log.consensus) == nil)
+    }
+
     @Test mutating func `every planned group is launched when all nodes are free`() {
         for _ in 0..<3 {
             report(from: log.configuration.nodes)
