@@ -43,7 +43,7 @@ public enum NodeInput: Sendable {
     case noted([String])
     /// The metrics of all serving shards on this node. They replace the previous ones.
     case measured([ShardMetrics])
-    /// An operator's request. The `answer` with the same number answers it. `by` is the user or token that gave an order.
+    /// An operator's request. The `answer` has the same number. `by` is the user or token that gave an order.
     case operate(RequestID, OperatorRequest, by: String? = nil)
     /// The result of `readLog` or `examine`.
     case found(Recipient, PeerAnswer)
@@ -143,7 +143,7 @@ public enum NodeAction: Sendable {
     case probeMaster(GroupName, ProbeTarget)
     case callCanary(CanaryCall)
     case callRouter(ShardID, Endpoint, RouterCall)
-    /// Read all new log lines of this shard now, including CANN's own logs. `sighted` returns the findings.
+    /// Read all new log lines of this shard now, including CANN's own logs. `logFound` returns the findings.
     case consultLogs(ShardID)
     case readLog(Recipient, shard: String, lastLines: Int, from: UInt64?)
     case examine(Recipient, NodeQuestion)

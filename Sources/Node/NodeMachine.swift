@@ -112,8 +112,8 @@ public struct NodeMachine: Sendable {
         partsDeadline = earlier(partsDeadline, controller?.nextDeadline)
     }
 
-    /// Whether the parts have seen the current state of Raft and SWIM. Most heartbeats and probes change neither. A
-    /// node without a cluster always asks its parts, because they decide by the time whether it may begin one.
+    /// Whether the parts have seen the current state of Raft and SWIM. Most heartbeats and probes change neither.
+    /// Always false on a node without a cluster, because its parts use timeouts to decide whether it may begin one.
     private var isViewCurrent: Bool {
         let seen = directory.view
         return directory.changes.isEmpty && seen.agreed.index == agreed.index
@@ -409,7 +409,7 @@ public struct NodeMachine: Sendable {
         // The node is the authenticated sender, so no node can give an order in the name of another one.
         let node = if case .peer(let sender, _) = asker { sender } else { configuration.local }
         let requester = Requester(name: name?.printable.shortened(to: 100) ?? "nobody", node: node)
-        // The events have only the orders that are agreed.
+        // The ledger records only agreed orders, so log every order here.
         if request.isOrder { log(.info, "an order arrives from \(requester.name) on \(node)") }
         switch request {
         // The ledger uses the clock of the leader, so only the action of the command counts.
@@ -519,7 +519,7 @@ public struct NodeMachine: Sendable {
         }
         var result = PeerAnswer.accepted(consequence ?? "agreed")
         if let refusal {
-            // An order for a state that already holds succeeds. Otherwise the state has changed since the leader's check.
+            // An order for a state that already holds succeeds. Otherwise the state changed after the leader's check.
             let repetition = order.flatMap { state.repetition(of: $0) }
             result = repetition.map { .accepted($0) } ?? .refused(.unsafe, refusal)
         }

@@ -75,8 +75,8 @@ final class NodeView: Sendable {
     }
 }
 
-/// The leader, and everything whose change means that this node must send its report again. A leader discards the
-/// reports of a node that it declared dead or that was removed.
+/// The current leader. If any field changes, this node must send its report again, because a leader discards the
+/// reports of a dead or removed node.
 struct LeaderContact: Equatable, Sendable {
     let node: NodeID
     let term: Term
@@ -210,7 +210,7 @@ extension TimeSpan {
 }
 
 extension NodeView: CustomReflectable {
-    /// Empty, because a search for growing memory finds this data in the parts that store it.
+    /// Empty, so that the check for memory growth counts this data only in the parts that store it.
     var customMirror: Mirror { Mirror(self, children: EmptyCollection<Mirror.Child>()) }
 }
 

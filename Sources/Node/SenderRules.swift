@@ -70,8 +70,8 @@ struct SenderRules: Sendable {
         sender == node ? .accept : .drop("it reports for another node")
     }
 
-    /// Whether something other than its own word shows that the node leads: this node's vote, or another voter that
-    /// follows it.
+    /// Whether there is independent evidence that the node leads: this node voted for it, or another voter follows it.
+    /// The only voter needs no evidence.
     private func isElected(
         _ node: NodeID, in term: Term, _ consensus: Raft, _ memories: MemorySurvey
     ) -> Bool {
@@ -93,7 +93,7 @@ struct SenderRules: Sendable {
 
     // MARK: - Messages that wait
 
-    /// Keeps the newest message of each kind from each sender. It has waited as long as the first one.
+    /// Keeps each sender's newest Raft message and newest other message. A replacement keeps the time of the first one.
     mutating func hold(_ message: WireMessage, from sender: NodeID, at now: Instant) {
         let place = held.firstIndex { $0.sender == sender && $0.message.isRaft == message.isRaft }
         let since = place.map { held.remove(at: $0).since } ?? now
@@ -101,7 +101,7 @@ struct SenderRules: Sendable {
             held.suffix(Self.heldLimit - 1) + [Held(message: message, sender: sender, since: since)]
     }
 
-    /// Removes and returns the messages that are confirmed now, and those that waited in vain while another node led.
+    /// Removes and returns the messages that are confirmed now, and those that timed out while another node leads.
     mutating func release(
         _ consensus: Raft, _ directory: Directory, at now: Instant
     ) -> (confirmed: [Held], refuted: [Held]) {

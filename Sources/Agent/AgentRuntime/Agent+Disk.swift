@@ -1,6 +1,6 @@
-// Supervision of the agent's own files. If a flush takes seconds, this node's votes and log copies wait, and possibly
-// the whole cluster. The agent reports this in its log and in `status` while it lasts and for some minutes after. If a
-// write hangs, the store gives up. If somebody removes files of the running agent, the agent makes them again.
+// Supervision of the agent's own files. A slow flush delays this node's votes and log replication, and possibly the
+// whole cluster. The agent reports this in its log and in `status`, where it stays for some minutes afterwards. If a
+// write hangs, the store fails. If somebody removes files of the running agent, the agent writes them again.
 
 import Base
 import ControlAPI

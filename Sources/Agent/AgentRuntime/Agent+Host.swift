@@ -155,8 +155,8 @@ extension Agent {
 
     // MARK: - Shards that do not end
 
-    /// Reports that a shard cannot end. It is not over, as its processes may hold dies and ports. But its group learns
-    /// of the failure now.
+    /// Reports a shard whose processes do not end. The shard does not count as ended, because its processes may hold
+    /// dies and ports. But its group learns of the failure now.
     func lingers(_ shard: ShardID, _ processIDs: [Int32]) {
         let why = "has left \(Self.named(processIDs)) behind, which SIGKILL does not end"
         give(.shard(shard, .lingers(why: why)))

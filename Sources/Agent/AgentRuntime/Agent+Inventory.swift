@@ -55,7 +55,7 @@ extension Agent {
     func noteAbandonedShards() {
         examiner.findOwnProcesses(configuration.stateDirectory) { [weak self] found in
             guard let self else { return }
-            // The shim has written the record again, so the shard can be adopted.
+            // A shard is no longer abandoned if its shim has written the record again. Adopt such a shard.
             let now = Set(found.abandoned.map(\.shard))
             for name in self.abandoned.subtracting(now).sorted() {
                 guard let shard = ShardID(directoryName: name),

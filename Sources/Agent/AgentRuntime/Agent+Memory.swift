@@ -1,4 +1,4 @@
-// The state of a cluster that does not continue. It is kept beside the new one for the operator.
+// Keeps the Raft state of a former cluster in a renamed directory, so that the operator can still examine it.
 
 import Base
 import EventLoop
@@ -7,7 +7,7 @@ import Storage
 extension Agent {
     static let keptMark = "consensus" + DurableStore.asideMark
 
-    /// Notes the kept states as long as they exist, as one may contain an operator's order that is missing now.
+    /// Shows a note for each kept directory. It may contain an operator's order that the current cluster lacks.
     func noteKeptMemories() {
         let directory = configuration.stateDirectory
         let kept = ((try? Files.list(directory)) ?? []).map(\.name)

@@ -1,5 +1,5 @@
-// Two agents with the same node name, for example after a machine or a state directory was copied. Neither knows what
-// the other has promised. Their peers keep the one that was started first and refuse the other, which then ends.
+// Two agents with the same node name, for example after a machine or a state directory was copied. Neither knows the
+// Raft votes and entries of the other. Peers keep the one that started first and refuse the other, which then ends.
 
 import Base
 import ClusterState
@@ -8,8 +8,8 @@ import Node
 import Transport
 
 extension Agent {
-    /// How long a peer must refuse this agent before it ends. After a machine was replaced, peers may refuse the new
-    /// one until they notice that the old one is silent.
+    /// How long a peer must refuse this agent before this agent ends. After a machine was replaced, peers may refuse
+    /// the new machine until they notice that the old one is silent.
     private static let twinPatience = Duration.seconds(5)
 
     /// A peer refuses this agent, as another one with the same name is connected to it.

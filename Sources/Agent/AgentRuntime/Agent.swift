@@ -35,7 +35,7 @@ public struct AgentError: Error, Hashable, Sendable, CustomStringConvertible {
         case storage
         /// Another agent runs with the same node name.
         case twin
-        /// The node remembers a cluster that does not continue. It must set its state aside and start again.
+        /// The node's Raft state belongs to a former cluster. The agent must set that state aside and start again.
         case beginsAnew
     }
 

@@ -160,8 +160,8 @@ public struct FileReadError: Error, Hashable, Sendable, CustomStringConvertible 
 }
 
 extension AgentConfiguration {
-    /// Reads the configuration and all files that it names. `advice` is the remedy if the file is missing; nil for a file
-    /// that `--config` names.
+    /// Reads the configuration and all files that it names. `advice` is the remedy if the file is missing; nil for a
+    /// file that `--config` names.
     /// - Throws: all errors, each with its line and remedy.
     public static func load(
         _ path: String, needsSecret: Bool = true, ifMissing advice: String? = nil

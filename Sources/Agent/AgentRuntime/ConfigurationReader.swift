@@ -28,7 +28,7 @@ struct ConfigurationReader {
         "preflight", "isolation", "notify", "access", "host_root", "timing",
     ]
 
-    /// The configuration; nil if an error was reported. A wrong field gets its default, so that one pass finds all errors.
+    /// The configuration; nil if an error was reported. A wrong field gets its default, so one pass finds all errors.
     func configuration() -> AgentConfiguration? {
         guard let fields = root.fields(Self.fields) else { return nil }
         let cluster = fields.required("cluster").flatMap(name)

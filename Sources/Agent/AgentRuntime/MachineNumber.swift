@@ -21,7 +21,7 @@ enum MachineNumber {
         return name.utf8.fnv1a
     }
 
-    /// Identifies the machine and its boot. It tells two agents with the same name from one that was restarted.
+    /// Identifies the machine and its boot. It distinguishes a second agent with the same name from a restarted agent.
     static func ofBoot(_ root: HostRoot) -> UInt64 {
         let texts = ["/etc/machine-id", "/proc/sys/kernel/random/boot_id"].compactMap {
             text($0, root)

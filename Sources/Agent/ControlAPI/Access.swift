@@ -1,5 +1,5 @@
-// Who may do what. The kernel identifies a client of the control socket, and a token identifies a client of the HTTP port.
-// Deploy/access.md explains the rules to operators.
+// Who may do what. The kernel identifies a client of the control socket, and a token identifies a client of the HTTP
+// port. Deploy/access.md explains the rules to operators.
 
 import Ascend
 import Base
@@ -73,13 +73,13 @@ public struct AccessPolicy: Sendable {
                 "this token has crossed the network without encryption: replace it, and send the new "
                 + "one through `ssh -L` or a TLS proxy on the node"
         } else if credential.isPassword {
-            // A browser adds a password also to requests that a foreign page causes.
+            // A browser also sends the password with requests that another web site triggers (CSRF).
             caller.role = min(token.role, .read)
         }
         return caller.limited(forBrowser: headers)
     }
 
-    /// A foreign page can point a name of its own domain at this port, and then read the answers. Such a name has a dot.
+    /// In DNS rebinding, a web site points its own host name at this agent to read the answers. Such a name has a dot.
     private static func isBeyondDNSRebinding(_ authority: String) -> Bool {
         let host = String(authority.prefix { $0 != ":" })
         return host.hasPrefix("[") || !host.contains(".")
@@ -107,7 +107,7 @@ struct Caller {
             "this request needs the role \(needed), and \(name) has the role \(role)", remedy)
     }
 
-    /// A foreign page may link to the page, but it must not make the nodes work.
+    /// Limits a request from another web site to the role `view`, so that the site cannot put load on the nodes.
     fileprivate func limited(forBrowser headers: HTTPHeaders) -> Caller {
         guard role > .view, headers["Sec-Fetch-Site"]?.hasSuffix("-site") == true else {
             return self

@@ -1,5 +1,5 @@
-// The documents of the control API. Protocols/openapi.yaml specifies them. The agent writes these values, and the command
-// line reads them.
+// The documents of the control API. Protocols/openapi.yaml specifies them. The agent writes these values, and the
+// command line reads them.
 
 public import Base
 public import ClusterState

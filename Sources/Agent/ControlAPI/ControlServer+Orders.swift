@@ -93,7 +93,7 @@ extension ControlServer {
         }
     }
 
-    /// Writes an order into the events before it is executed. Other orders are recorded by their own commands.
+    /// Records an order as an event, then executes it. Only an order without a Raft command of its own needs this.
     private func record(_ order: String, _ exchange: Exchange, then execute: @escaping () -> Void) {
         operate(.propose(.record(order)), for: exchange) { answer in
             guard case .accepted = answer else { throw Rejection(answer) }

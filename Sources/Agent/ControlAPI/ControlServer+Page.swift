@@ -30,7 +30,7 @@ extension ControlServer {
     /// Shows whether clients should send requests. It asks no other node, so it answers at once.
     func readiness(_ exchange: Exchange) throws {
         let status = source.status
-        // Without a leader, the state of the engines is unknown. They continue to serve, so they must keep their traffic.
+        // Without a leader, the state of the engines is unknown. They still serve, so they must keep their traffic.
         guard status.serving ?? !status.groups.isEmpty else {
             // A reason may quote a log.
             let reason = exchange.caller.role >= .view ? status.reasons.first : nil
@@ -48,7 +48,7 @@ extension ControlServer {
 }
 
 extension ClusterStatus {
-    /// The nodes to which clients send requests: that of the router, or without a router those with a rank 0.
+    /// The nodes that take client requests: the router's node, or without a router, the nodes that run a rank 0.
     fileprivate var entryNodes: [String] {
         if let router { return [router.node] }
         return groups.filter { $0.standing.serving != false }.compactMap { $0.ranks.first?.node }

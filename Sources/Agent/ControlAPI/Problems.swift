@@ -1,5 +1,5 @@
 // Everything that is wrong now, with its explanation. `glm-agent why` prints this list. The page marks something as
-// faulty only if it is in this list, so every mark has its sentences.
+// faulty only if it is in this list, so every mark has an explanation.
 
 import Ascend
 import Base

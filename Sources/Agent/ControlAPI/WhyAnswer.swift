@@ -37,8 +37,8 @@ extension WhyAnswer {
 // MARK: - Sentences
 
 extension WhyAnswer {
-    /// The last failure, if it explains the current state of the group, or its last restart if it serves. A failure is
-    /// outdated if the group has served since or has ended for another reason.
+    /// The last failure, if it explains the group's current state. For a serving group it must explain the last
+    /// restart. A failure is outdated if the group has served since or has ended for another reason.
     public var presentFailure: ClusterStatus.Failure? {
         guard let failed = lastFailure?.generation else { return nil }
         let hasEndedSince = generation > failed + 1 || lastRestart?.ended.value ?? 0 > failed

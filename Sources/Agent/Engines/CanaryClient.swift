@@ -1,6 +1,6 @@
 // Sends the canary's requests as SGLang's router does: the same body goes to the prefill and to the decode engine at
-// once, with the bootstrap server of the prefill and a random room. The loads come from `/v1/loads`, which SGLang serves
-// without --enable-metrics.
+// once, with the bootstrap server of the prefill and a random room. The loads come from `/v1/loads`, which SGLang
+// serves without --enable-metrics.
 
 import Base
 public import EventLoop
@@ -40,7 +40,7 @@ public final class CanaryClient {
             }
         }
         var limit: LoopTimer?
-        // The loads are read first, because they show where a request waits. SGLang aborts a request whose client is gone.
+        // Read the loads first: they show where the request waits. SGLang aborts a request whose client is gone.
         let finish = { [self] in
             guard let timer = limit.take() else { return }
             timer.cancel()
@@ -77,7 +77,7 @@ public final class CanaryClient {
 private struct TestRequest: Encodable {
     let inputIds = [10, 11, 12, 13]
     let samplingParams: JSONValue = ["max_new_tokens": 1, "temperature": 0]
-    /// The request must not count as one of a user.
+    /// The engine's metrics must not count this request as a user's request.
     let logMetrics = false
     let bootstrapHost: String?
     let bootstrapPort: UInt16?
@@ -100,14 +100,14 @@ public struct LoadsAnswer: Decodable {
         let numRunningReqs, numWaitingReqs, numUsedTokens: Int
         let queues: Queues
         let disaggregation: Transfers?
-        /// SGLang 0.5.12 has neither of these counters. The first moment is the number of steps.
+        /// SGLang 0.5.12 has neither of these counters. The first element of `decodeMoments` is the number of steps.
         let totalPrefillUncachedTokens: Int?
         let decodeMoments: [Double]?
     }
 
     struct Queues: Decodable {
         let waiting: Int
-        /// The requests of a decode group that have made their handshake and wait for room. Older versions lack it.
+        /// Decode requests that have finished their handshake and wait for KV cache space. Nil in older versions.
         let preallocReady: Int?
     }
 

@@ -9,7 +9,7 @@ final class EndpointClient {
     private let timeLimit: Duration
     /// The value of the server's `--api-key`.
     var apiKey: String?
-    /// The URL that answered last, by the URLs among which it was chosen.
+    /// For each list of candidate URLs, the URL that answered last.
     private var answered: [[String]: String] = [:]
 
     init(_ client: HTTPClient, timeLimit: Duration) {

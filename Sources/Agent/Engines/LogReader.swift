@@ -27,7 +27,7 @@ public struct LogReader: Sendable {
             let path = EngineLog.file(index, in: directory)
             guard index == 0 || Files.exists(path) else { break }
             text = try Files.end(of: path, upTo: Self.tailLimitBytes - text.count) + text
-            // One newline more than lines, as that newline ends the line before the first wanted one.
+            // N complete lines need N + 1 newlines. The additional one ends the line before them.
             let newlines = text.lazy.filter { $0 == UInt8(ascii: "\n") }.count
             if newlines > wanted || text.count >= Self.tailLimitBytes { break }
             index += 1

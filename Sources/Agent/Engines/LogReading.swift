@@ -78,8 +78,8 @@ struct LogReading: Sendable {
         return next
     }
 
-    /// The reading with the current content of the CANN logs. New processes count only while the engine runs, because its
-    /// pid may later belong to another process.
+    /// The reading with the current content of the CANN logs. New processes count only while the engine runs, because
+    /// its pid may later belong to another process.
     func withPlog(isRunning: Bool) -> LogReading {
         var next = self
         if isRunning { next.plog?.noteProcesses() } else { next.plog?.noteSchedulers() }

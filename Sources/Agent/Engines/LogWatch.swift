@@ -7,7 +7,7 @@ import Host
 
 /// Follows the logs of the shards of one node.
 public final class LogWatch {
-    /// The poll intervals: the shortest while a log has news, the longest while it has none.
+    /// The poll intervals: the shortest while a log has new content, the longest while it has none.
     private static let shortest = Duration.seconds(1)
     private static let longest = Duration.seconds(5)
 
@@ -18,8 +18,8 @@ public final class LogWatch {
     private let queue: FileQueue
     private var followed: [ShardID: FollowedLog] = [:]
 
-    /// `onNews` gets all findings of a log when there is a new one. `onTrouble` gets the reason when a shard's logs cannot
-    /// be read, and nil when they can be read again.
+    /// `onNews` gets all findings of a log when there is a new one. `onTrouble` gets the reason when a shard's logs
+    /// cannot be read, and nil when they can be read again.
     public init(
         _ loop: Loop, stateDirectory: String, onNews: @escaping (ShardID, LogAccount) -> Void,
         onTrouble: @escaping (ShardID, String?) -> Void = { _, _ in }
@@ -31,8 +31,8 @@ public final class LogWatch {
         queue = FileQueue(loop)
     }
 
-    /// Follows a log from its existing content on, also after a restart of the agent. `processID` is nil if the engine has
-    /// ended.
+    /// Follows a log from its existing content on, also after a restart of the agent. `processID` is nil if the engine
+    /// has ended.
     public func follow(_ shard: ShardID, processID: Int32?) {
         guard followed[shard] == nil else { return }
         let log = FollowedLog(
@@ -51,14 +51,14 @@ public final class LogWatch {
     }
 
     /// Reads the rest of the log of a shard that has ended, and stops following it. The completion is called after all
-    /// news of this log. News of the CANN logs may come later.
+    /// findings of this log were reported. Findings of the CANN logs may come later.
     public func finish(_ shard: ShardID, completion: @escaping () -> Void) {
         guard let log = followed[shard] else { return completion() }
         log.onFinished.append(completion)
         poll(shard)
     }
 
-    /// Stops following all logs. No more news is reported.
+    /// Stops following all logs. Nothing more is reported.
     public func close() {
         followed = [:]
     }

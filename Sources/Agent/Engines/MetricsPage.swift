@@ -110,7 +110,7 @@ extension EngineMetrics {
             var first: [Int: (tensorRank: Int, value: Double)] = [:]
             for sample in page[metric] {
                 guard let tensorRank = sample["tp_rank"].flatMap({ Int($0) }) else {
-                    // The series is one of the HTTP server, which sees each request once.
+                    // A series without `tp_rank` comes from the HTTP server, which sees each request once.
                     self[metric] += sample.value
                     continue
                 }

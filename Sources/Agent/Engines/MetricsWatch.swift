@@ -21,7 +21,7 @@ public final class MetricsWatch {
 
     public init(_ loop: Loop, _ client: HTTPClient) {
         self.loop = loop
-        // A reading ends before the next one begins.
+        // The timeout is shorter than the interval, so two readings never overlap.
         self.client = EndpointClient(client, timeLimit: MetricsWindow.interval * 0.9)
     }
 

@@ -10,13 +10,13 @@ struct PollSchedule {
     static let searchInterval = Duration.seconds(3)
     static let firstInterval = Duration.milliseconds(250)
     static let checkInterval = Duration.seconds(5)
-    /// The delay between the end of one scheduler and the next poll. If the whole engine ends, this is reported as one
-    /// event.
+    /// The delay between the end of one scheduler and the next poll. With this delay, the end of the whole engine is
+    /// reported as one event.
     static let settleTime = Duration.milliseconds(100)
 
     private var interval = firstInterval
     private var isPolling = false
-    /// The earliest time of a poll that also shows what follows the end of a scheduler; nil if none has ended.
+    /// `settleTime` after a scheduler has ended, when a poll is due. Nil if no such poll is pending.
     private var settles: Instant?
 
     /// Whether a poll may start now. It may not while another one is running.

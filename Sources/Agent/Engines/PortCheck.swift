@@ -40,8 +40,8 @@ public final class PortCheck {
             then: completion)
     }
 
-    /// Connects to a server and closes the connection again. The completion gets the reason of a failure, or nil, after this
-    /// call has returned.
+    /// Connects to a server and closes the connection again. The completion gets the reason of a failure, or nil, after
+    /// this call has returned.
     public func dial(
         _ endpoint: Endpoint, from address: String? = nil, within limit: Duration,
         completion: @escaping (String?) -> Void

@@ -70,7 +70,7 @@ public final class RouterClient {
         for sample in MetricsPage(response.body)[.routerWorkerHealth] {
             if let url = sample["worker_url"] { admits[url] = sample.value != 0 }
         }
-        // Without a registered worker, the metrics have no series of health.
+        // A router without workers has no health series. Its metrics page is then recognised by the leading comment.
         if !admits.isEmpty || response.bodyText.hasPrefix("# ") { return .fixed(admits: admits) }
         guard let list = (try? JSONValue(parsing: response.body))?["workers"]?.arrayValue else {
             return .failed("its list of workers cannot be read: \(response.bodyText.prefix(200))")

@@ -64,7 +64,7 @@ private func placeOfPythonProgram(in words: [String]) -> Int? {
     return words[place] == "-m" || !words[place].hasPrefix("-") ? place : nil
 }
 
-/// The command as the kernel starts it. For a script, such as `sglang`, it begins with the interpreter of the first line.
+/// The command as the kernel starts it. For a script, such as `sglang`, it begins with the `#!` interpreter.
 private func withInterpreter(_ command: [String], searchPath: String) -> [String] {
     guard let program = command.first, placeOfPythonProgram(in: command) == nil else {
         return command

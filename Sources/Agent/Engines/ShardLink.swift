@@ -183,8 +183,8 @@ final class ShardLink {
             })
     }
 
-    /// Reports a shard that does not end, so that nobody waits for ever. A process may hang in the kernel, and so may
-    /// the examination or a disk. The shard is not over, as the remaining processes hold dies and ports.
+    /// Reports a shard that does not end, so that nobody waits forever. A process, the examination or a disk may hang
+    /// in the kernel. The shard does not count as ended, because the remaining processes hold dies and ports.
     private func lingers() {
         guard !hasEnded, connection == nil else { return }
         if isAdopted || !leftovers.isEmpty { reportStart(leftovers.first) }

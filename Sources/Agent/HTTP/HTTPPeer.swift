@@ -1,4 +1,4 @@
-// The other end of a server's connection, according to the kernel, and the choice of the connection that must make room.
+// Identifies the client of a connection through the kernel, and chooses which connection a full server closes.
 
 import Base
 import EventLoop
@@ -11,7 +11,7 @@ public enum HTTPPeer: Hashable, Sendable {
     /// A client of a Unix socket, with the credentials that it had when it connected.
     case process(id: Int32, user: UInt32, groups: [UInt32])
 
-    /// The host or the user. All its connections share one part of the server.
+    /// The host or the user. The server counts connections and turns by this name.
     public var client: String {
         switch self {
         case .host(let address): address

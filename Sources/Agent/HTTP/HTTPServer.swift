@@ -16,7 +16,7 @@ public struct HTTPServerLimits: Hashable, Sendable {
     public var bodyBytes = 1 << 20
     /// The memory of one connection in bytes. If the request line and the headers do not fit, the status is 431.
     public var headerBytes = 32 << 10
-    /// The number of connections. A further one displaces the oldest one of the client that has the most.
+    /// The largest number of connections. Above it, the client with the most connections loses its oldest one.
     public var connections = 256
     /// When an idle connection is closed. Connections that wait for the handler's response stay open.
     public var idleTimeout = Duration.seconds(60)

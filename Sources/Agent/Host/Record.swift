@@ -1,5 +1,5 @@
-// The form of the files in a shard's directory, of the lines of its socket, and of the record of host settings. A reader
-// refuses a version that it does not know, because a newer agent may have written the file.
+// The form of the files in a shard's directory, of the lines of its socket, and of the record of host settings. A
+// reader refuses a version that it does not know, because a newer agent may have written the file.
 
 public import Base
 public import EventLoop

@@ -100,8 +100,8 @@ struct SystemHostTuner: Sendable {
         }
     }
 
-    /// The part of a setting that is a problem as long as the change is not made. For ports, these are the ones in the
-    /// range of outgoing connections. The other ports are reserved only in case somebody extends that range.
+    /// The part of a setting to report while the change is missing. For ports, these are the ones in the ephemeral port
+    /// range. The other ports are reserved only in case somebody extends that range.
     private func missed(_ setting: HostSetting, _ change: HostChange) -> HostSetting? {
         guard case .ports(_, let added) = change,
             let text = text(Self.parameterPath("net.ipv4.ip_local_port_range")),

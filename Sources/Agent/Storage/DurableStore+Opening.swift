@@ -9,7 +9,7 @@ extension DurableStore {
     public static let asideMark = ".set-aside-"
 
     /// Renames a state directory, so that the next ``open(directory:node:cluster:machine:on:)`` makes a new one. A node
-    /// does this when its memory belongs to a cluster that does not continue.
+    /// does this when its Raft state belongs to a former cluster.
     public static func setAside(_ directory: String, at time: WallTime) throws(StorageError) {
         let kept = "\(directory)\(asideMark)\(time.millisecondsSinceEpoch / 1000)"
         try io { try Files.move(directory, to: kept) }

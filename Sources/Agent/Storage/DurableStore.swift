@@ -45,7 +45,7 @@ public final class DurableStore {
     /// Called after the directory was removed or replaced and its content was written again.
     public var onRestored: (() -> Void)?
 
-    /// How long a write may take before the disk counts as failed. A burst of other writes ends earlier.
+    /// How long a write may take before the disk counts as failed. A burst of other writes causes a shorter delay.
     public static let standardHangLimit = Duration.seconds(30)
     /// How many bytes may wait behind a slow write before the disk counts as failed.
     public static let standardWaitingBytesLimit = 64 << 20

@@ -31,7 +31,7 @@ struct Hello: Hashable {
     var startedAt: WallTime
     /// Why the sender refuses the receiver; nil if it accepts.
     var refusal: Refusal?
-    /// The proofs that the sender knows its secret, and the join token of the receiver.
+    /// Proofs that the sender knows its own secret and, if there is one, the receiver's join token.
     var proofs: [[UInt8]] = []
 
     /// A reply that refuses a peer that has a known key or secret.

@@ -30,8 +30,8 @@ final class PeerLink {
     private var failuresInARow = 0
     /// The number of consecutive dials that the peer ended without an answer to the hello.
     private var unansweredDials = 0
-    /// Whether the peer certainly has another secret. A peer that is killed during a connection looks the same once, but
-    /// not several times.
+    /// Whether the peer certainly has another secret. A peer that is killed during a connection looks the same once,
+    /// but not several times.
     var isSecretRefused: Bool { unansweredDials >= 3 }
     /// Why this agent and the peer do not accept each other, according to the last dial.
     private(set) var distrust: String?

@@ -232,7 +232,7 @@ final class PeerStream {
         if state == .securing, session.isOpen {
             state = .awaitingHello
             guard let ownHello else { return true }
-            // An agent whose key cannot count gets no hello, and so no proof.
+            // Send no hello to a peer that would be refused even with the right secret. The hello contains the proofs.
             if let objection = objection(as: ownHello.target, knows: { _ in true }) {
                 end(.untrusted(because: objection))
                 return false

@@ -1,5 +1,5 @@
-// TLS 1.3 with a certificate on both sides. It converts bytes in memory and uses no socket. The handshake proves only that
-// the peer has the private key of its certificate. The transport decides afterwards whether that key may speak as a node.
+// TLS 1.3 with a certificate on both sides. It converts bytes in memory and uses no socket. The handshake proves only
+// that the peer has the private key of its certificate. The transport then checks that the key belongs to the node.
 //
 // Agents of the version before node keys use the secret as a pre-shared key (RFC 8446 §4.2.11). The listener accepts
 // that too, so that a running cluster can be upgraded one node after the other.
@@ -30,7 +30,7 @@ final class TLSContext {
         copenssl_disable_session_cache(raw)
         copenssl_release_idle_buffers(raw)
         SSL_CTX_set_verify(raw, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nil)
-        // The roster vouches for a key, not an authority. The dates are not checked, so a wrong clock splits no cluster.
+        // Keys are checked against the roster, not a CA. Dates are ignored, so a wrong clock cannot split a cluster.
         SSL_CTX_set_cert_verify_callback(raw, { _, _ in 1 }, nil)
         SSL_CTX_set_psk_find_session_callback(raw) { ssl, identity, length, session in
             let wanted = Array(UnsafeBufferPointer(start: identity, count: length))

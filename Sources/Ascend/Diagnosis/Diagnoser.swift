@@ -9,11 +9,10 @@ public enum Diagnoser {
     /// Findings older than this are ignored, in microseconds. HCCL waits up to half an hour by default, so older
     /// findings belong to another failure.
     static let window: Int64 = 40 * 60 * 1_000_000
-    /// An exception that ends an engine does so within this time, in microseconds. The engine survived an earlier
-    /// exception.
+    /// A fatal exception ends its engine within this time, in microseconds. An earlier exception was not fatal.
     static let lethalWithin: Int64 = 60 * 1_000_000
-    /// An exception and the report that names its reason are at most this far apart, in microseconds. They may come from
-    /// different ranks, and in any order.
+    /// An exception and the report that names its reason are at most this far apart, in microseconds. They may come
+    /// from different ranks, and in any order.
     static let together: Int64 = 10 * 1_000_000
 
     /// - Parameters:
@@ -67,8 +66,8 @@ public enum Diagnoser {
     }
 
     /// The earliest finding. If other findings may be equally early, the one with the most informative role wins. An
-    /// exception is often written before the report that names its reason, so a more informative finding also wins if it
-    /// follows soon.
+    /// exception is often written before the report that names its reason, so a more informative finding also wins if
+    /// it follows soon.
     private static func first(of sorted: [RankFinding]) -> RankFinding? {
         guard let bound = sorted.map(\.time.latest).min(),
             let earliest = mostInformative(sorted.filter { $0.time.earliest <= bound })
@@ -80,8 +79,8 @@ public enum Diagnoser {
         return mostInformative(reasons) ?? earliest
     }
 
-    /// Whether a finding with that role explains an earlier one. The end of a process without a message needs no other
-    /// explanation: what follows are its consequences.
+    /// Whether a finding with that role can explain an earlier one. Nothing explains the silent end of a process,
+    /// because later findings are its consequences.
     private static func canExplain(_ role: FailureKind.Role, _ earlier: RankFinding) -> Bool {
         switch earlier.role {
         case .wrapper: role == .cause || role == .witness
@@ -91,8 +90,8 @@ public enum Diagnoser {
         }
     }
 
-    /// The finding with the most informative role, then the earliest. If its rank reports several causes at that time, the
-    /// first kind in the table counts.
+    /// The finding with the most informative role, then the earliest. If its rank reports several causes at that time,
+    /// the first kind in the table counts.
     private static func mostInformative(_ sorted: [RankFinding]) -> RankFinding? {
         // Of equal elements, `min` returns the first, which is the earliest.
         guard let best = sorted.min(by: { weight($0) < weight($1) }) else { return nil }

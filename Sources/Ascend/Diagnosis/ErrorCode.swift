@@ -1,6 +1,6 @@
-// Finds the error codes of CANN in a log line, including codes that no table has. A code has one of two forms: a letter
-// code such as EI0006, or a number of six digits. A line may contain any other number, so a number is a code only if the
-// line calls it one.
+// Finds the error codes of CANN in a log line, including codes that are in no table. A code has one of two forms: a
+// letter code such as EI0006, or a number of six digits. Lines contain other numbers too, so a number counts only after
+// a text such as `error code is`.
 
 enum ErrorCode {
     /// Whether it is a letter code such as `EI0006`.

@@ -41,7 +41,7 @@ public struct FailureKind: Hashable, Sendable {
     var patterns: [String] = []
     var variants: [Variant] = []
 
-    /// Other texts for the same kind, if a number in the log line is in one of the ranges.
+    /// Another title, meaning and remedy for the same kind, if a number in the log line is in one of the ranges.
     struct Variant: Hashable, Sendable {
         let number: LogNumber
         let ranges: [ClosedRange<Double>]
@@ -120,7 +120,7 @@ public struct FailureKind: Hashable, Sendable {
         "ended", "process-exited", "process-bus-error", "process-crashed", "process-killed",
     ]
 
-    /// The kinds whose line is already part of the cause of an end.
+    /// The kinds that an agent observes itself. The `EndCause` already contains their line.
     public static let seenByAgents = ends.union([
         "scheduler-lost", "process-stopped", "process-stuck", "node-lost", "agent-away",
         "not-serving",

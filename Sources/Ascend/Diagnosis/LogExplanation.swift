@@ -4,9 +4,9 @@ import Base
 
 /// The result of reading one log, or the logs of several ranks of the same failure.
 public struct LogExplanation: Sendable {
-    /// The finding that explains the failure best. Nil if the table of faults has no line of these logs.
+    /// The finding that explains the failure best. Nil if no line of these logs matches a known fault.
     public private(set) var first: FailureDiagnosis?
-    /// The other findings that are more than consequences, sorted by log and line.
+    /// The other findings, without consequences, sorted by log and line.
     public private(set) var others: [RankFinding] = []
     /// The number of lines that only follow from a failure.
     public private(set) var consequences = 0
@@ -37,8 +37,8 @@ public struct LogExplanation: Sendable {
         }
     }
 
-    /// Reads a log twice: the time of its last line limits the times of lines without one. In a log without any time, the
-    /// number of a line takes its place.
+    /// Reads a log twice. The first pass finds the last time stamp, which is the upper limit for lines without one. If
+    /// the log has no time stamp at all, line numbers are used as times.
     private static func read(_ text: [UInt8]) -> (Recogniser, end: Int64) {
         let always = TimeSpan(earliest: 0, latest: .max / 2)
         let end = read(text) { _ in always }.recogniser.lastStamp?.latest

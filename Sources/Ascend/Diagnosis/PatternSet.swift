@@ -1,8 +1,8 @@
 // Searches for many texts in one pass. A busy engine logs thousands of lines, and almost none of them matches. So one
 // table lookup per byte rules out most positions.
 
-/// A list of literal texts with a value for each. If a line contains several, the first one in the list wins. In a text,
-/// ` … ` stands for anything.
+/// A list of literal texts with a value for each. If a line contains several, the first one in the list wins. In a
+/// text, ` … ` stands for anything.
 struct PatternSet<Value: Sendable>: Sendable {
     private struct Pattern: Sendable {
         let text: [UInt8]

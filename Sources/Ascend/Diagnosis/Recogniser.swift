@@ -6,8 +6,8 @@ import Base
 
 /// Follows one log. Its memory use is limited.
 public struct Recogniser: Hashable, Sendable {
-    /// The largest number of findings for one log. If there are more, a consequence is removed first, then a finding that
-    /// only repeats an earlier one, then the oldest witness that blames no rank, then the oldest finding.
+    /// The largest number of findings for one log. If there are more, a consequence is removed first, then a finding
+    /// that only repeats an earlier one, then the oldest witness that blames no rank, then the oldest finding.
     public static let limit = 12
 
     public private(set) var findings: [LogFinding] = []
@@ -21,9 +21,9 @@ public struct Recogniser: Hashable, Sendable {
     private(set) var consequences = 0
     /// The last line with a prefix. Indented lines below it belong to it.
     private var last: Head?
-    /// The last prefix of torch_npu. It names the process and its device, and CANN's lines below it name only the process.
+    /// The last prefix of torch_npu. It names the process and its device. CANN's lines below it name only the process.
     private var named: LogPrefix?
-    /// Texts from the start of the engine, such as `mem_fraction_static=0.9`. They decide which remedy helps if memory runs out.
+    /// Settings from the start of the log, such as `mem_fraction_static=0.9`. They select the out-of-memory remedy.
     private var numbers: [LogNumber: String] = [:]
 
     private struct Head: Hashable, Sendable {

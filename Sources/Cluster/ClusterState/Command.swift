@@ -15,9 +15,9 @@ public struct Command: Hashable, Sendable {
         /// Launches a group. Takes effect only if the generation follows the current one, the group does not run, and
         /// the plan has exactly this group. `stoppedAt`: when the last process of the previous generation ended.
         case launch(PlannedGroup, Generation, why: String, stoppedAt: WallTime? = nil)
-        /// A generation runs whose launch is unknown, because disks were lost. The group takes it over. Without a group
-        /// in the plan, the generation ends. Takes effect only if it is newer than the known generation. `of`: the
-        /// cluster that launched it, if that is another one.
+        /// Takes over a running generation whose launch record was lost with disks. Without a planned group, the
+        /// generation ends. Takes effect only if it is newer than the known generation. `of`: the cluster that launched
+        /// it, if that is another one.
         case adopt(GroupName, Generation, PlannedGroup?, of: ClusterNumber? = nil)
         /// Ends a generation. Takes effect only if it runs. `failedAt`: when the failure happened, if known.
         case end(

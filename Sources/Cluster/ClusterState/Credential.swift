@@ -18,13 +18,13 @@ public struct NodeKey: Hashable, Sendable, CustomStringConvertible {
 
 /// A secret with which one node can join once.
 public struct JoinToken: Hashable, Sendable, CustomStringConvertible {
-    /// The beginning of every token. It tells a token from the secret of a cluster.
+    /// The prefix of every token. It distinguishes a token from the secret of a cluster.
     public static let prefix = "glm-join-"
 
     /// The content of the node's secret file.
     public let text: String
     public private(set) var expires: WallTime
-    /// A used token admits nobody. The other nodes still prove themselves with it if its node loses the roster.
+    /// A used token admits nobody. If its node loses the roster, the other nodes still authenticate with the token.
     public internal(set) var isUsed = false
 }
 
@@ -39,7 +39,7 @@ extension JoinToken {
 
     mutating func expire() { expires = WallTime(millisecondsSinceEpoch: 0) }
 
-    /// Never the text.
+    /// Never contains the secret text.
     public var description: String { "a join token that expires at \(expires)" }
 }
 

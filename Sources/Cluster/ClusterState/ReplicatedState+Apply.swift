@@ -69,8 +69,8 @@ extension ReplicatedState {
         }
     }
 
-    /// Records a committed entry that cannot be applied. Its own time may be wrong too, so the event has the time of the
-    /// previous one.
+    /// Records a committed entry that cannot be applied. The entry's time may be wrong too, so the event gets the time
+    /// of the previous event.
     public mutating func skip(because flaw: String) {
         let time = ledger.last?.time ?? WallTime(millisecondsSinceEpoch: 0)
         note(

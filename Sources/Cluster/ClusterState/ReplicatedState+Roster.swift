@@ -122,7 +122,7 @@ extension ReplicatedState {
         }
         roster.departures[index].credential.isRevoked = true
         roster.departures[index].credential.token = nil
-        // The node knows the tokens of all other nodes. The unused ones end now.
+        // The revoked node knows the tokens of all other nodes, so the unused tokens expire now.
         for index in roster.entries.indices { roster.entries[index].credential.token?.expire() }
         roster.serial += 1
         note(command, .revoked, node: node, text: "the operator revoked the key of \(node)")

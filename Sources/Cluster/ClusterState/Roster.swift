@@ -84,7 +84,7 @@ extension Roster {
         entry(of: node)?.node ?? departures.last { $0.node.node == node }?.node
     }
 
-    /// The credentials of the current and the removed nodes. Those that say nothing yet are left out.
+    /// The credentials of the current and the removed nodes. Empty credentials are left out.
     public var credentials: [NodeID: Credential] {
         let all =
             entries.map { ($0.node.node, $0.credential) }

@@ -6,14 +6,14 @@ public import Base
 import Planning
 
 extension [GroupName] {
-    /// Warns what the restart of these groups means for requests; nil if every role keeps another running group.
+    /// A warning about the outage if these groups restart; nil if every role keeps another running group.
     public func outage(restarting: [GroupName]) -> String? {
         outage(
             ending: restarting, one: "while it restarts and loads",
             several: "while one restarts and loads")
     }
 
-    /// Warns what the stop of these groups means for requests. They start again later.
+    /// A warning about the outage if these groups stop and start again later.
     func outage(stopping: [GroupName]) -> String? {
         outage(
             ending: stopping, one: "until it serves again", several: "until they serve again")

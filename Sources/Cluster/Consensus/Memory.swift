@@ -11,7 +11,7 @@ public struct Memory: Hashable, Sendable {
     public let lastTerm: Term
     public let lastIndex: LogIndex
     public let disk: DiskID?
-    /// The number of voters by the log.
+    /// The number of voters according to the log.
     public let voterCount: Int
     /// The leader that the node follows, or the node itself if it leads; nil if it knows no leader.
     public let leader: NodeID?

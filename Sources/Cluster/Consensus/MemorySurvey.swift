@@ -78,7 +78,7 @@ public struct MemorySurvey: Sendable {
         }
         let since = enoughSince ?? now
         enoughSince = since
-        // If no node remembers a cluster, only voters come before this node.
+        // If no node remembers a cluster, only a voter can rank above this node.
         let isBehind = (clusters.isEmpty ? voters : others).contains { node in
             guard node != local, let other = reported[node] else { return false }
             // If two memories are equal, the voter's wins.

@@ -137,7 +137,7 @@ extension Raft {
     /// contain this node's promotion (thesis 4.2.2). A candidate that knows this node as a learner does not ask for its
     /// vote.
     private func mayElect(lastIndex: LogIndex, lastTerm: Term, begins: Bool) -> Bool {
-        // This log has no cluster number yet. A candidate whose cluster has a number always wins over it.
+        // This node's log has no cluster number yet, so it accepts any candidate whose cluster has one.
         if memoryRank != nil, participants.cluster == nil, !begins { return true }
         let (theirs, own) = ((lastTerm, lastIndex), (log.lastTerm, log.lastIndex))
         return isVoter ? theirs >= own : theirs > own

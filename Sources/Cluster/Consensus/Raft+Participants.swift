@@ -106,8 +106,8 @@ extension Raft {
 
     /// Returns the participants if enough of their voters answer and remember.
     ///
-    /// A promotion requires one voter more than the minimum where there is one. The new voter's disk counts only once
-    /// that is committed. If another disk were lost before, the cluster could never commit it.
+    /// A promotion requires one voter more than the minimum, if that many remember. The new voter's disk counts only
+    /// after the commit. If another disk were lost before the commit, the cluster could never commit the change.
     private func countsOn(
         _ new: Participants, after change: ParticipantsChange, confirmedIn round: ReadRound,
         at now: Instant

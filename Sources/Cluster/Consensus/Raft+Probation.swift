@@ -50,7 +50,7 @@ extension Raft {
     /// Whether a majority has voted for this node, whether or not the voters remember.
     var hasMajority: Bool { quorum.voters.count { votes[$0]?.isGranted == true } >= quorum.size }
 
-    /// The largest value that counts as reached on this leader. Voters that may have forgotten are considered.
+    /// The largest value that a majority has reached. Enough of these voters must remember their promises.
     func reached<Value: Comparable>(
         otherwise nothing: Value, _ value: (NodeID) -> Value
     ) -> Value {

@@ -92,12 +92,12 @@ extension Raft {
 // MARK: - Leases
 
 extension Raft {
-    /// The allowed difference between the speeds of two clocks: one part in ten, thousands of times more than real
-    /// clocks differ.
+    /// Two clocks may differ in speed by one part in this number. That is thousands of times more than real clocks
+    /// differ.
     private static let clockDrift = 10
 
-    /// Whether a majority has promised to elect nobody else yet. A leader that is not a voter has no lease, as its
-    /// successor may need none of the nodes that promised.
+    /// Whether a majority's promise to elect nobody else is still in force. A leader that is not a voter has no lease,
+    /// as its successor may need none of the nodes that promised.
     private func hasLease(at now: Instant) -> Bool {
         guard reads.mayLease, isVoter, hasCommittedInTerm else { return false }
         return now

@@ -45,8 +45,8 @@ extension Swim {
 
     // MARK: Reports from other members
 
-    /// No member reaches this incarnation by itself. From here on, only a member's own messages count. So no other node
-    /// can make a claim that is too high to refute.
+    /// No member reaches this incarnation by itself. At or above it, only a member's own messages count. So no other
+    /// node can make a claim that is too high to refute.
     private static let hearsayLimit = Incarnation(1 << 62)
 
     mutating func apply(_ update: MemberUpdate, from sender: NodeID, by channel: UpdateChannel) {
@@ -112,9 +112,8 @@ extension Swim {
         return peer.lastHeard.map { now - $0 <= configuration.freshness } ?? false
     }
 
-    /// Answers a report about this node itself. It announces itself alive at an incarnation above the reported one. If
-    /// the report says that it is alive at a higher incarnation, that incarnation is from an earlier run with a faster
-    /// clock.
+    /// Refutes a report about this node: it announces itself alive at an incarnation above the reported one. An `alive`
+    /// report with a higher incarnation is answered too. It comes from an earlier run whose clock was ahead.
     private mutating func answerRumour(_ update: MemberUpdate) {
         let isOutdated =
             update.state == .alive

@@ -108,8 +108,8 @@ extension Swim {
         send(.pushPull, to: position)
     }
 
-    /// Exchanges the full state with a member. In a large cluster, a node that has done so with another member a
-    /// moment ago only asks whether this one is alive, because a starting node contacts all members at once.
+    /// Exchanges the full state with a member. In a large cluster, it only pings the member if the last exchange with
+    /// any member was a moment ago. The reason is that a starting node contacts all members at once.
     mutating func meet(_ position: Int) {
         guard isLarge, let last = lastPushPull, now - last < configuration.probeInterval
         else { return sendPushPull(to: position) }

@@ -12,7 +12,7 @@ extension Swim {
     mutating func probeRound() {
         lastProbeRound = now
         nextProbe = now + configuration.probeInterval
-        // Both rounds share one tick.
+        // The probe round and the recontact round share one tick.
         nextRecontact = now
         var started = 0
         for _ in probeOrder where started < configuration.probesPerInterval {

@@ -24,7 +24,7 @@ extension EndTime: CBORWrapper {
 }
 
 extension CBORReader {
-    /// The first 256 elements of a list. No node sends more, and the receiver compares the elements with one another.
+    /// The first 256 elements of a list. No correct node sends more. The limit bounds the receiver's comparisons.
     fileprivate mutating func nextShortened<Element: CBORCodable>() throws(CBORError) -> [Element] {
         Array((try next() as [Element]).prefix(256))
     }

@@ -1,5 +1,5 @@
-// The reports of all nodes, for a node that a person asks. The leader numbers the changes, so a later request returns
-// only the newer ones.
+// The reports of all nodes, for a node that must answer a status request. The leader numbers the changes, so a later
+// request returns only the newer ones.
 
 import ClusterState
 public import CBOR

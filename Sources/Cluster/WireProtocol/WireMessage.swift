@@ -31,11 +31,11 @@ public enum WireMessage: Hashable, Sendable {
     case roster(RosterNews)
     /// Sent by every node to all its contacts when a stream opens and when its leader or its memory changes.
     case memory(Memory)
-    /// From a node that a person asks, to the leader, or to every node where there is none; answered by `reports`. The
-    /// sender knows all changes up to the mark; nil: it knows no report.
+    /// Asks the leader for the reports, or asks every node if there is no leader. The reply is `reports`. The sender
+    /// knows all changes up to the mark. Nil means that it knows no report.
     case reportsWanted(after: ReportMark?)
     case reports(ReportChanges)
-    /// From the node on which an operator revokes that node, to all others.
+    /// Asks the receiver to refuse that node. The node on which an operator revokes it sends this to all others.
     case shutOut(NodeID)
 }
 
@@ -128,8 +128,8 @@ public struct SentInventory: Hashable, Sendable {
 public struct LeaderView: Hashable, Sendable {
     /// Sorted by group name.
     public var groups: [GroupSummary]
-    /// The reports of nodes whose engines other nodes wait for, sorted by node. A node asks for all reports when a person
-    /// asks it.
+    /// The reports of nodes whose engines other nodes wait for, sorted by node. A node requests the other reports only
+    /// when a person asks for a status.
     public var reports: [NodeReport]
     /// The number of voters in contact with the leader, itself included.
     public var voters: Int

@@ -23,7 +23,7 @@ public enum Severity: String, Codable, Hashable, Comparable, Sendable, CaseItera
 
     private var rank: Int { Self.allCases.firstIndex(of: self) ?? 0 }
 
-    /// An agent of another version may know words that this one does not.
+    /// An unknown severity becomes `unknown`, because an agent of another version may have more.
     public init(from decoder: any Decoder) throws {
         self = Self(rawValue: try String(from: decoder)) ?? .unknown
     }

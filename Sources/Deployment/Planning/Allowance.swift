@@ -38,7 +38,7 @@ public struct Allowance: Sendable {
             return "the profile \(deployment.profileName) cannot be read: \(error)"
         }
         let uses = deployment.engine.uses + profile.uses(modelPath: deployment.modelPath)
-        // Other weights usually lie beside the present ones.
+        // Other weights are usually in the same parent directory as the current ones.
         let parent = own.modelPath.split(separator: "/").dropLast()
         let weights = ([deployment.modelPath] + profile.paths.map(\.value)).filter {
             !parent.isEmpty && $0.split(separator: "/").dropLast() == parent
@@ -75,7 +75,7 @@ public struct Allowance: Sendable {
         case .settings: return list.contains(use.shownText)
         case .directories:
             let parts = use.text.split(separator: "/")
-            // Two slashes begin the host of a URL. A placeholder could stand for a dot.
+            // `//` begins the host of a URL. A placeholder could expand to `..` and leave the directory.
             let isPlain =
                 !use.text.hasPrefix("//") && !use.text.contains("{") && !parts.contains("..")
             return use.text.hasPrefix("/") && isPlain
@@ -132,7 +132,7 @@ extension EngineKind {
 }
 
 extension Profile {
-    /// The variables of these programs may have any value. Others can make a shell, Python or the dynamic loader run code.
+    /// Variables with these prefixes may have any value. Others can make a shell, Python or the loader run code.
     private static let variableFamilies = [
         "SGLANG_", "HCCL_", "ASCEND_", "GLOO_", "GLM_REHEARSAL_",
     ]

@@ -4,7 +4,7 @@
 public import Base
 public import Profiles
 
-/// Variables, which are members of an object in JSON. A name may occur twice.
+/// Encodes variables as the members of a JSON object. A name may occur twice.
 @propertyWrapper
 public struct VariableMembers: Codable, Hashable, Sendable {
     public var wrappedValue: [NamedValue]
@@ -58,7 +58,7 @@ public struct LaunchSpec: Codable, Hashable, Sendable {
     public internal(set) var translations: [Translation] = []
     /// The scheduler processes that the shard must have. Nil if it has none, for example a router.
     public internal(set) var schedulers: SchedulerLayout?
-    /// The name of a router's model. Another name is another launch, because a translated command contains it.
+    /// The model name of a router. A translated command contains it, so a changed name is a changed launch.
     var servedModel: String?
 
     public init(

@@ -138,8 +138,8 @@ extension Profile {
 }
 
 extension RouterProfile {
-    /// The arguments of the router. An argument with worker placeholders of one role is repeated for every worker of that
-    /// role. If an argument names the workers of both roles, it stays one argument with a value for every worker.
+    /// The arguments of the router. An argument with worker placeholders of one role is repeated for every worker of
+    /// that role. If an argument names the workers of both roles, it stays one argument with a value for every worker.
     fileprivate func words(_ values: [String: String], _ workers: [PlannedWorker]) -> [String] {
         var common = values
         common["router_host"] = Template(host).expanded(values)

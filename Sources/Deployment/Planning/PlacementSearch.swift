@@ -26,8 +26,8 @@ struct PlacementSearch {
     private(set) var claims: [[PortClaim]]
     /// The devices of each group, one bit for each.
     private let devices: [UInt64]
-    /// The known super pods in the order of the candidates, or one without a name. A candidate whose super pod is
-    /// unknown is a member of all.
+    /// The known super pods in the order of the candidates. If none is known, there is one without a name. A candidate
+    /// whose super pod is unknown is a member of all.
     private let pods: [(name: String?, members: [Int])]
 
     /// Limits the search, because the number of combinations grows exponentially with the number of groups.

@@ -80,7 +80,7 @@ public struct UnknownProfile: Error, Hashable, Sendable, CustomStringConvertible
         let known = ProfileCatalog.names
         let unknown = "unknown profile \"\(name)\""
         let similar = known.filter { $0.contains(name.lowercased()) }
-        // Most names contain any given one or two letters.
+        // A text of one or two letters would match most names.
         guard name.count > 2, !similar.isEmpty, nearestName(to: name, in: known) == nil else {
             return unknown + suggestion(for: name, in: known)
         }

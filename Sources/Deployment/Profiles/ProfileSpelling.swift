@@ -9,7 +9,7 @@ extension YAMLReader {
     /// Checks all names in a profile or in overrides.
     func checkSpelling() {
         let known = KnownNames.current
-        // The arguments of a newer SGLang are unknown here. So are those of a private build, which has a `+` in its version.
+        // The arguments of a newer SGLang or of a private build (`+` in its version) are unknown here.
         let range = node["sglang"]?.scalarText ?? ""
         let isUnknown = range.contains("+") || VersionRange(range)?.isAbove(.newestDialect) ?? false
         let severity: Severity = isUnknown ? .warning : .error

@@ -85,8 +85,8 @@ public struct ProfileOverrides: Hashable, Sendable {
         self = try log.result(ProfileOverrides(reader))
     }
 
-    /// Reads overrides with errors. Keeps only the fields that can be overridden. Checking these too shows the operator
-    /// all errors at once.
+    /// Reads overrides that have errors, and keeps only the fields that can be overridden. The caller can then check
+    /// these fields too, so the operator sees all errors at once.
     public init(judgeableOf reader: YAMLReader, for profile: Profile) {
         let roles = profile.roles.map(\.role.rawValue)
         node = reader.node.keeping(Self.fields) { name, value in

@@ -1,5 +1,5 @@
-// Checks the arguments of one role against its topology and against each other. Errors are what no SGLang can start.
-// A rule that SGLang has changed, or may change, gives a warning.
+// Checks the arguments of one role against its topology and against each other. A setting with which no SGLang can
+// start is an error. A rule that SGLang has changed, or may change, gives a warning.
 
 import Base
 import YAML

@@ -1,6 +1,6 @@
-// Finds engines that pass their health checks and serve no request. A health check never leaves its engine, so it says
-// nothing about the way from a prefill group to a decode group. Each round reads the loads, and then sends one real
-// request along each route that does not serve users. A wrong restart costs half an hour, so every doubt resets the count.
+// Finds engines that pass their health checks but serve no request. A health check tests one engine, not the path from
+// a prefill group to a decode group. Each round reads the loads, and then sends one real request along each route that
+// does not serve users. A wrong restart costs half an hour, so an inconclusive failure resets the count.
 
 public import Base
 
@@ -49,8 +49,8 @@ public struct Canary: Hashable, Sendable {
         return pending
     }
 
-    /// Takes the result of a call, and returns the next call of the round. `suspects` are the groups that recent log lines
-    /// blame.
+    /// Takes the result of a call, and returns the next call of the round. `suspects` are the groups that recent log
+    /// lines blame.
     public mutating func answered(_ answer: CanaryAnswer, suspects: Set<GroupName>) -> CanaryCall? {
         let call = answer.call
         guard call == pending else { return nil }
@@ -86,8 +86,8 @@ public struct Canary: Hashable, Sendable {
 
     private var prefills: [CanaryEngine] { engines.filter { $0.role == .prefill } }
 
-    /// A decode group that works has got its requests from a prefill group. It may be finishing long answers while
-    /// that group hangs. So with several routes both must work, or another decode group would be blamed.
+    /// A busy decode group may only be finishing long answers while its prefill group hangs. So with several routes,
+    /// both groups must be busy with user requests. Otherwise another decode group would be blamed.
     private func servesUsers(_ route: CanaryRoute) -> Bool {
         routes.count > 1
             ? route.engines.allSatisfy(working.contains) : working.contains(route.generator)
@@ -123,7 +123,7 @@ public struct Canary: Hashable, Sendable {
         if let unknown = engines.first(where: { loads[$0] == nil }) {
             return "\(unknown.group) does not report its load and may be busy"
         }
-        // Load explains a delay, but no internal error.
+        // Load can explain a delay, but it cannot explain an internal error.
         if isError { return nil }
         // The counters do not change during a forward pass, which can be longer than a short interval.
         if answer.call.limit < Self.longestPass,
@@ -153,8 +153,8 @@ public struct Canary: Hashable, Sendable {
 
     // MARK: - The side that is to blame
 
-    /// Ends the groups that the evidence names. Without any evidence, both groups of a pair end. A group that serves never
-    /// ends.
+    /// Ends the groups that the evidence points to. Without evidence, both groups of a route end. A group that serves
+    /// never ends.
     private mutating func blame(
         among failed: [CanaryRoute], _ answer: CanaryAnswer, _ suspects: Set<GroupName>
     ) {

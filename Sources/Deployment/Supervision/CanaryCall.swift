@@ -48,7 +48,7 @@ public struct CanaryAnswer: Hashable, Sendable {
         case answered
         /// The engine reported an internal error.
         case failed(String)
-        /// The engine did not take the request, for example because its queue is full. This says nothing about its health.
+        /// The engine refused the request, for example because its queue is full. This says nothing about its health.
         case refused(String)
     }
 
@@ -74,7 +74,7 @@ public struct EngineLoad: Hashable, Sendable {
     /// The requests whose cache is expected or is being sent.
     public var transferring = 0
     public var usedTokens = 0
-    /// The sum of all prompt tokens and decode steps, without those of health checks. Zero if SGLang does not count them.
+    /// The sum of all prompt tokens and decode steps, without health checks. Zero if SGLang does not count them.
     public var work = 0
 
     /// The requests of the canary never use more tokens of a prefill group than this.
@@ -85,13 +85,13 @@ public struct EngineLoad: Hashable, Sendable {
     var isEmpty: Bool { computing &+ waiting &+ transferring == 0 }
     var mayBeFull: Bool { waiting != inHandshake }
 
-    /// A prompt that is computed in chunks is in no queue. Only its tokens show it.
+    /// Whether the engine has work. A prompt that is computed in chunks is in no queue, so only its tokens show it.
     func hasWork(as role: Role) -> Bool {
         computing > 0 || (role == .prefill && usedTokens > Self.ownTokens.cached)
     }
 
-    /// Whether the engine works for users. An engine with requests to compute passes a health check only after a forward
-    /// pass. So it works, unless its counter proves that it makes no progress.
+    /// Whether the engine processes user requests. An engine with requests passes a health check only after a forward
+    /// pass. So it counts as working, unless its counters show no progress.
     func showsWork(since before: EngineLoad?, as role: Role) -> Bool {
         let hasWork = hasWork(as: role)
         guard let before, work > 0 else { return hasWork }

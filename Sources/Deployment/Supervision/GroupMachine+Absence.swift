@@ -10,10 +10,10 @@ import Base
 import Diagnosis
 
 extension GroupMachine {
-    /// Decides what to do if nodes are unreachable but no rank has ended. The generation ends only after this leader
-    /// itself has been in doubt for the whole waiting time. Otherwise a new leader could end a serving engine because a
-    /// node had been unreachable for hours before. The same could happen when the agent of rank 0 returns. If that
-    /// agent does not report that the engine serves, the leader probes the engine itself.
+    /// Decides what to do if nodes are unreachable but no rank has ended. The waiting time starts no earlier than
+    /// `doubtedSince`. Otherwise a new leader could end a serving engine because a node had been unreachable for hours
+    /// before. The same could happen when the agent of rank 0 returns. If that agent does not report that the engine
+    /// serves, the leader probes the engine itself.
     mutating func decideAbsent(
         _ view: GroupView, _ absent: [RankView], at now: Instant
     ) -> GroupDecision {
@@ -114,8 +114,8 @@ extension GroupMachine {
             isStuck: stalls == limit)
     }
 
-    /// Whether to probe the engine now. The next probe follows after an interval, which is short enough for two probes
-    /// while an answer is valid. A probe without any result is abandoned in the end.
+    /// Whether to probe the engine now. The interval is short enough for two probes while an answer is valid. A probe
+    /// without any result is abandoned after twice the probe limit.
     private mutating func asks(at now: Instant) -> Bool {
         let interval = min(policy.livenessInterval, policy.stableView / 2)
         let patience = masterResult == nil ? policy.probeLimit * 2 : interval

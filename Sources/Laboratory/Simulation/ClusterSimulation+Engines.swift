@@ -66,7 +66,7 @@ extension ClusterSimulation {
             invariants.stopping(shard, by: machines[index])
             checkStopOrder(shard, on: index)
         }
-        // A removed node follows the information of other nodes and can get it again after a restart.
+        // A removed node acts on reports of other nodes, not on its disk. It can get them again after a restart.
         if !givesUp, machines[index]?.isFenced(shard) != true {
             invariants.acts(
                 nodes[index].node, on: shard, isLaunch: false, disk: hosts[index].disk)

@@ -40,7 +40,7 @@ struct MemoryWatch {
 }
 
 extension ClusterSimulation {
-    /// After this time of connection, a node has been asked what it remembers.
+    /// Once two connected agents have run this long, each has asked the other for its Raft state.
     private static let acquaintance = Duration.seconds(1)
 
     /// Some nodes lose their disks, then all agents start again. Checks until the cluster has converged again.
@@ -143,7 +143,7 @@ extension ClusterSimulation {
         invariants.startOver()
     }
 
-    /// Whether a returning node with data of the former cluster leads, so the new cluster is given up.
+    /// Whether the leader is a returning node with data of the former cluster. The new cluster is then given up.
     private func goesOnAfterBeginning(_ machine: NodeMachine) -> Bool {
         guard let watch = memoryWatch, watch.hasBegunAnew, let former = watch.cluster,
             let cluster = machine.consensus.participants.cluster

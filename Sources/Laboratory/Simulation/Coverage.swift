@@ -30,7 +30,7 @@ public struct Coverage: Sendable {
             "node \($0.rawValue)"
         }
         states += [MemberState.alive, .suspect, .dead, .left].map { "member \($0.rawValue)" }
-        // Simulated operators never recover a cluster or use the control API. Simulated nodes have no keys, and never lie.
+        // In a simulation, operators never recover a cluster or use the control API. Nodes have no keys and never lie.
         let unreached: [LedgerEvent.Kind] = [
             .recovered, .ordered, .invited, .identified, .revoked, .skipped,
         ]

@@ -169,8 +169,8 @@ struct Invariants {
         broken("\(machine.configuration.local) leads, and hears no majority for \(patience)")
     }
 
-    /// A leader must not propose a launch while an older generation runs on a node that is alive for it and that had a
-    /// rank in the last launch.
+    /// A leader must not propose a launch while an older generation runs on a node of the last launch. Only nodes that
+    /// the leader considers alive count.
     private mutating func checkProposals(
         _ machine: NodeMachine, _ index: Int, hosts: [SimulatedHost]
     ) {
@@ -406,8 +406,8 @@ struct Invariants {
         }
     }
 
-    /// Whether all ranks of the generation have been up, and rank 0 reachable for the leader, for so long that the
-    /// leader must have probed it.
+    /// Whether the leader must have probed this generation by now: all ranks have been up, and rank 0 has been
+    /// reachable from the leader, for long enough.
     private func serves(
         _ record: GroupRecord, hosts: [SimulatedHost], at now: Instant
     ) -> Bool {

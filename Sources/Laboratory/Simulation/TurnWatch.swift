@@ -35,7 +35,7 @@ struct TurnWatch {
         case .end(let group, let generation, let cause, let isTerminal, _):
             guard launched[group]?.generation == generation else { return nil }
             let wasServing = serving.remove(group) != nil
-            // Such a group may be down for a long time, so the rollout does not wait for it.
+            // After a lost node or a terminal failure, a group may be down for long. The rollout does not wait for it.
             if cause.kind == .nodeLost || isTerminal { changing.remove(group) }
             guard cause.kind == .planChanged else { return nil }
             defer { changing.insert(group) }

@@ -1,5 +1,5 @@
-// An agent skips a command that it cannot read, and its state is then wrong. So a leader must not propose such a command
-// while an agent of an older version is present. The simulator ends an agent that meets one, until it is upgraded.
+// An agent skips a command that it cannot read, and its state is then wrong. So a leader must not propose such a
+// command while an older agent is present. The simulator stops and upgrades an agent that applies such a command.
 
 import Base
 import ClusterState

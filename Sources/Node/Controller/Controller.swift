@@ -184,7 +184,7 @@ struct Controller: NodePart, Sendable {
         switch message {
         case .report(let report):
             guard view.contacts.contains(sender) else { return }
-            // An unchanged table shares its storage with the basis, so the two are compared at once.
+            // Write only a change. An unchanged table shares its storage with the basis, so comparing them is fast.
             let relevant = view.relevantPart(of: report)
             if relevantReports[sender] != relevant { relevantReports[sender] = relevant }
             reports[sender] = report
@@ -288,7 +288,7 @@ struct Controller: NodePart, Sendable {
         for node in self.view.presentContacts where node != local { act(.send(frame, to: node)) }
     }
 
-    /// The reports of the nodes with rank 0 of a group that ends. The other ranks wait for them (Worker/StopOrder.swift).
+    /// The reports of the nodes with rank 0 of an ending group. Other ranks wait for them (Worker/StopOrder.swift).
     private var awaitedReports: [NodeReport] {
         let masters = state.groups.compactMap { record -> NodeID? in
             guard case .ended(let cause) = record.phase, cause.leavesEngineSound else { return nil }

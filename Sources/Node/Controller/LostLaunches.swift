@@ -39,7 +39,7 @@ extension Controller {
                     return nil
                 }
                 // An engine of another cluster never replaces one that was launched in this cluster.
-                // No group has had so many launches, and the next generations must fit into a command.
+                // A generation of 2^53 or more is not real, and its successors might not fit into a command.
                 guard shard.generation.value < 1 << 53, shard.generation > record.generation,
                     report.formerCluster == nil || record.launched == nil
                 else { continue }
@@ -61,7 +61,7 @@ extension Controller {
         let reported = reports.all.values.flatMap(\.shards).map(\.shard)
         let newer = reported.filter { $0.generation > state.record(of: $0.group).generation }
         let names = Set(newer.map(\.group)).filter(\.name.isSafeName).sorted()
-        // The agreed state keeps each group forever, and a node can invent names.
+        // Limit the new names: the agreed state keeps each group forever, and a node can invent names.
         let known = Set(state.groups.map(\.name) + (state.plan?.groups ?? []).map(\.name))
         let unknown = names.filter { !known.contains($0) }
         let admitted = unknown.prefix(max(0, Self.groupLimit - state.groups.count))

@@ -95,7 +95,7 @@ extension Controller {
     private func objection(toPromoting node: NodeID) -> PeerAnswer? {
         let mayVote = state.roster.entry(of: node)?.mayVote == true
         guard mayVote, !voters.contains(node) else { return nil }
-        // The node is allowed to vote, but does not. The answer that it already may vote would not help.
+        // The node may vote, but is not a voter. The answer "may vote already" would not help the operator.
         let limit = NodeConfiguration.voterLimit
         guard voters.count >= limit else { return nil }
         return .refused(

@@ -29,7 +29,7 @@ extension Controller {
         }
     }
 
-    /// Every node keeps the last orders in its memory and in its snapshot.
+    /// Limits the size of an order, because every node keeps the last orders in its memory and in its snapshot.
     private func tooLarge(_ action: Command.Action, limitBytes: Int) -> PeerAnswer? {
         let bytes = action.encoded.count
         guard bytes > limitBytes else { return nil }

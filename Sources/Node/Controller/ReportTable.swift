@@ -1,6 +1,6 @@
-// The reports of all nodes, as the leader has them. Every node reports only to the leader. Another node asks the leader for
-// the reports when a person asks that node. The leader numbers the changes and keeps no list of readers: a reader sends
-// the number of the last change that it knows.
+// The reports of all nodes, as the leader has them. Every node reports only to the leader. Another node requests the
+// reports when a person asks it for a status. The leader numbers the changes and keeps no list of readers: a reader
+// sends the number of the last change that it knows.
 
 import Base
 import Consensus
@@ -12,7 +12,7 @@ struct ReportTable: Sendable {
     private(set) var all: [NodeID: NodeReport] = [:]
     private var changedAt: [NodeID: UInt64] = [:]
     private var lastChange: UInt64 = 0
-    /// When a report was last removed. A reader with an older mark gets all remaining reports.
+    /// The number of the last change that removed a report. A reader with an older mark gets all remaining reports.
     private var removedAt: UInt64 = 0
 
     init(term: Term) {

@@ -16,8 +16,8 @@ struct ShutOut: Equatable, Sendable {
 }
 
 extension Directory {
-    /// This node refuses at most one node for each asker, and none for an asker that is shut out itself. So a node that
-    /// was taken over cannot prevent its revocation in this way.
+    /// This node refuses at most one node for each asker, and none for an asker that is shut out itself. So a
+    /// compromised node cannot use this to prevent its own revocation.
     mutating func shutOut(_ node: NodeID, by asker: NodeID) {
         guard node != local, nodes.contacts.contains(node) else { return }
         shutOuts[node] = nil

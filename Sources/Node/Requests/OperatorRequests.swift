@@ -79,7 +79,7 @@ extension Requests {
         return asker.receive(answer)
     }
 
-    /// The name is `prefill-0/1`, `router` or `prefill-0.g3.r1`. The last form may name any generation whose log is kept.
+    /// The name is `prefill-0/1`, `router` or `prefill-0.g3.r1`. The last form can name any generation with a log.
     private mutating func readLog(
         _ id: RequestID, _ name: String, lastLines: Int, from: UInt64?, seeing view: NodeView
     ) -> [Output] {
@@ -114,7 +114,7 @@ extension PeerRequest {
         }
     }
 
-    /// Whether the doctor asks. It names the node itself, so a refusal does not.
+    /// Whether this is a question of the doctor. The doctor prints the node's name, so a refusal leaves it out.
     var isDoctors: Bool { if case .examine = self { !isOrder } else { false } }
 }
 

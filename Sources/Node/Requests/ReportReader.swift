@@ -6,7 +6,7 @@ import ClusterState
 import Consensus
 import WireProtocol
 
-/// The reports that a node without leadership has, and the requests that wait for newer ones.
+/// The reports that a non-leader has collected, and the requests that wait for newer ones.
 struct ReportReader: Sendable {
     private(set) var reports: [NodeID: NodeReport] = [:]
     /// The last change that this node knows from the leader that answered last.

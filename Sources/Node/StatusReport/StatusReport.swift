@@ -161,7 +161,7 @@ struct StatusReport: NodePart {
         ]
     }
 
-    /// The orders that may be lost because some nodes could not send their memory.
+    /// A warning that orders may be lost, because some nodes could not send their memory.
     var unaskedNotes: [String] {
         let missing = state.unasked.filter { absentSince($0) != nil }
         guard !missing.isEmpty else { return [] }

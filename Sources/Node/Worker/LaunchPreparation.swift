@@ -17,7 +17,7 @@ import WireProtocol
 enum LaunchQuestion: Hashable, Sendable {
     /// Which SGLang version is installed.
     case sglang
-    /// Whether the published router is installed, which this specification would start.
+    /// Whether the published router is installed. The specification is the one that would start it.
     case router(LaunchSpec)
 }
 
@@ -137,7 +137,7 @@ extension Worker {
 
     // MARK: - The installed router
 
-    /// The built-in router accepts the arguments of this router.
+    /// The command of the router whose arguments the built-in router accepts.
     private static let builtInRouterCommand = ["python3", "-m", "sglang_router.launch_router"]
 
     /// Launches the router of the profile, or else another installed one. The built-in router serves only if Python

@@ -1,4 +1,4 @@
-// Splits bytes into texts. A search of /proc does this for every process, so it is in a module that is always optimized.
+// Splits bytes into texts. A scan of /proc does this for every process, so it is in a module that is always optimized.
 
 extension ArraySlice<UInt8> {
     /// The UTF-8 texts between the separators, without empty ones.

@@ -4,7 +4,7 @@
 public let hiddenSecret = "<secret>"
 
 extension StringProtocol {
-    /// Whether this name of a flag or of a variable announces a secret.
+    /// Whether this name of a flag or of a variable indicates a secret.
     public var isSecretName: Bool {
         let name = lowercased()
         return ["key", "keys", "token", "secret", "password"].contains { name.hasSuffix($0) }

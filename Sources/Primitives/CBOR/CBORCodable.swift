@@ -1,4 +1,4 @@
-// Conversion of values to CBOR (RFC 8949) and back. A record is an array of its fields. A choice is an array that begins
+// Converts values to CBOR (RFC 8949) and back. A record is an array of its fields. A choice is an array that begins
 // with its number. A reader ignores the elements after the last one that it knows, so a newer version can add fields.
 
 /// A value that is one CBOR item.
@@ -89,7 +89,7 @@ extension UInt64: CBORCodable {
     }
 }
 
-/// A count or an index. A negative number is written as 0. A number above 2^53 is read as 2^53, so adding to it is safe.
+/// A count or an index. A negative number is written as 0. Reading limits it to 2^53, so adding to it is safe.
 extension Int: CBORWrapper {
     public var wrapped: UInt64 { UInt64(clamping: self) }
     public init?(wrapped: UInt64) { self.init(Swift.min(wrapped, 1 << 53)) }
@@ -180,7 +180,7 @@ extension Array: CBORCodable, CBORRecord where Element: CBORCodable {
 
     @inlinable public init(fields: inout CBORReader) throws(CBORError) {
         self.init()
-        // The count is not proven yet, so it must not decide how much is allocated.
+        // The count comes from untrusted input, so it must not decide how much is allocated.
         if !fields.isAtEnd { reserveCapacity(Swift.min(fields.elementsLeft, 32)) }
         while !fields.isAtEnd { append(try fields.next()) }
     }

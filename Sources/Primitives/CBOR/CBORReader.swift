@@ -1,5 +1,5 @@
-// Reads CBOR. libcbor decodes the head of each item. This file limits what another node can make us do: it checks depth,
-// sizes and counts before it allocates memory.
+// Reads CBOR. libcbor decodes the head of each item. This file limits what another node can make us do: it checks
+// depth, sizes and counts before it allocates memory.
 
 import CLibcbor
 

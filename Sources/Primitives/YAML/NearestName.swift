@@ -5,7 +5,7 @@
 ///
 /// One edit is always allowed. Otherwise at most a third of the characters may differ, and never more than `atMost`. If
 /// several names are equally similar, a name that starts with `name` wins, then the first in the list. A network
-/// address has no winner, because all addresses of one network are equally similar.
+/// address gets no suggestion in a tie, because all addresses of one network are equally similar.
 public func nearestName(
     to name: String, in known: [String], atMost: Int = .max
 ) -> String? {

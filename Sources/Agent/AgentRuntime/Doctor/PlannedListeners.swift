@@ -39,8 +39,8 @@ final class PlannedListeners {
         }
     }
 
-    /// Listens on one free port of a range. If `isEphemeral`, the system chooses the port, as it does for the engine. The
-    /// range counts as taken only if all its ports were tried. The result is nil if it is unknown.
+    /// Listens on one free port of a range. If `isEphemeral`, the system chooses the port, as it does for the engine.
+    /// The range counts as taken only if all its ports were tried. The result is nil if it is unknown.
     func listen(
         within ports: SearchedPorts, at address: String, isEphemeral: Bool = false
     ) -> PlannedPort? {
@@ -48,7 +48,7 @@ final class PlannedListeners {
             keep()
             return PlannedPort(endpoint, .free, of: ports)
         }
-        // Start at the end of the range. If a filter opens too few ports, the first ones work.
+        // Start at the end of the range. A packet filter that opens too few ports would still let the first ones pass.
         let range = Array(ports.range.first...ports.range.last)
         let candidates = isEphemeral ? [0] : Array(range.reversed().prefix(Self.triesLimit))
         for port in candidates {

@@ -76,7 +76,7 @@ final class Notifier {
         }
     }
 
-    /// The ledger gets no events without a leader. So the first of the nodes that still reach each other reports this.
+    /// Posts that there is no leader, which the ledger cannot record. Only the first node that is alive posts it.
     private func postLeaderless() {
         let status = agent.status
         let first = status.members.first { $0.state == .alive }

@@ -114,7 +114,7 @@ extension Webhook {
         return isAccepted ? nil : DeliveryFailure(reason: reason, mayRetry: mayRetry)
     }
 
-    /// The text of a receiver without the parts of the URL that are long enough to be a token.
+    /// A receiver's answer, safe to quote. Parts of the URL that are long enough to be a token are removed.
     private func quotable(_ text: String) -> String {
         url.split { "/?&=:@".contains($0) }.filter { $0.count >= 6 }
             .reduce(text) { $0.replacing($1, with: "…") }.shortened(to: 120).printable

@@ -16,7 +16,7 @@ struct HostReader: Sendable {
         read(into: &found.kernel)
         found.deviceFiles = (files.names("/dev").value ?? []).compactMap(DieID.init(deviceName:))
             .sorted()
-        // The check of every minute uses no other facts from files.
+        // The periodic check of the dies needs no other facts from files.
         guard request.scope != .dies else { return found }
         let scan = ProcessScan(files)
         found.holders = scan.holders

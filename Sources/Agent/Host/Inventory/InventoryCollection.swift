@@ -1,6 +1,6 @@
-// Asks the vendor's tools for their part of an inventory. `npu-smi info` comes first, as it lists the dies. Then each die is asked for its
-// place in the super pod, its network state and, if it is not healthy, its error codes. If npu-smi hangs once, it is
-// not called again, and all remaining facts get the same gap.
+// Asks the vendor's tools for their part of an inventory. `npu-smi info` comes first, as it lists the dies. Then each
+// die is asked for its place in the super pod, its network state and, if it is not healthy, its error codes. If npu-smi
+// hangs once, it is not called again, and all remaining facts get the same gap.
 
 import Ascend
 import Base
@@ -23,7 +23,7 @@ final class InventoryCollection {
     private static let adviceMaxAge = Duration.seconds(300)
     /// How long optional questions may wait. If npu-smi needs a second per call, the required questions come first.
     private static let advicePatience = Duration.seconds(15)
-    /// How long hccn_tool's questions may wait. A slow tool must not delay an examination until the node counts as silent.
+    /// How long hccn_tool's questions may wait. A slow tool must not make the examination of the node time out.
     private static let fabricPatience = Duration.seconds(35)
 
     /// Starts all calls. `join` ends with the last answer.

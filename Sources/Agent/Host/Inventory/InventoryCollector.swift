@@ -23,8 +23,8 @@ public struct InventoryRequest: Hashable, Sendable {
     public enum Scope: Hashable, Sendable {
         /// What can be read in a second: the dies, their health and memory, and which of them are held.
         case dies
-        /// What decides on a launch and may have changed since the last one. Facts that only change at boot may be an
-        /// hour old. Advice is left out.
+        /// The facts that can prevent a launch and may have changed since the last launch. Facts that only change at
+        /// boot may be an hour old. Optional questions to the tools are left out.
         case launch
         case whole
         /// What is read inside a container: everything for which no tool of the vendor is needed.

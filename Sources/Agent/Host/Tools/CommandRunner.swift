@@ -18,7 +18,7 @@ final class CommandRunner {
     let loop: Loop
     let root: HostRoot
     let environment: [String: String]
-    /// The given environment. `environment` also sets the language.
+    /// The environment as it was given. `environment` is the same with `LC_ALL=C` added.
     let environmentOfAgent: [String: String]
     private var running: [ObjectIdentifier: RunningCommand] = [:]
 

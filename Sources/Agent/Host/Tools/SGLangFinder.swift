@@ -33,9 +33,9 @@ public final class SGLangFinder {
         }
     }
 
-    /// Finds the first installed router among Python modules and executables. The result is the name of the module or the
-    /// path of the executable, or nil if none is installed. The other parameters are those of ``find``. A broken package
-    /// counts as installed, as its own error message explains best what is wrong.
+    /// Finds the first installed router among Python modules and executables. The result is the name of the module or
+    /// the path of the executable, or nil if none is installed. The other parameters are those of ``find``. A broken
+    /// package counts as installed, as its own error message explains best what is wrong.
     public func findRouter(
         among routers: [(name: String, isModule: Bool)], python: String, source: [String],
         within limit: Duration, completion: @escaping (Result<String?, PlainError>) -> Void

@@ -5,8 +5,8 @@ public import Ascend
 import EventLoop
 
 extension SGLangFinder {
-    /// Lets SGLang parse an engine's command: `python3 -m sglang.launch_server …`. The result is SGLang's error message, or
-    /// nil if it accepts the command.
+    /// Lets SGLang parse an engine's command: `python3 -m sglang.launch_server …`. The result is SGLang's error
+    /// message, or nil if it accepts the command.
     public func preflight(
         _ argv: [String], source: [String], within limit: Duration,
         completion: @escaping (Fact<String?>) -> Void

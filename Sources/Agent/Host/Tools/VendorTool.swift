@@ -1,6 +1,6 @@
 // Runs npu-smi or hccn_tool, one call at a time. The manual of npu-smi forbids concurrent use, and hccn_tool answers
-// "busy". So calls wait in a queue, and a lock excludes the other agents of this host. Answers are cached for callers that
-// accept older ones.
+// "busy". So calls wait in a queue, and a lock excludes the other agents of this host. Answers are cached for callers
+// that accept older ones.
 //
 // A call that hangs in the driver cannot be killed. As long as its process exists, no other call starts, and callers
 // get an error at once.

@@ -34,7 +34,7 @@ public enum Fact<Value: Hashable & Sendable>: Hashable, Sendable {
     }
 }
 
-/// A known value stands for itself. A gap is an object with the member `unknown`, which no known value has.
+/// A known value is encoded as itself. A gap is an object with the member `unknown`, which no known value has.
 extension Fact: Codable where Value: Codable {
     public func encode(to encoder: any Encoder) throws {
         switch self {

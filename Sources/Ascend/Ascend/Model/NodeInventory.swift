@@ -8,8 +8,8 @@ public struct NodeInventory: Codable, Hashable, Sendable {
     public var toolVersion: Fact<String> = .notAsked("npu-smi")
     /// Sorted by physical ID.
     public var dies: Fact<[Die]> = .notAsked("npu-smi")
-    /// Rows of npu-smi's process table, and its map of chips, that could not be parsed. With each of them, a process may
-    /// use an unknown die.
+    /// The rows of npu-smi's process table and of its chip map that could not be parsed. Each of them may hide a
+    /// process that uses a die.
     public var unreadProcesses: [Gap] = []
     /// The number of cards that the driver lists. A card that dropped off the PCI bus is missing here or in `dies`.
     public var cardCount: Fact<Int> = .notAsked("npu-smi")

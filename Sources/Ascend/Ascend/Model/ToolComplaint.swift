@@ -8,7 +8,7 @@ public struct ToolComplaint: Error, Hashable, Sendable, CustomStringConvertible 
         case notInitialized = "not-initialized"
         /// Another container uses the device (-8020).
         case deviceUsed = "device-used"
-        /// There is no card with that number, or no longer.
+        /// The card with that number does not exist, or has disappeared.
         case noSuchCard = "no-such-card"
         /// Something that the tool needs does not exist.
         case notFound = "not-found"

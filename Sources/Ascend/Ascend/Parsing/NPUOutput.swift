@@ -75,10 +75,10 @@ public enum NPUOutput {
             serverIndex: try entries.integer("Server Index"), vnicAddress: SDID(sdid).vnicAddress)
     }
 
-    /// More error codes than these are left out.
+    /// The maximum number of error codes. Further codes are left out.
     private static let codeLimit = 32
 
-    /// The sentences after "Error Information". The name is empty in the lines that continue it.
+    /// The sentences after "Error Information". Continuation lines have an empty name.
     private static func information(_ block: [Entry]) -> [String] {
         guard let start = block.firstIndex(where: { $0.name == "errorinformation" }) else {
             return []

@@ -30,7 +30,7 @@ extension NPUTable {
     public init(parsing text: String) throws(ParseError) {
         var reader = TableReader()
         let rows = lines(of: text).compactMap { line in cells(of: line).map { ($0, line) } }
-        // Every later question is asked for each die, and the doctor compares all processes.
+        // Limit the size, because later queries run once for each die, and the doctor compares all processes.
         guard rows.count <= 1024, rows.allSatisfy({ $1.utf8.count <= 512 }) else {
             throw ParseError(
                 expected: "a table of at most 1024 rows of 512 bytes", line: firstLine(of: text))

@@ -108,7 +108,7 @@ private func complete(
 func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
     var programs = ProgramFiles(invocation)
     let nodes = try RemoteNode.connect(invocation)
-    // Going back would need the old package, which a node does not keep.
+    // A rollback would need the old package, which a node does not keep.
     let packaged = nodes.filter { $0[.program] == ProgramFiles.packaged }
     guard packaged.isEmpty else {
         let names = packaged.map(\.name).joined(separator: ", ")

@@ -52,7 +52,7 @@ func showWhySlow(_ invocation: Invocation) throws -> ExitCode {
     return invocation.show(bottleneck) { _ in bottleneck.sentence.printable + "\n" }
 }
 
-/// The totals, the chain, the bottleneck and the groups.
+/// The totals, the stages of a request, the bottleneck and the groups.
 struct TopView {
     let traffic: TrafficStatus
     let screen: Screen

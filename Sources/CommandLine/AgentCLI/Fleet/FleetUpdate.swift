@@ -18,7 +18,7 @@ struct FleetUpdate {
     init(_ invocation: Invocation, _ changes: [NodeChange]) throws {
         self.invocation = invocation
         nodes = changes.map(\.node)
-        // A node whose file was edited in place cannot go back. So the other nodes try the file first.
+        // A node whose file was edited in place has no old file to roll back to. So the other nodes try it first.
         self.changes =
             changes.filter { !$0.paths.isEmpty }
             + changes.filter { $0.paths.isEmpty && !$0.isEmpty }
@@ -47,7 +47,7 @@ struct FleetUpdate {
         return try showStatus()
     }
 
-    /// Records who asked. These commands also repair a cluster without a majority, so they continue without the record.
+    /// Records the change as an event. A failure is only a warning, because a cluster without a majority needs repairs.
     private func record() throws {
         guard let node = nodes.first(where: \.isStarted) else { return }
         let names = changes.map(\.node.name).joined(separator: ", ").shortened(to: 400)
@@ -124,7 +124,7 @@ struct FleetUpdate {
         }
     }
 
-    /// The earlier nodes go back only if the failed node has shown that the old files still work.
+    /// Rolls back the earlier nodes, but only if the failed node has shown that the old files still work.
     private func failure(of job: ShellJob, undoing done: [Done]) throws -> CommandFailure {
         console.complain(try job.complaint())
         let advice = "Read `journalctl -u glm-agent` there. Then run this command again."

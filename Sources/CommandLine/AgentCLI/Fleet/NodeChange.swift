@@ -66,7 +66,7 @@ struct NodeChange {
             script += file.bytes
         }
         for path in paths {
-            // The operator may have chosen the mode of a file. A file that is not for all users can contain keys of webhooks.
+            // Keep the mode that the operator chose. But a private file stays private, as it may contain webhook keys.
             let keepsMode = wanted[path]?.isSecret == false && path != ProgramFiles.program
             var mode = keepsMode ? found[path]?.mode : nil
             if wanted[path]?.mode.last == "0" { mode = mode.map { "\($0.dropLast())0" } }
@@ -118,7 +118,7 @@ struct NodeChange {
         return try node.start(["ask", program, "plan", "--json", "--diff", configuration])
     }
 
-    /// Installs the new files. The node goes back by itself if its agent does not reach this health.
+    /// Installs the new files. The node rolls back by itself if its agent does not reach this health.
     func start(expecting health: RemoteNode.Health, within limit: Duration) throws -> ShellJob {
         try node.start(
             ["keep_old", stage] + paths,

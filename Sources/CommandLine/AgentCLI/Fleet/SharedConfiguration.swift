@@ -1,5 +1,5 @@
-// The configuration that all nodes share: agent.yaml, and the secret and the profile that it names. This code reads only
-// the fields that it needs. The program of each node checks the rest, because it may have another version.
+// The configuration that all nodes share: agent.yaml, and the secret and the profile that it names. This code reads
+// only the fields that it needs. The program of each node checks the rest, because it may have another version.
 
 import AgentRuntime
 import Base
@@ -64,8 +64,8 @@ struct ConfigurationText {
         }
     }
 
-    /// This text with the own lines of a node instead of its own. The text of the node is returned if only the
-    /// places of these lines would change.
+    /// This text with its node-specific lines replaced by those of `node`. Returns `node` unchanged if the result would
+    /// differ from it only in the positions of these lines.
     func adapted(to node: ConfigurationText?) -> ConfigurationText {
         var result = shared
         guard let node else { return result }

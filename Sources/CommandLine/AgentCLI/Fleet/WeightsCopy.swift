@@ -52,7 +52,7 @@ struct WeightsCopy {
         if invocation.arguments.has(.onlyShow) { return .success }
         guard try replaced == 0 || invocation.confirms("this replaces \(counted(replaced, "file"))")
         else { return .failure }
-        // The first attempt may continue a part of an older file. The second one begins with the first byte.
+        // The first attempt may resume a partial copy of an older file. The second attempt starts at the first byte.
         for _ in 1...2 where !targets.isEmpty { targets = try copy(to: targets) }
         guard targets.isEmpty else {
             throw CommandFailure(

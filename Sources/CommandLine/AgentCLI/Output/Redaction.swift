@@ -80,7 +80,7 @@ func configurationWithoutSecrets(_ text: String) -> String {
 }
 
 extension YAMLNode {
-    /// The values of all members whose names announce a secret.
+    /// The values of all members whose names indicate a secret.
     fileprivate var secretValues: [String] {
         (elements ?? []).flatMap(\.secretValues)
             + (members ?? []).flatMap { member in

@@ -50,7 +50,7 @@ struct ServingGoal: Goal {
         default: break
         }
         let ranks = group.ranks.filter { $0.state != .ready }
-        // After a drain the plan already names the new node, on which nothing stops.
+        // After a drain the plan already names the new node. It has no process to stop, so it is left out.
         let busy = group.state == .stopping ? ranks.filter { $0.pid != nil } : ranks
         let places = busy.map(\.node).joined(separator: ", ")
         // The progress and the times of the ranks describe their start.

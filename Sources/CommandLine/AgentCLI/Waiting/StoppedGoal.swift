@@ -1,5 +1,5 @@
-// The goal of `glm-agent stop` and `wait stopped`: no process of the groups is left. If agents ended earlier, their
-// engines would keep running and block the ports for the next cluster.
+// The goal of `glm-agent stop` and `wait stopped`: no process of the groups is left. If an operator ended the agents
+// before that, their engines would keep running and block the ports for the next cluster.
 
 import Base
 import Node

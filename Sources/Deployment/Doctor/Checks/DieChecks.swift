@@ -194,7 +194,7 @@ extension Checker {
         }
     }
 
-    /// No check needs these answers. They are reported only if they make no sense.
+    /// No check needs these answers. They are reported only if they cannot be parsed.
     private mutating func reportUnreadable(_ node: NodeID, _ inventory: NodeInventory) {
         var answers = [("the number of cards", DieID?.none, inventory.cardCount.gap)]
         for die in inventory.dies.value ?? [] {

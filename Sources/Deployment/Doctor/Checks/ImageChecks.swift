@@ -16,7 +16,7 @@ extension Checker {
                     "check that the container runtime runs and has the image (docker pull, docker load); "
                     + "if it refuses an option, set engine.docker_options")
         }
-        // Equal layers with different IDs come from other metadata, or from another kind of image store.
+        // Images with equal layers can have different IDs, because of their metadata or the kind of image store.
         compare(
             Set(images.map(\.value.layers)).count > 1 ? .error : .warning, "image ID",
             images.map { ($0.node, $0.value.id) },

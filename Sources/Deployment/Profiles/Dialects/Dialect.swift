@@ -52,7 +52,7 @@ public struct TranslatedRole: Hashable, Sendable {
     /// First those of the environment, then those of the command.
     public var translations: [Translation] = []
 
-    /// Applies the rules of several versions, of which the oldest comes first. The newest rule for an argument counts.
+    /// Applies the rules of several versions, which are sorted oldest first. The newest rule for an argument applies.
     /// The versions after that rule translate its result again.
     func translated(by versions: [[DialectRule]], for program: String) throws(DialectRefusal)
         -> Self

@@ -21,7 +21,7 @@ struct DialectRule {
     /// The names of the argument, or the environment variable.
     let names: [String]
     let action: DialectAction
-    /// The words of the new arguments. `*` stands for the value, and `=` for the old name. Empty if the argument is omitted.
+    /// The words of the new arguments. `*` stands for the value, `=` for the old name. Empty omits the argument.
     let replacement: [String]
     /// The new value for every old value that can be translated. Nil if the values stay the same.
     let values: [String: [String]]?

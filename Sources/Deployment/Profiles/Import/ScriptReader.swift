@@ -32,7 +32,7 @@ struct ScriptFindings {
 
     init(_ page: RecipePage, report: @escaping RecipeReport) {
         let listings = page.listings.map(ShellParser.statements)
-        // A node with any other address finds the first addresses, and the commands that need no address.
+        // The first pass is for a node that the script does not name. It finds addresses and commands that need none.
         let others = follow(listings, on: nil, report)
         var done = 0
         while done < hosts.count, !budget.isUsedUp {
@@ -74,7 +74,7 @@ struct ScriptReader {
 
     private enum Flow { case next, leaveLoop, end }
 
-    /// An engine does not return. So a listing that starts one is for its node alone, and so is the environment there.
+    /// An engine command never returns, so a listing with one is for a single node. Its exports end with the listing.
     mutating func follow(listing statements: [ShellStatement]) {
         let (exportedBefore, commandsBefore) = (exported, commands.count)
         _ = follow(statements)
@@ -240,8 +240,8 @@ struct ScriptReader {
         }
     }
 
-    /// Whether two texts are equal. A text that is compared with the address of the node is an address itself, or a list
-    /// of them.
+    /// Whether two texts are equal. A text that is compared with the address of the node is an address itself, or a
+    /// list of them.
     private mutating func isSame(_ left: String, _ right: String) -> Bool {
         guard (left + right).contains(Self.ownAddress) else { return left == right }
         let other = left.contains(Self.ownAddress) ? right : left

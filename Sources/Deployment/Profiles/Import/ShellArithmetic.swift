@@ -6,7 +6,7 @@ func shellNumber(_ text: Substring, variable: (String) -> Int?) -> Int? {
     // The length limits the depth of the recursion.
     guard text.utf8.count <= 200 else { return nil }
     let text = String(text).filter { !$0.isWhitespace && !"${}".contains($0) }
-    // The last operator of the lowest rank is calculated last.
+    // Split at the last operator of the lowest precedence, because it is evaluated last.
     for signs in ["+-", "*/%"] {
         var depth = 0
         for index in text.indices.dropFirst().reversed() {

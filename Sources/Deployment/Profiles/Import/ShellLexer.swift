@@ -33,7 +33,7 @@ struct ShellLexer {
     private var commands: [ShellCommand] = []
     private var current: ShellCommand
 
-    /// Stands for a line that continues.
+    /// Replaces the backslash and the line end of a continued line.
     private static let joint: Character = "\u{2}"
     /// These words are followed by a command on the same line.
     private static let openers: Set<String> = [

@@ -88,8 +88,8 @@ public struct EngineArguments: Hashable, Sendable {
         return Endpoint(host: host, port: shifted)
     }
 
-    /// The additional ports of rank 0 with data parallel attention. If P is the dist-init port, these are P+1 to P+5 for
-    /// its processes and, with several nodes, P+13 for distributing worker ports.
+    /// The additional ports of rank 0 with data parallel attention. If P is the dist-init port, these are P+1 to P+5
+    /// for its processes and, with several nodes, P+13 for distributing worker ports.
     var internalPorts: [Endpoint] {
         guard usesDataParallelAttention, nodeRank == 0, let base = meetingPoint else { return [] }
         let offsets = [1, 2, 3, 4, 5] + (nodeCount > 1 ? [13] : [])

@@ -14,7 +14,7 @@ struct FlagList: Hashable, Sendable {
         flags = Argument.list(argv)
     }
 
-    /// Refuses the flags unless one of the versions accepts them all. The error is that of the version that accepts most.
+    /// Refuses the flags unless one of the versions accepts them all. The error comes from the best matching version.
     func check(by grammars: [CommandGrammar]) throws(ArgumentError) {
         let refusals = grammars.map { grammar in flags.compactMap { grammar.refusal(of: $0.flag) } }
         if let first = refusals.min(by: { $0.count < $1.count })?.first { throw .usage(first) }

@@ -20,7 +20,7 @@ final class Inference {
     private let settings: EngineSettings
     private var runs: [Int: Run] = [:]
     private var lastRun = 0
-    /// The number of tokens after the first one of their sequence.
+    /// The number of generated tokens, without the first token of each sequence.
     private(set) var decodeSteps = 0
 
     init(_ loop: Loop, _ fabric: ForwardFabric, _ settings: EngineSettings) {

@@ -25,7 +25,7 @@ private final class Resource {
     var usage: Double { used / capacity }
     private var used: Double { granted.reduce(0) { $0 + $1.amount } }
 
-    /// The share is released at the latest when the reply ends. A request that needs more than all gets all.
+    /// The share is released at the latest when the reply ends. A claim above the capacity gets the whole capacity.
     func claim(_ amount: Double, for reply: GenerationReply, onGranted: @escaping () -> Void) {
         waiting.append(Claim(reply: reply, amount: min(amount, capacity), onGranted: onGranted))
         reply.onEnd.append { [weak self] in self?.release(reply) }

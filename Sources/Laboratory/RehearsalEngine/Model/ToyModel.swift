@@ -34,7 +34,7 @@ enum ToyModel {
         cache &* 31 &+ activation
     }
 
-    /// Selects different experts for a token. A hash of the token replaces the learned gate.
+    /// Selects distinct experts for a token. A hash of the token replaces the learned gate.
     static func route(_ activation: Activation, layer: Int) -> [Choice] {
         var state = Hash.mix(seed ^ 0x6761_7465, UInt64(layer))
         for lane in 0..<Activation.scalarCount {

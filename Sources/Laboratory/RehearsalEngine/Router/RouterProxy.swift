@@ -128,7 +128,7 @@ extension HTTPResponse {
 }
 
 extension JSONValue {
-    /// The object with the members of the other one at its end. They replace members with the same name.
+    /// This object with the members of `other` appended. They replace members with the same name.
     func adding(_ other: JSONValue) -> JSONValue {
         let added = other.objectValue ?? []
         let names = added.map(\.name)

@@ -25,8 +25,8 @@ final class ForwardFabric {
         marks = shape.marks
     }
 
-    /// Lets all nodes of the stage do their part of the work. `completion` gets the outputs in the order of the work. It
-    /// is never called if a rank does not answer.
+    /// Lets all nodes of the stage do their part of the work. `completion` gets the outputs in the order of the work.
+    /// It is never called if a rank does not answer.
     func scatter(_ kind: RankFrame.Kind, _ work: [DeviceWork], completion: @escaping Completion) {
         guard let layer = work.first?.layer else { return completion([]) }
         let parts = Dictionary(grouping: work.indices) { shape.node(ofDevice: work[$0].device) }

@@ -1,5 +1,5 @@
-// From the metrics of the groups to the figures of the status. A counter of seconds that grows by 3 each second means
-// that 3 requests are in its stage (Little's law). Divided by the requests per second, it gives the time of one request.
+// Computes the status figures from the groups' metrics. If a counter of seconds grows by 3 each second, 3 requests are
+// in its stage (Little's law). That number divided by the requests per second is the time of one request.
 
 import Base
 import Profiles
@@ -55,7 +55,7 @@ struct RequestChain {
         isMixed ? [.prefillQueue, .prefill, .decode] : TrafficStatus.Stage.allCases
     }
 
-    /// Times are divided by the requests of users. The counts of the schedulers would include the agent's probes.
+    /// Times are divided by the number of user requests. The schedulers' counts would include the agent's probes.
     func link(_ stage: TrafficStatus.Stage) -> TrafficStatus.Link {
         func link(_ title: String, _ requests: Double, _ seconds: Double, per rate: Double)
             -> TrafficStatus.Link

@@ -11,7 +11,7 @@ struct Verdict {
     let chain: RequestChain
     let targets: TrafficStatus.Targets
 
-    /// Without a published time to first token, a request may wait as long as its prompt is computed, or this long.
+    /// Without a published time to first token, a request may wait this long, or its prefill time if that is longer.
     private static let toleratedWaitSeconds = 1.0
     /// SGLang keeps a part of the cache free for the tokens that running requests will generate.
     private static let usableCacheShare = 0.9
