@@ -228,7 +228,9 @@ public struct NodeMachine: Sendable {
         } catch {
             // Log this once for each peer. Otherwise a peer of another version would fill the log.
             if badFrames[sender, default: 0] == 0 {
-                log(.warning, "dropped a frame of \(sender), and will drop others: \(error)")
+                log(
+                    .warning,
+                    "dropped a frame from \(sender) (further drops are not logged): \(error)")
             }
             badFrames[sender, default: 0] += 1
             return .routine
@@ -543,7 +545,9 @@ public struct NodeMachine: Sendable {
     /// Logged once for each peer, like frames that cannot be decoded.
     private mutating func dropped(from sender: NodeID, because reason: String) {
         if rejectedMessages[sender, default: 0] == 0 {
-            log(.error, "dropped a message of \(sender), and will drop others: \(reason)")
+            log(
+                .error, "dropped a message from \(sender) (further drops are not logged): \(reason)"
+            )
         }
         rejectedMessages[sender, default: 0] += 1
     }

@@ -24,7 +24,7 @@ import Testing
     @Test func `if the only group of a role restarts, the service is interrupted`() throws {
         #expect(
             try summary([("prefill-0", "none"), ("decode-0", "restarts"), ("router", "none")]) == [
-                "would restart, one after the other, each once the one before serves: decode-0",
+                "would restart one at a time, each when the previous group serves: decode-0",
                 "would go on without a restart: prefill-0, router",
                 "decode-0 is the only decode group that runs: no request is answered while it restarts and loads",
             ])

@@ -202,7 +202,7 @@ enum StatusSamples {
         node: "node-1", cluster: "glm", version: "0.1.0", term: 0, leader: nil,
         quorum: .init(
             have: 4, need: 3, voters: 4, ok: false,
-            why: "4 of 4 voters are here, and elect a leader, which takes some seconds"),
+            why: "4 of 4 voters are here; they are electing a leader, which takes a few seconds"),
         ageSeconds: nil, epoch: 0,
         profile: nil,
         wanted: .running, members: members([.alive, .alive, .alive, .alive]), groups: [],

@@ -60,11 +60,11 @@ import Testing
             "prefill-0 is the only prefill group that runs: no request is answered while it restarts and loads"
         #expect(
             state.consequence(of: .apply(b, atOnce: false))
-                == "b: agreed; groups whose launch changes end and start anew, each once the one before "
+                == "b: agreed; the changed groups restart one at a time, each when the previous group "
                 + "serves; \(outage). Watch: glm-agent status")
         #expect(
             state.consequence(of: .apply(b, atOnce: true))
-                == "b: agreed; groups whose launch changes end and start anew, all at once; \(outage). "
+                == "b: agreed; the changed groups restart all at once; \(outage). "
                 + "Watch: glm-agent status")
     }
 

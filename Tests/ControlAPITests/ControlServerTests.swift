@@ -237,7 +237,7 @@ import WireProtocol
                 "no new plan", "mixed-0 rank 0: a keeps it",
                 "mixed-0 rank 1: c takes it from b, which was drained, out of reach or unfit",
                 "mixed-0 rank 1 waits for c, which is gone, or for a spare",
-                "b has no rank: when this was planned it was out of reach, or could not run one",
+                "b has no rank: it was unreachable or unfit when the plan was made",
                 "d is a spare: every rank has a node",
             ])
     }

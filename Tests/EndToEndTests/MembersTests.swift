@@ -39,7 +39,7 @@ extension EndToEnd {
                 try cluster.start(new)
                 try cluster.wait(for: "node-5 to wait") {
                     let (code, text) = try cluster.ask(new, ["status"])
-                    return code == 3 && text.contains("waits to be taken into the cluster")
+                    return code == 3 && text.contains("waits to be added to the cluster")
                 }
                 let add = ["members", "add", new.name, new.address]
                 let (code, text) = try cluster.ask(first, add)

@@ -216,7 +216,8 @@ extension EndToEnd {
                 let ended = try cluster.events(cluster.nodes[0])
                     .first { $0.text("kind") == "ended" && $0.text("group") == "decode-0" }
                 let text = ended?.text("text") ?? ""
-                #expect(text.contains("rank 1 on node-4 is stuck in its load: weights"), "\(text)")
+                #expect(
+                    text.contains("rank 1 on node-4 is stuck while loading: weights"), "\(text)")
             }
         }
 

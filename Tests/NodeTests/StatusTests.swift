@@ -70,7 +70,10 @@ import WireProtocol
         cluster.settle()
         cluster.simulation.crashHost(try #require(cluster.leader))
         let reasons = try reasonsWithoutLeader(&cluster, for: .seconds(10))
-        #expect(reasons.contains { $0.hasSuffix(", and elect a leader, which takes some seconds") })
+        #expect(
+            reasons.contains {
+                $0.hasSuffix("; they are electing a leader, which takes a few seconds")
+            })
     }
 
     @Test func `the status names a voter on probation if it prevents an election`() throws {

@@ -31,7 +31,7 @@ import Testing
         let decision = group.decide(after: .seconds(1))
         #expect(decision.end?.kind == .failure && decision.end?.rank == NodeRank(1))
         #expect(
-            decision.end?.why == "rank 1 on node-2 is stuck in its load: weights 13/29, "
+            decision.end?.why == "rank 1 on node-2 is stuck while loading: weights 13/29, "
                 + "and no rank has made progress for 600 s")
     }
 

@@ -158,7 +158,7 @@ extension Agent {
     /// Reports a shard whose processes do not end. The shard does not count as ended, because its processes may hold
     /// dies and ports. But its group learns of the failure now.
     func lingers(_ shard: ShardID, _ processIDs: [Int32]) {
-        let why = "has left \(Self.named(processIDs)) behind, which SIGKILL does not end"
+        let why = "still has \(Self.named(processIDs)), which SIGKILL cannot end"
         give(.shard(shard, .lingers(why: why)))
         noteLingering(shard, processIDs)
     }

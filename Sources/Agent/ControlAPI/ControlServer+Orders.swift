@@ -25,12 +25,12 @@ extension ControlServer {
         case ("start", _, _): order = .propose(.start(group))
         case ("restart", let group?, _): order = .propose(.restart(group))
         case ("restart", _, _):
-            throw Rejection(.badRequest, "a restart names a group", Advice.groups)
+            throw Rejection(.badRequest, "a restart needs the name of a group", Advice.groups)
         case ("cordon", _, let node?): order = .propose(.cordon(node, .cordon))
         case ("uncordon", _, let node?): order = .propose(.uncordon(node))
         case ("drain", _, let node?):
             order = .propose(.cordon(node, body.force == true ? .force : .drain))
-        default: throw Rejection(.badRequest, "the order names a node", Advice.nodes)
+        default: throw Rejection(.badRequest, "this order needs the name of a node", Advice.nodes)
         }
         give(order, group: body.group, node: body.node, exchange)
     }

@@ -40,7 +40,7 @@ extension ControlServer {
         }
         if exchange["local"] == "1", !status.entryNodes.contains(status.node) {
             throw Rejection(
-                .serviceUnavailable, "\(status.node) takes no requests of clients",
+                .serviceUnavailable, "\(status.node) does not accept client requests",
                 "send them to \(status.entryNodes.joined(separator: " or "))")
         }
         health(exchange)

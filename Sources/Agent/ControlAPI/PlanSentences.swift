@@ -45,10 +45,10 @@ extension PlanExplanation.Loss {
 extension PlanExplanation.IdleNode {
     fileprivate var sentence: String {
         if isCordoned {
-            return "\(node) has no rank: an operator keeps it out (glm-agent uncordon \(node))"
+            return "\(node) has no rank: an operator has cordoned it (glm-agent uncordon \(node))"
         }
         return isSpare
             ? "\(node) is a spare: every rank has a node"
-            : "\(node) has no rank: when this was planned it was out of reach, or could not run one"
+            : "\(node) has no rank: it was unreachable or unfit when the plan was made"
     }
 }

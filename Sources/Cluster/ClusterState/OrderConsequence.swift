@@ -25,16 +25,16 @@ extension ReplicatedState {
         case .apply(let new, let atOnce) where new == deployment && !(atOnce && !rollout.isAtOnce):
             "\(new.profileName): agreed already; nothing changes"
         case .deploy(let new), .apply(let new, atOnce: false):
-            "\(new.profileName): agreed; groups whose launch changes end and start anew, each once "
-                + "the one before serves\(storeText)\(outageText(restarting: running)). \(Self.watch)"
+            "\(new.profileName): agreed; the changed groups restart one at a time, each when "
+                + "the previous group serves\(storeText)\(outageText(restarting: running)). \(Self.watch)"
         case .apply(let new, atOnce: true):
-            "\(new.profileName): agreed; groups whose launch changes end and start anew, all at "
+            "\(new.profileName): agreed; the changed groups restart all at "
                 + "once\(outageText(restarting: running)). \(Self.watch)"
         case .cordon(let node, let kind): cordonText(node, kind, unmoved: unmoved)
         case .uncordon(let node): uncordonText(node)
         case .admit(let new):
-            "\(new.node): added; it is sent the log as soon as its agent runs (with `join: true` in its "
-                + "file), and votes once it has it, if fewer than five do. \(Self.watchMembers)"
+            "\(new.node): added. It gets the log as soon as its agent runs (with `join: true` in its "
+                + "file). Then it becomes a voter, if there are fewer than five. \(Self.watchMembers)"
         case .dismiss(let node):
             "\(node): removed; it loses its vote, stops its engines and is notified. "
                 + Self.watchMembers

@@ -154,7 +154,7 @@ extension ReplicatedState {
         record.formerCluster = cluster ?? record.formerCluster
         record.phase =
             launched == nil
-            ? .ended(EndCause(.planChanged, why: "its launch was lost with the disks of nodes"))
+            ? .ended(EndCause(.planChanged, why: "its launch was lost when nodes lost their state"))
             : .running
         record.launched = launched
         record.launchedSerial = deploymentSerial
@@ -165,8 +165,8 @@ extension ReplicatedState {
         note(
             command, launched == nil ? .ended : .launched, group: group, generation: generation,
             text: launched == nil
-                ? "it is ended, as its launch was lost with the disks of nodes"
-                : "runs already: taken over, as its launch was lost with the disks of nodes")
+                ? "it is ended, as its launch was lost when nodes lost their state"
+                : "runs already: taken over, as its launch was lost when nodes lost their state")
         return nil
     }
 

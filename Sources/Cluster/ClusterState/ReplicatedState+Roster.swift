@@ -49,7 +49,7 @@ extension ReplicatedState {
         }
         if let other = roster.nodes.first(where: { $0.address == new.address }) {
             return "\(new.address) is the address of \(other.node), a node of the cluster; "
-                + "where \(new.node) takes its place: glm-agent members remove \(other.node)"
+                + "if \(new.node) replaces it, first run: glm-agent members remove \(other.node)"
         }
         return nil
     }

@@ -47,7 +47,9 @@ extension ReplicatedState {
             guard isOrdered else { return "this deployment is wanted already" }
             guard atOnce, !rollout.isAtOnce else { return nil }
             rollout.isAtOnce = true
-            note(command, .deployed, text: "deployment \(new.profileName): the rest at once")
+            note(
+                command, .deployed,
+                text: "deployment \(new.profileName): all remaining groups change at once")
             return nil
         }
         if !isOrdered { rollout.setAside = [] }

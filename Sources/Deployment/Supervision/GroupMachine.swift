@@ -126,7 +126,7 @@ public struct GroupMachine: Hashable, Sendable {
         let culprit = view.ranks.still ?? stuck
         let how =
             culprit.stillText
-            ?? "rank \(stuck.rank) on \(stuck.node) is stuck in its load: "
+            ?? "rank \(stuck.rank) on \(stuck.node) is stuck while loading: "
             + (stuck.report?.progress?.text ?? "no progress reported")
         return end(
             view,

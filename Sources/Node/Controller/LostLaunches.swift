@@ -112,7 +112,7 @@ extension Controller {
         let away = view.contacts.names.filter { view.hostAnswers($0) }
         guard !away.isEmpty else { return nil }
         let why =
-            "engines run whose launch was lost with the disks of nodes. \(away.names) may run more of them: start "
+            "engines run whose launch was lost when nodes lost their state. \(away.names) may run more of them: start "
             + "the agent there. The cluster waits for it until \(wall.text(of: end, at: now))"
         return (why, min(end, now + .seconds(1)))
     }
@@ -125,13 +125,13 @@ extension Controller {
         guard !forgotten.holders.isEmpty else {
             return ForgottenStep(
                 why:
-                    "for the number of its last generation, which was lost with the disks of nodes",
+                    "for the number of its last generation, which was lost when nodes lost their state",
                 proposal: .adopt(name, forgotten.generation, nil, of: forgotten.cluster))
         }
         guard state.isWanted, !state.record(of: name).isStoppedByOperator else {
             return ForgottenStep(
                 why:
-                    "for an operator. \(shard) runs, and its launch was lost with the disks of nodes. The last "
+                    "for an operator. \(shard) runs, and its launch was lost when nodes lost their state. The last "
                     + "order that is known is to stop. `glm-agent start` takes it over")
         }
         let planned = plan.group(name)
@@ -141,7 +141,7 @@ extension Controller {
         guard isWhole || silent.isEmpty else {
             return ForgottenStep(
                 why:
-                    "for \(silent.names): \(shard) runs, its launch was lost with the disks of nodes, and not all "
+                    "for \(silent.names): \(shard) runs, its launch was lost when nodes lost their state, and not all "
                     + "of its ranks are found")
         }
         if let owner = plan.storeOwner, owner != name, planned?.store != nil, mayRunForgotten(owner)
@@ -159,7 +159,7 @@ extension Controller {
             return ForgottenStep(why: "for a plan with \(shard) where it runs")
         }
         return ForgottenStep(
-            why: "for \(shard) to be taken over, whose launch was lost with the disks of nodes",
+            why: "for \(shard) to be taken over, whose launch was lost when nodes lost their state",
             proposal: .adopt(
                 name, forgotten.generation, isWhole && isPlaced ? planned : nil,
                 of: forgotten.cluster))

@@ -86,8 +86,8 @@ extension Controller {
         case .lastVoter?:
             return .refused(
                 .unsafe,
-                "\(node) is the only voter yet: wait until another votes, as "
-                    + "`glm-agent members` shows")
+                "\(node) is still the only voter: wait until `glm-agent members` shows a second voter"
+            )
         case let refusal?: return .refused(.unavailable, "\(refusal)")
         }
     }

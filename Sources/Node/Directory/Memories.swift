@@ -69,7 +69,7 @@ extension Directory {
         supersededSince = since
         guard now - since >= patience else { return }
         reasonToBeginAnew =
-            "this node remembers another cluster than \(node), and that one continues"
+            "this node and \(node) have the state of different clusters; the cluster of \(node) continues"
     }
 
     /// The node of another cluster to which this node must give way first. A removed node does not count.

@@ -157,9 +157,9 @@ extension Directory {
         if nodes.roster.dismissal == nil {
             let text =
                 hasTakenPart
-                ? "this node was removed from the cluster, says \(sender); it begins nothing and ends "
-                    + "what is over"
-                : "this node waits to be taken into the cluster, of which it has found \(sender)"
+                ? "\(sender) reports that this node was removed from the cluster. This node starts no "
+                    + "shards, and stops those of ended generations"
+                : "this node has reached \(sender), and waits to be added to the cluster"
             log(.warning, text)
         }
         nodes.roster.dismissal = .init(roster: news, sender: sender)
@@ -215,7 +215,7 @@ extension Directory {
                 + "(systemctl disable --now glm-agent), or take it in again, \(add)"
         }
         if isRemoved || configuration.joins && view.participants.all.isEmpty {
-            return "this node waits to be taken into the cluster; \(add)"
+            return "this node waits to be added to the cluster; \(add)"
         }
         return nil
     }

@@ -124,7 +124,7 @@ extension StatusReport {
                 "\(count), but \(refusing.names) \(refusing.count == 1 ? "does" : "do") not elect this "
                 + "node: a leader is known there, or the Raft log there is newer"
         }
-        return "\(count), and elect a leader, which takes some seconds"
+        return "\(count); they are electing a leader, which takes a few seconds"
     }
 
     /// The nodes whose memories this node waits for before the cluster starts or continues. Nil if it waits for none.

@@ -58,7 +58,7 @@ struct StatusReport: NodePart {
     private var unagreedFile: String? {
         guard state.deployment == nil else { return nil }
         return "nothing is agreed yet; the file of \(local) names "
-            + "\(configuration.deployment.profileName), which the first leader's file decides"
+            + "\(configuration.deployment.profileName); the file of the first leader decides the deployment"
     }
 
     /// Why there is no plan, or why a new one cannot be made. Empty if there is nothing to report.

@@ -148,7 +148,7 @@ extension Worker {
                 && (record.phase == .running || record.generation >= shard.generation)
         }.map { shard in
             "\(shard) was launched by another cluster, which this node was in before. This cluster has a \(shard.group) of "
-                + "its own. The engine runs on, and \(local) gets no other. To end it: glm-agent drain \(local), then "
+                + "its own. The engine keeps running, and no other engine starts on \(local). To end it: glm-agent drain \(local), then "
                 + "glm-agent uncordon \(local)"
         }
     }

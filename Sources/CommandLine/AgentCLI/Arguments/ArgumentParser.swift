@@ -67,7 +67,7 @@ struct ArgumentParser: Sendable {
         }
         if words.isEmpty, let option = arguments.first {
             throw CommandFailure(
-                mistake: "\(option) stands before the command: glm-agent COMMAND [OPTION…]")
+                mistake: "\(option) must come after the command: glm-agent COMMAND [OPTION…]")
         }
         let name = words.first ?? defaultCommand
         guard let found = command(named: name) else { throw unknownCommand(name) }

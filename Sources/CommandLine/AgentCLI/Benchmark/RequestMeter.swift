@@ -68,7 +68,7 @@ struct RequestMeter: Sendable {
             // This limits the memory, as no request may get more tokens than it asked for.
             guard gaps.count + new <= request.outputTokens else {
                 throw CommandFailure(
-                    "\(count) tokens came, and \(request.outputTokens) were asked for")
+                    "received \(count) tokens, but requested \(request.outputTokens)")
             }
             let gap = (now - lastTokenAt).inSeconds / Double(new)
             gaps += repeatElement(gap, count: new)

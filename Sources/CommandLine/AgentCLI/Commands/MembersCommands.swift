@@ -8,7 +8,7 @@ extension OptionSpec {
         "force", "remove the node even if it holds a rank of a running group; that group ends")
     static let asOnlyVoter = OptionSpec("as-only-voter", "make this node the only voter")
     static let acceptLoss = OptionSpec(
-        "accept-loss", "do it; orders that only the lost voters have received are lost")
+        "accept-loss", "recover; orders that only the lost voters have received are lost")
 }
 
 extension CommandSpec {

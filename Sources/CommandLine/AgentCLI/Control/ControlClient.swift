@@ -189,7 +189,7 @@ struct ControlClient {
 
     private func silence(_ waited: Duration) -> CommandFailure {
         CommandFailure(
-            "the agent at \(socket) runs, and has not answered for \(shortDuration(waited))",
+            "the agent at \(socket) is running but has not answered for \(shortDuration(waited))",
             whatToDo: "The agent is stopped or overloaded: run `systemctl restart glm-agent` "
                 + "on this node. This does not affect any engine.",
             exitCode: .noAgent, request: .unanswered)

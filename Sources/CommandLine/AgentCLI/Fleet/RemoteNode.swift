@@ -153,7 +153,9 @@ extension RemoteNode {
         guard survey.hasPrefix("address=") else {
             throw CommandFailure(
                 "\(name): the login prints text: \(survey.prefix { !$0.isNewline }.printable)",
-                whatToDo: "Let ~/.bashrc print nothing without a terminal. scp needs this too.")
+                whatToDo:
+                    "Change ~/.bashrc so that it prints nothing in a non-interactive shell. scp needs this too."
+            )
         }
         var node = self
         for line in survey.split(separator: "\n") {

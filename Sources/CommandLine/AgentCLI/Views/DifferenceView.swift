@@ -62,7 +62,7 @@ struct DifferenceView {
         guard !restarting.isEmpty else { return ["nothing that runs would restart"] }
         func list(_ names: [GroupName]) -> String { names.map(\.name).joined(separator: ", ") }
         var lines = [
-            "would restart, one after the other, each once the one before serves: "
+            "would restart one at a time, each when the previous group serves: "
                 + list(restarting)
         ]
         let with = answer.restartWithTheStore

@@ -78,7 +78,7 @@ struct WhyView {
         let doubt =
             names.isEmpty
             ? nil
-            : "It may as well have been \(names): times are known within ±\(diagnosis.marginMs) ms."
+            : "\(names) may have failed first instead: the times are accurate only to ±\(diagnosis.marginMs) ms."
         return [accuser, doubt].compactMap { $0 }
     }
 
