@@ -81,6 +81,30 @@ import WireProtocol
         #expect(controller.refusal(of: .invite(others[0], token), log.consensus) == nil)
     }
 
+    /// Otherwise the node would not learn that the generation has ended, and could start its rank again.
+    @Test mutating func `a removed node stays in the log while a running group has a rank on it`()
+        throws
+    {
+        let node = NodeID("node-4")
+        log.agree(.enrol(log.configuration.nodes))
+        log.change(.record)
+        log.change(.addLearner(node))
+        let group = try #require(log.plan().groups.first { $0.rank(of: node) != nil })
+        log.agree(.launch(group, Generation(1), why: "planned", stoppedAt: nil))
+        for other in log.configuration.nodes.dropFirst() { log.agree(.dismiss(other.node)) }
+        func removes() -> Bool {
+            var controller = Controller(log.view, term: log.consensus.term, seed: 1)
+            controller.reconcileParticipants()
+            return controller.takeSteps().contains {
+                if case .change(.remove(node)) = $0 { true } else { false }
+            }
+        }
+        #expect(!removes())
+        let cause = EndCause(.nodeLost, why: "removed")
+        log.agree(.end(group.name, Generation(1), cause, isTerminal: false, failedAt: nil))
+        #expect(removes())
+    }
+
     @Test mutating func `every planned group is launched when all nodes are free`() {
         for _ in 0..<3 {
             report(from: log.configuration.nodes)

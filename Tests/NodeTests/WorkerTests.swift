@@ -79,6 +79,22 @@ import WireProtocol
         #expect(worker.currentReport[shard]?.state.isOver == true)
     }
 
+    @Test mutating func `a shard is not launched if its deployment was replaced meanwhile`() {
+        launch()
+        _ = step()
+        let old = log.configuration.deployment
+        log.agree(
+            .deploy(
+                Deployment(
+                    profileName: old.profileName, profileYAML: old.profileYAML,
+                    modelPath: old.modelPath + "-2",
+                    engine: old.engine)))
+        #expect(step(.shard(shard, .portsChecked(conflict: nil))) == [])
+        #expect(
+            worker.currentReport[shard]?.why
+                == "the deployment it was launched with has been replaced")
+    }
+
     @Test mutating func `a shard is stopped with its generation and then forgotten`() {
         launch()
         _ = step()
