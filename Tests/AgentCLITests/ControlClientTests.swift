@@ -28,7 +28,7 @@ struct ControlClientTests {
             try client.stream("/v1/events") { _ in }
         }
         for error in [asked, streamed] {
-            #expect(error.reason.hasPrefix("the agent at \(agent.path) runs, and has not"))
+            #expect(error.reason.hasPrefix("the agent at \(agent.path) is running but has not"))
             #expect(error.exitCode == .noAgent)
             #expect(error.description.contains("systemctl restart glm-agent"))
             #expect(error.description.contains("This does not affect any engine"))

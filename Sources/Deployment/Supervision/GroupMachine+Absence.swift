@@ -109,7 +109,7 @@ extension GroupMachine {
         return Wait(
             rank: lost, gate: min(silent, limit), limit: limit,
             why:
-                "the agent of \(lost.node) is gone, but its host answers; the group waits until loading ends"
+                "the agent of \(lost.node) is gone, but its host answers; the group waits for the load"
                 + (stalls == nil ? "" : " while it makes progress"),
             isStuck: stalls == limit)
     }
