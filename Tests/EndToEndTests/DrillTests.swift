@@ -84,11 +84,10 @@ extension EndToEnd {
                 #expect(killed["passed"] == true && killed.elements("restarted").isEmpty)
                 #expect(killed["seconds"]?["detect"]?.numberValue ?? 99 < 5, "\(drill.output)")
 
-                // An agent that runs late declares no node dead, so a busy machine needs a long freeze.
                 let frozen = try report(
-                    cluster, ["freeze-agent", node.name, "--for", "12", "--yes", "--timeout", "60"])
+                    cluster, ["freeze-agent", node.name, "--for", "6", "--yes", "--timeout", "60"])
                 #expect(frozen["passed"] == true, "\(frozen.compact)")
-                #expect(frozen["seconds"]?["detect"]?.numberValue ?? 99 < 12, "\(frozen.compact)")
+                #expect(frozen["seconds"]?["detect"]?.numberValue ?? 99 < 6, "\(frozen.compact)")
                 let after = try cluster.waitUntilReady()
                 #expect(after.launches == before.launches)
             }
