@@ -31,11 +31,11 @@ let oneBatch = strict + inDebugBuilds(["-driver-batch-count", "1"])
 let optimized = whole + inDebugBuilds(["-Osize"])
 
 /// The path of a target. A target without a room has its own folder.
-func path(_ name: String, in room: String?) -> String {
-    "Sources/" + (room.map { "\($0)/" } ?? "") + name
+func path(_ name: String, in room: String?, below top: String = "Sources") -> String {
+    "\(top)/" + (room.map { "\($0)/" } ?? "") + name
 }
 
-/// A library of this project and the test target beside it.
+/// A library of this project and its unit tests. Tests/Unit has the same folders as Sources.
 func module(
     _ name: String, in room: String? = nil, _ dependencies: [Target.Dependency],
     tests: [Target.Dependency] = [], embedsFiles: Bool = false, testExclude: [String] = [],
@@ -47,7 +47,8 @@ func module(
             swiftSettings: settings, plugins: embedsFiles ? ["EmbedFiles"] : []),
         .testTarget(
             name: "\(name)Tests", dependencies: [.target(name: name)] + dependencies + tests,
-            exclude: testExclude, swiftSettings: oneBatch),
+            path: path("\(name)Tests", in: room, below: "Tests/Unit"), exclude: testExclude,
+            swiftSettings: oneBatch),
     ]
 }
 
@@ -205,8 +206,10 @@ let tests: [Target] = [
         dependencies: [
             "Base", "EventLoop", "HTTP", "Host", "RehearsalEngine", "PretendNode",
             "CBOR", "ClusterState", "Consensus", "Planning", "Transport", "WireProtocol",
-        ], swiftSettings: oneBatch),
-    .testTarget(name: "TidyTests", dependencies: ["Base"], swiftSettings: strict),
+        ], path: "Tests/System/EndToEndTests", swiftSettings: oneBatch),
+    .testTarget(
+        name: "TidyTests", dependencies: ["Base"], path: "Tests/Unit/TidyTests",
+        swiftSettings: strict),
     // The simulator, which no node needs.
     .executableTarget(
         name: "glm-simulate", dependencies: ["Base", "EventLoop", "Profiles", "Simulation"],
@@ -215,23 +218,25 @@ let tests: [Target] = [
     .executableTarget(
         name: "StorageTestHelper",
         dependencies: ["Base", "EventLoop", "Consensus", "Storage", "CSystem"],
-        path: "Tests/StorageTestHelper", swiftSettings: strict),
+        path: "Tests/Support/StorageTestHelper", swiftSettings: strict),
     // The shim as a real program, for tests that kill it.
     .executableTarget(
         name: "EnginesTestHelper", dependencies: ["Engines", "CSystem"],
-        path: "Tests/EnginesTestHelper", swiftSettings: strict),
+        path: "Tests/Support/EnginesTestHelper", swiftSettings: strict),
     // Everything that reads foreign bytes, for the fuzzers.
     .target(
-        name: "Fuzz", dependencies: fuzzed, path: "Tests/Fuzz", exclude: ["run", "Recipes"],
+        name: "Fuzz", dependencies: fuzzed, path: "Tests/System/Fuzz", exclude: ["run", "Recipes"],
         swiftSettings: whole),
-    .testTarget(name: "FuzzTests", dependencies: ["Fuzz"] + fuzzed, swiftSettings: oneBatch),
+    .testTarget(
+        name: "FuzzTests", dependencies: ["Fuzz"] + fuzzed, path: "Tests/System/FuzzTests",
+        swiftSettings: oneBatch),
     // A directory that looks like a node with NPUs.
     .target(
-        name: "PretendNode", dependencies: ["Base", "EventLoop"], path: "Tests/PretendNode",
+        name: "PretendNode", dependencies: ["Base", "EventLoop"], path: "Tests/Support/PretendNode",
         exclude: ["README.md", "make-root", "five-faults", "tools"], swiftSettings: strict),
 ]
 
-/// The targets without I/O: Tests/Mutations builds a copy of them.
+/// The targets without I/O: Tests/System/Mutations builds a copy of them.
 let cores = join(primitives, ascend, deployment, cluster, node, simulation)
 
 let package = Package(

@@ -4,7 +4,7 @@ info:
   version: "1"
   description: >-
     The HTTP interface of an agent. Every agent answers, leader or not, with or without a quorum. `x-role` is the role
-    that an operation needs; Deploy/access.md explains the roles. control.md explains events, restarts, metrics and checks.
+    that an operation needs; Deploy/Guide/access.md explains the roles. control.md explains events, restarts, metrics and checks.
 servers:
   - {url: "http://127.0.0.1:7601", description: The HTTP port. The setting http_listen has its address.}
   - {url: "http://agent", description: "The control socket: curl --unix-socket /run/glm-agent/agent.sock"}

@@ -12,7 +12,7 @@ import sys
 import time
 from typing import NamedTuple
 
-sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "Namespaces"))
+sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "Support/Namespaces"))
 from network import LabError, Network  # noqa: E402,F401  (its users catch LabError)
 
 NETWORK = "10.213.77"

@@ -1,5 +1,5 @@
 // Who may do what. The kernel identifies a client of the control socket, and a token identifies a client of the HTTP
-// port. Deploy/access.md explains the rules to operators.
+// port. Deploy/Guide/access.md explains the rules to operators.
 
 import Ascend
 import Base

@@ -1,4 +1,4 @@
-// All arguments that SGLang and its router accept, as listed by their own parsers. Tests/Preflight writes these files.
+// All arguments that SGLang and its router accept, as listed by their own parsers. Tests/System/Preflight writes these files.
 // An unknown argument stops an engine at its start.
 
 import Base

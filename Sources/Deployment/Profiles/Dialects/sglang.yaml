@@ -1,4 +1,4 @@
-# What differs between the versions of SGLang. Tests/Preflight/README.md describes the format, and how to add a version.
+# What differs between the versions of SGLang. Tests/System/Preflight/README.md describes the format, and how to add a version.
 
 # The paths of each endpoint in all versions. glm-agent asks the next path if one answers with 404.
 endpoints:

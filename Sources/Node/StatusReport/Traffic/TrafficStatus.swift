@@ -1,4 +1,4 @@
-// The part of the status that shows how fast the cluster answers and where requests wait. Deploy/slow.md explains the
+// The part of the status that shows how fast the cluster answers and where requests wait. Deploy/Guide/slow.md explains the
 // figures.
 
 public import Base

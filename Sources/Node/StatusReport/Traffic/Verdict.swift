@@ -1,4 +1,4 @@
-// Finds the stage that limits the speed of a deployment, and says what would help. Deploy/slow.md lists the rules.
+// Finds the stage that limits the speed of a deployment, and says what would help. Deploy/Guide/slow.md lists the rules.
 
 import Base
 import Profiles

@@ -1,0 +1,100 @@
+#!/usr/bin/env python3
+"""Runs the built Swift tests in several processes at once, and prints the time of each suite.
+
+    Tests/Support/suites.py DIRECTORY [PATTERN]
+
+DIRECTORY has the built tests. PATTERN is a regular expression that selects tests by their full names.
+The output of a suite is shown only if the suite fails. A suite with real processes and time limits can fail because
+the other suites keep the machine busy. Such a suite runs once more alone, and that result counts,
+except after a crash and at night.
+"""
+
+import os
+import queue
+import re
+import subprocess
+import sys
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+# These suites only compute. They run only when a core is idle, so that they do not delay the suites that measure times.
+COMPUTING = re.compile(
+    "(Base|CBOR|YAML|Ascend|Diagnosis|Profiles|Planning|Doctor|Supervision|Membership|Consensus|ClusterState"
+    "|WireProtocol|Node|Simulation|Tidy|Fuzz)Tests")
+# These suites use fixed ports, or the first free addresses as `glm-agent rehearse` does.
+FIXED_PORTS = re.compile("(AgentCLI|AgentRuntime)Tests|.*Rehears.*")
+# How many suites of each kind run at once. All other suites mostly wait, and have addresses of their own.
+LANES = {"waiting": 6, "fixed ports": 1, "computing": 3}
+# The longest suites begin first, so that all lanes end at about the same time. These take longer than the number of
+# their tests suggests.
+LONG = re.compile("SimulationTests|.*/(Canary|HungDisk|RealRouter|Bench|LostDisks|Drill|TwoClusters|Loading)Tests")
+# These tests run only at night, or if PATTERN is given. Tests/README.md gives the reasons.
+NIGHTLY = "PlantedBugTests|RealRouterTests/(?!`the real router drops)"
+IS_NIGHT = "GLM_TEST_NIGHTLY" in os.environ
+
+
+def suite_of(test):
+    """The target of a test. The end-to-end tests are divided further."""
+    return re.match(r"EndToEndTests\.EndToEnd/\w+|\w+", test).group()
+
+
+def kind_of(suite):
+    if COMPUTING.fullmatch(suite):
+        return "computing"
+    return "fixed ports" if FIXED_PORTS.fullmatch(suite) else "waiting"
+
+
+def run(program, suite, pattern, lane):
+    """Runs one suite. Returns its exit code, which is negative if the suite or one of its agents has crashed."""
+    command = [*program, "--no-parallel", "--filter", rf"^(?=.*(?:{pattern})){re.escape(suite)}[./]"]
+    if kind_of(suite) == "computing":
+        command = ["chrt", "--idle", "0", *command]
+    started = time.monotonic()
+    with tempfile.TemporaryFile("w+", errors="replace") as output:
+        process = subprocess.Popen(
+            command, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+            env=dict(os.environ, GLM_TEST_LANE=str(lane)))
+        _, status, usage = os.wait4(process.pid, 0)
+        output.seek(0)
+        lines = [line for line in output if not re.search(r" started\.$| passed after ", line)]
+    times = f"{time.monotonic() - started:4.0f} s, {usage.ru_utime + usage.ru_stime:3.0f} s of processor time"
+    if status == 0:
+        print(f"    passed {times}  {suite}", flush=True)
+    else:
+        print(f"{''.join(lines)}    FAILED {times}  {suite}\n    repeat it: Tests/run only {suite}", flush=True)
+    # The output of a failed suite has the logs of its agents.
+    if status != 0 and any("Fatal error" in line for line in lines):
+        return -1
+    return os.waitstatus_to_exitcode(status)
+
+
+def main(directory, pattern="." if IS_NIGHT else f"^(?!.*(?:{NIGHTLY}))"):
+    program = [f"{directory}/glm-agentPackageTests.xctest", "--testing-library", "swift-testing"]
+    listed = subprocess.run([*program, "--list-tests"], capture_output=True, text=True, check=True).stdout
+    tests = [suite_of(test) for test in listed.splitlines() if re.search(pattern, test)]
+    if not tests:
+        sys.exit(f"no test matches {pattern}")
+    waiting = {kind: queue.SimpleQueue() for kind in LANES}
+    for suite in sorted(set(tests), key=lambda suite: (not LONG.fullmatch(suite), -tests.count(suite), suite)):
+        waiting[kind_of(suite)].put(suite)
+    lanes = [kind for kind, count in LANES.items() for _ in range(count)]
+    for kind in lanes:
+        waiting[kind].put(None)
+
+    def results(lane):
+        return [(suite, run(program, suite, pattern, lane)) for suite in iter(waiting[lanes[lane]].get, None)]
+
+    with ThreadPoolExecutor(len(lanes)) as pool:
+        codes = dict(sum(pool.map(results, range(len(lanes))), []))
+    failed = [suite for suite, code in codes.items() if code != 0]
+    for suite in [suite for suite in failed if codes[suite] > 0 and kind_of(suite) != "computing"]:
+        if not IS_NIGHT and run(program, suite, pattern, lane=0) == 0:
+            print(f"    WARNING: {suite} failed beside other suites and passed alone; see its output above")
+            failed.remove(suite)
+    print(f"    {len(tests)} tests; failed suites: {', '.join(failed) or 'none'}")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]) if 2 <= len(sys.argv) <= 3 else __doc__)

@@ -1,0 +1,243 @@
+#!/usr/bin/env python3
+"""Real agents with real container runtimes. `Tests/run containers` provides the runtimes.
+
+The arguments are those of unittest. The exit code is 77 if nothing failed but a runtime could not start.
+"""
+
+import os
+import re
+import shlex
+import signal
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+import isolation
+import lab
+from lab import IMAGE, PROGRAM, children, exists, parent, run, wait
+
+MIXED = {"profile": "glm-5.1-w4a8-16p-in3k5-out1k5-50ms", "nodes": ["127.0.0.1", "127.0.0.2"]}
+ROUTED = {"profile": "glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms", "nodes": [f"127.0.0.{n}" for n in range(1, 5)]}
+SKIPPED = 77
+
+
+class EveryRuntime:
+    @classmethod
+    def setUpClass(cls):
+        cls.runtime = lab.Runtime(cls.name, cls.name)
+        cls.addClassCleanup(cls.runtime.stop)
+        try:
+            cls.runtime.start()
+            cls.runtime.load()
+            cls.runtime("run", "--rm", "--network=host", IMAGE, "sleep", "0")
+        except (lab.CommandError, OSError) as error:
+            raise unittest.SkipTest(f"{cls.name} cannot start a container here: {error}")
+
+    def tearDown(self):
+        for node in self.nodes:
+            node.kill()
+        for runtime in {node.runtime for node in self.nodes}:
+            runtime("rm", "--force", *runtime.containers(), check=False)
+
+    def make(self, cluster=MIXED, **settings):
+        self.nodes = [lab.Node(Path(tempfile.mkdtemp(dir=lab.HOME)), number + 1, self.runtime, cluster | settings)
+                      for number in range(len(cluster["nodes"]))]
+        return self.nodes[0]
+
+    def start(self):
+        for node in self.nodes:
+            node.start()
+
+    def serve(self, cluster=MIXED):
+        node = self.make(cluster)
+        self.start()
+        return node, node.ready()
+
+    def expect_containers(self, count):
+        wait(f"{count} containers", lambda: len(self.runtime.containers()) == count, self.runtime.containers)
+
+    def stop(self):
+        self.nodes[0]("stop", "--yes")
+        self.expect_containers(0)
+
+    def test_a_killed_engine_scheduler_or_shim_restarts_the_group_and_leaves_nothing(self):
+        node, group = self.serve()
+        victims = [(lambda pid: pid, "signal 9"), (lambda pid: children(pid)[0], "scheduler"), (parent, "rank 0")]
+        for victim, reason in victims:
+            engine = group["ranks"][0]["pid"]
+            processes = [parent(engine), engine, *children(engine)]
+            os.kill(victim(engine), signal.SIGKILL)
+            group = node.ready(after=group["generation"])
+            self.assertIn(reason, group["last_failure"]["why"])
+            self.assertEqual([pid for pid in processes if exists(pid)], [])
+            self.expect_containers(2)
+        self.stop()
+
+    def test_engines_survive_a_killed_client_a_restarted_daemon_and_restarted_agents(self):
+        node, before = self.serve()
+        (client,) = run("pgrep", "-P", str(node.agent.pid), "-f", "name=glm-agent-mixed").split()
+        os.kill(int(client), signal.SIGKILL)
+        self.runtime.stop()
+        self.runtime.start()
+        for each in self.nodes:
+            each.kill()
+        self.start()
+        engines = [rank["pid"] for rank in before["ranks"]]
+        self.assertEqual([rank["pid"] for rank in node.ready()["ranks"]], engines)
+        self.assertTrue(all(map(exists, engines)))
+        # A stop needs no daemon. The containers are removed when it is back.
+        self.runtime.stop()
+        node("stop", "--yes")
+        wait("the end of the engines", lambda: not any(map(exists, engines)))
+        self.runtime.start()
+        self.expect_containers(0)
+
+    def test_a_missing_image_is_named_and_the_group_starts_when_it_is_there(self):
+        node = self.make(engine={"image": "localhost/later:1"})
+        message = "the image localhost/later:1 is not available"
+        self.assertIn(message, run(PROGRAM, "check", "--config", node.file, check=False, env=node.environment))
+        self.start()
+        node.expect(message, "status")
+        self.runtime("tag", IMAGE, "localhost/later:1")
+        self.assertEqual(node.ready()["generation"], 1)
+
+
+class Podman(EveryRuntime, unittest.TestCase):
+    name = "podman"
+
+
+class Docker(EveryRuntime, unittest.TestCase):
+    name = "docker"
+
+    def test_the_name_of_an_image_is_enough_for_engines_router_doctor_and_benchmark(self):
+        node, group = self.serve(ROUTED)
+        self.expect_containers(5)
+        self.assertIn('"choices"', lab.ask("http://127.0.0.1:6688"))
+        self.assertIn("CANN is in /usr/local/Ascend/cann-9.0.0", node("logs", "prefill-0/0", "--lines", "1000"))
+        self.assertIn("SGLang 0.5.23 is installed", (node.home / "log").read_text())
+        self.assertIn("--privileged --ipc=host", (self.runtime.home / "calls").read_text())
+        engine = group["ranks"][0]["pid"]
+        for path in ("dev/davinci15", "dev/hisi_hdc", "etc/ascend_install.info", "data/glm-5.1/config.json"):
+            self.assertTrue(Path(f"/proc/{engine}/root/{path}").exists(), path)
+        self.assertTrue(list(node.home.glob(f"state/shards/*/ascend/debug/plog/plog-{engine}_*")))
+        doctor = node("doctor")
+        self.assertIn("SGLang 0.5.23, CANN 9.0.0, router sglang_router.launch_router\n", doctor)
+        self.assertNotRegex(doctor, r"error \[|warning \[7|lacks")
+        self.assertIn("the parser of the image got 0.25", node("doctor", "--preflight"))
+        self.assertIn("7.25", node("bench", "--json"))
+        self.stop()
+
+    def test_an_image_with_only_sgl_router_gets_that_router(self):
+        patch = ("import shutil, sglang_router; shutil.rmtree(sglang_router.__path__[0]); "
+                 "shutil.copy('/stand-in/sgl-router', '/usr/bin')")
+        self.runtime.derive("localhost/sgl-router:1", patch, f"--volume={lab.REPOSITORY}/Tests/Support/StandInRouter:/stand-in:ro")
+        node, _ = self.serve(ROUTED | {"engine": {"image": "localhost/sgl-router:1"}})
+        self.expect_containers(5)
+        self.assertIn('"choices"', lab.ask("http://127.0.0.1:6688"))
+        self.assertIn("GET /readyz", node("logs", "router"))
+        self.assertIn("router /usr/bin/sgl-router\n", node("doctor"))
+
+    def test_another_image_is_rolled_out_by_apply(self):
+        node, group = self.serve()
+        node.configure(engine={"image": "localhost/sglang:next"})
+        self.assertIn("the image localhost/sglang:next is not available", node("apply", node.file))
+        self.runtime("tag", IMAGE, "localhost/sglang:next")
+        self.assertIn("every group runs the wanted deployment", node("apply", node.file, "--yes"))
+        node.ready(after=group["generation"])
+        self.expect_containers(2)
+        self.assertEqual(set(self.runtime("ps", "--format", "{{.Image}}").split()), {"localhost/sglang:next"})
+
+    def test_a_container_that_was_created_and_never_started_is_removed(self):
+        node, group = self.serve()
+        name = next(name for name in self.runtime.containers() if ".g1.r0" in name)
+        self.runtime("create", "--network=host", "--name", name.replace(".g1.", ".g2."), IMAGE, "sleep", "0")
+        self.runtime("rm", "--force", name)
+        self.assertIn("already in use", node.ready(after=group["generation"])["last_failure"]["why"])
+        self.stop()
+
+    def test_the_doctor_finds_what_the_operators_own_options_leave_out(self):
+        options = ["--network", "host", "--device=/dev/null:/dev/davinci0", "--cap-add=SYS_NICE"]
+        node = self.make(engine={"image": IMAGE, "docker_options": options, "mounts": [f"{lab.HOME}/blobs"]})
+        for name, target in (("mounted", lab.HOME / "blobs/1"), ("unmounted", lab.HOME / "other-blobs/1")):
+            lab.write(target, "weights")
+            (node.root / "data/glm-5.1" / name).symlink_to(target)
+        self.start()
+        doctor = node.expect("the container lacks /dev/davinci1, ", "doctor")
+        for text in ("/dev/shm has 0 GiB", "the host has driver 25.5.2, but the container has none",
+                     "lacks 1 of the files of the weights, such as unmounted"):
+            self.assertIn(text, doctor)
+
+    def test_the_doctor_finds_another_image_of_the_same_name_and_an_old_driver(self):
+        node = self.make()
+        other = self.nodes[1].runtime = lab.Runtime("docker", "second")
+        self.addCleanup(other.stop)
+        other.start()
+        other.load()
+        other.derive(IMAGE, "open('/patched', 'w')")
+        node.set_driver("24.1.0", "V100R001C19")
+        self.start()
+        doctor = node.expect("image ID", "doctor")
+        self.assertRegex(doctor, rf"error \[7\].*image ID: .*{other('images', '-q', IMAGE).strip()} on 127.0.0.2")
+        self.assertIn("127.0.0.1: driver 24.1.0 and CANN 9.0.0 of the image do not list each other", doctor)
+
+    def start_inside(self, node):
+        """Runs the command of Deploy/Guide/containers.md with the paths of a pretend node. Returns the container."""
+        page = (lab.REPOSITORY / "Deploy/Guide/containers.md").read_text().replace("\\\n", "")
+        command = re.search(r"docker (run --detach .*)", page)[1]
+        command = command.replace("-v /", f"-v {node.root}/").replace("--name glm-agent", "")
+        settings = {name: value for name, value in node.settings.items()
+                    if name not in ("engine", "host_root", "state_directory", "control_socket")}
+        node.settings, node.home = {}, node.root / "etc/glm-agent"
+        node.file = node.home / "agent.yaml"
+        node.configure(**settings)
+        lab.write(node.home / "secret", lab.SECRET, 0o600)
+        lab.write(node.root / "etc/machine-id", os.urandom(16).hex())
+        (node.root / "usr/local/bin/glm-agent").symlink_to(PROGRAM)
+        # A debug build needs its libraries.
+        words = shlex.split(command.replace("IMAGE", f"--env LD_LIBRARY_PATH=/opt/rehearsal {IMAGE}"))
+        node.container = self.runtime(*words).strip()
+        return node.container
+
+    def test_as_process_1_the_program_reaps_restarts_the_agent_and_stops_the_engines(self):
+        node = self.make()
+        container, _ = [self.start_inside(each) for each in self.nodes]
+        group = node.ready()
+        first = int(self.runtime("inspect", "--format", "{{.State.Pid}}", container))
+        (agent,) = children(first)
+        self.runtime("exec", container, "sh", "-c", "sleep 600 >/dev/null 2>&1 &")
+        (orphan,) = set(children(first)) - {agent}
+        for pid in (orphan, agent):
+            os.kill(pid, signal.SIGKILL)
+            wait("process 1 to reap", lambda: not exists(pid))
+        self.assertEqual(node.ready()["ranks"][0]["pid"], group["ranks"][0]["pid"])
+        self.runtime("stop", container)
+        self.assertEqual(self.runtime("wait", container).strip(), "0")
+        (status,) = node.root.glob("var/lib/glm-agent/shards/*/status.json")
+        self.assertRegex(status.read_text(), r'"phase": "ended",\s+"is_stop_requested": true')
+        self.runtime("start", container)
+        node.ready(after=group["generation"])
+
+    def test_as_process_1_the_program_ends_with_the_exit_code_of_a_wrong_configuration(self):
+        container = self.start_inside(self.make(peer_port=0))
+        self.assertEqual(self.runtime("wait", container).strip(), "2")
+        self.assertIn("peer_port", self.runtime("logs", container, check=False))
+
+
+def main():
+    if "GLM_TEST_ISOLATED" not in os.environ:
+        if error := run(*isolation.UNSHARE, "true", check=False):
+            print(f"skipped: no container runtime can start here: {error}")
+            return SKIPPED
+        return isolation.run_isolated("env", "GLM_TEST_ISOLATED=1", sys.executable, *sys.argv)
+    isolation.prepare_namespaces()
+    lab.make_image_files(lab.HOME)
+    lab.make_system_path()
+    result = unittest.main(exit=False, verbosity=2).result
+    if not result.wasSuccessful():
+        return 1
+    return SKIPPED if result.skipped else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,170 @@
+// The router of the published deployments, sglang-router from PyPI, runs between real agents and
+// rehearsal engines. `Tests/run` installs it in a Python environment. Without that environment the
+// suite is skipped.
+
+import Base
+import EventLoop
+import HTTP
+import Testing
+
+extension EndToEnd {
+    @Suite(.enabled(if: PythonEnvironment.hasRouter, "Tests/run makes .build/venv"))
+    struct RealRouterTests {
+        @Test
+        func `the real router drops a failed prefill group and gets it back after its restart`()
+            throws
+        {
+            try run(.fourPrefills, apiKey: "key-of-the-router") { cluster, known in
+                let workers = { try self.workers($0, of: cluster) }
+                let before = try cluster.waitUntilReady()
+                let url = try #require(before.group("prefill-1")?.url)
+                #expect(try workers(before).contains(url))
+                try cluster.kill(before.group("prefill-1")?.pids[0])
+                try cluster.wait(for: "the router to be told that it is gone") {
+                    try !workers(before).contains(url)
+                }
+                let after = try cluster.wait(for: "prefill-1 to be back") {
+                    $0.isReady && $0.group("prefill-1")?.generation == 2
+                }
+                #expect(after.router?.pids == before.router?.pids, "the router is left alone")
+                try cluster.wait(for: "the router to be told that it is back") {
+                    try workers(after).contains(url)
+                }
+                try cluster.checkAnswers(after, known, times: 8)
+            }
+        }
+
+        /// The prefill groups are killed one after the other while a client sends requests. Some of
+        /// the four groups always serve.
+        @Test func `the real router keeps answering while prefill groups are killed in turn`()
+            throws
+        {
+            try run(.fourPrefills) { cluster, known in
+                let ready = try cluster.waitUntilReady()
+                var asked = 0
+                var failed: [String] = []
+                let ask = {
+                    let answer = cluster.complete(ready)
+                    asked += 1
+                    if !known.all.contains(answer) { failed.append(answer) }
+                }
+                for round in 0..<4 {
+                    let name = "prefill-\(round)"
+                    let status = try cluster.status(cluster.nodes[5])
+                    try cluster.kill(status.group(name)?.pids[0])
+                    try cluster.wait(for: "\(name) to be back") {
+                        ask()
+                        return try cluster.status(cluster.nodes[5]).isReady
+                            && cluster.status(cluster.nodes[5]).group(name)?.generation == 2
+                    }
+                }
+                print("kill storm: \(failed.count) of \(asked) requests failed: \(failed)")
+                #expect(asked > 20)
+                #expect(failed.count <= 4, "at most what a killed shard had in hand: \(failed)")
+                let after = try cluster.waitUntilReady()
+                try cluster.checkAnswers(after, known, times: 8)
+            }
+        }
+
+        @Test func `a real router that was killed restarts with all its workers`() throws {
+            try run(.onePrefill) { cluster, known in
+                let before = try cluster.waitUntilReady()
+                try cluster.kill(before.router?.pids[0])
+                let after = try cluster.wait(for: "the router to be back") {
+                    $0.isReady && $0.router?.generation == 2
+                }
+                #expect(try workers(after).sorted() == workers(before).sorted())
+                #expect(after.group("prefill-0")?.pids == before.group("prefill-0")?.pids)
+                try cluster.checkAnswers(after, known)
+            }
+        }
+
+        @Test
+        func `if its node is lost, the real router runs on another node with all its workers`()
+            throws
+        {
+            try run(.onePrefill, spares: 1) { cluster, _ in
+                let before = try cluster.waitUntilReady()
+                let lost = try cluster.node(before.router?.ranks.first?.node)
+                try cluster.lose(lost)
+                let after = try cluster.wait(for: "all to serve without the lost node") {
+                    $0.isReady && $0.epoch > before.epoch
+                }
+                let now = try cluster.node(after.router?.ranks.first?.node)
+                #expect(now != lost && after.router?.pids != before.router?.pids)
+                let engines = ["prefill-0", "decode-0"].compactMap { after.group($0)?.url }
+                #expect(engines.count == 2)
+                #expect(try workers(after).sorted() == engines.sorted())
+                let known = try KnownAnswers(cluster, on: now)
+                try cluster.wait(for: "the router to follow") {
+                    known.all.contains(cluster.complete(after))
+                }
+                try cluster.checkAnswers(after, known, times: 4)
+            }
+        }
+
+        /// A cluster with rehearsal engines and the real router.
+        private func run(
+            _ topology: Topology, spares: Int = 0, apiKey: String? = nil,
+            _ body: (TestCluster, KnownAnswers) throws -> Void
+        ) throws {
+            let directory = try TestCluster.makeDirectory()
+            defer { try? Files.removeTree(directory) }
+            let command = "\(directory)/engine"
+            let script = """
+                #!/bin/sh
+                # Of the published words the first is the interpreter.
+                if [ "$3" = sglang_router.launch_router ]; then
+                    shift
+                    # Without compiled modules, each start of the router takes two seconds of processor time.
+                    unset PYTHONDONTWRITEBYTECODE
+                    # By default the metrics port is opened on all addresses, also on those of other tests.
+                    host=$(echo "$*" | sed 's/.* --host \\([^ ]*\\).*/\\1/')
+                    exec \(PythonEnvironment.python) "$@" --prometheus-host "$host"
+                fi
+                exec \(Command.program) rehearsal-engine "$@"
+
+                """
+            try Files.replace(command, with: Array(script.utf8), permissions: 0o700)
+            var settings = ClusterSettings()
+            settings.topology = topology
+            settings.spares = spares
+            // If one group owned the store, its failure would stop all four groups.
+            settings.hasOwnStore = topology == .fourPrefills
+            settings.engine = "{command: [\(command)]}"
+            settings.profileFile = """
+                profile: with-the-real-router
+                extends: [\(topology.rawValue)]
+                source: []
+                \(apiKey.map { "router: {arguments: {--api-key: \($0)}}" } ?? "")
+                """
+            settings.apiKey = apiKey
+            try TestCluster.run(settings) { cluster in
+                try cluster.wait(for: "ready", within: .seconds(60)) { $0.isReady }
+                try body(cluster, try KnownAnswers(cluster, on: cluster.nodes[0]))
+            }
+        }
+
+        /// The URLs of the router's workers.
+        private func workers(_ status: Status, of cluster: TestCluster? = nil) throws -> [String] {
+            let url = status.router?.url ?? ""
+            var request = HTTPClientRequest(.get, "\(url)/workers", timeout: .seconds(5))
+            cluster?.authorize(&request)
+            let response = try HTTPClient.sendAndWait(request)
+            return try JSONValue(parsing: response.body).elements("workers").map { $0.text("url") }
+        }
+    }
+}
+
+/// The Python interpreter with the packages of Tests/Support/requirements.txt.
+enum PythonEnvironment {
+    static let python = repository + "/.build/venv/bin/python"
+
+    static let hasRouter: Bool = {
+        let libraries = repository + "/.build/venv/lib"
+        let versions = (try? Files.list(libraries)) ?? []
+        return versions.contains {
+            Files.exists("\(libraries)/\($0.name)/site-packages/sglang_router")
+        }
+    }()
+}

@@ -1,0 +1,350 @@
+"""`install`, `upgrade`, `config` and `weights copy` with the real program. `Tests/run install` runs these tests."""
+
+import json
+import os
+import platform
+import re
+import shutil
+import signal
+import unittest
+
+from nodes import HERE, PROGRAM, NodesTest, run, wait_until
+
+FILE = "/etc/glm-agent/agent.yaml"
+SECRET = "/etc/glm-agent/secret"
+INSTALLED = f"cat /usr/local/bin/glm-agent /etc/systemd/system/glm-agent.service {FILE} | cksum"
+UNIT = HERE / "../../../Deploy/Packaging/glm-agent.service"
+PRIVILEGES = (HERE / "../../../Deploy/Guide/privileges.md").read_text()
+PARTIAL = "/data/model/.glm-agent-partial"
+CONFIGURATION = """\
+cluster: test
+nodes:
+""" + "".join(f"  - {{name: node-{n}, address: 127.0.17.{n}}}\n" for n in range(1, 5)) + f"""\
+secret_file: {SECRET}
+profile_file: profile.yaml
+model_path: /data/model
+engine: rehearsal
+http_listen: "off"
+"""
+
+
+class Unit(unittest.TestCase):
+    def test_the_page_has_the_rating_of_the_unit_and_a_reason_for_each_marked_line(self):
+        analyze = ["systemd-analyze", "security", "--offline=true", str(UNIT)]
+        rating = re.search(r"exposure level .*: (\S+)", run(*analyze))[1]
+        self.assertIn(f"rates the unit {rating},", PRIVILEGES)
+        marked = [line["name"] for line in json.loads(run(*analyze, "--json=short")) if line["exposure"]]
+        named = re.findall(r"`(\S+)`", " ".join(re.findall(r"^\| (`.*?) \|", PRIVILEGES, re.M)))
+        self.assertEqual([line for line in marked if not any(name in line for name in named)], [])
+        self.assertEqual([name for name in named if not any(name in line for line in marked)], [])
+
+
+class NewNodes(NodesTest):
+    count = 5
+    on_loopback = False
+    four = "node-1,node-2,node-3,node-4"
+
+    def test_a_node_that_fails_its_check_stops_the_installation_on_all_nodes(self):
+        def refused(*words, **options):
+            self.glm("install", "--engine", "rehearsal", *words, **{"code": 1, **options})
+            self.assertEqual(self.everywhere("find /usr/local /etc -name 'glm-agent*'"), [""] * 5)
+
+        refused("-y", nodes="node-1,visitor@node-2,127.0.0.9", says=["node-2: sudo: a password", "127.0.0.9: ssh:"])
+        refused("-y", nodes="node-1,node-2", says=["cannot be placed"])
+        refused("-y", nodes=self.four + "=198.18.0.99", says=[f"node-4: {FILE}", "none of the configured nodes"])
+        refused(says=["nothing was done", "--yes"])
+        refused("--dry-run", code=0, says=[f"create {SECRET}", "start the agent"])
+        self.glm("install", "--dry-run", "--engine", "{image: a/sglang:1}", says=["the image a/sglang:1 is not available"])
+
+    def test_one_command_makes_a_cluster_and_a_second_run_changes_only_what_differs(self):
+        first, fifth = self.nodes[0], self.nodes[4]
+        command = ["install", "-y", "--engine", "rehearsal", "--model", "/data/m"]
+        trace = ["strace", "--seccomp-bpf", "-fvs", "99999", "-e", "execve", "-o", "trace"]
+        output = self.glm(*command, nodes=self.four, under=trace, says=["quorum    yes"])
+        first.sh("glm-agent wait ready --timeout 2m")
+        secret, calls = first.sh(f"cat {SECRET}"), (self.directory / "trace").read_text()
+        self.assertIn("BatchMode", calls)
+        self.assertNotIn(secret, output + calls)
+        state = f"{INSTALLED}; cat {SECRET}; stat -c '%a %U' {SECRET}; systemctl is-enabled glm-agent"
+        for node in self.nodes[:4]:
+            self.assertEqual(node.sh(state), f"{first.sh(INSTALLED)}\n{secret}\n600 root\nenabled")
+
+        agents = self.agents()
+        self.glm(*command, nodes=self.four, says=["nothing to change", "ready     yes"])
+        first.sh(f"rm {SECRET}; systemctl disable glm-agent")
+        self.glm("install", "-y", nodes=self.four, says=[f"node-1:\n  create {SECRET}\n  restart the agent\n  enable"])
+        self.assertEqual(first.sh(state), self.nodes[1].sh(state))
+        self.assertEqual(self.agents()[1:], agents[1:])
+
+        # The fifth node has the program of a package, and joins later.
+        shutil.copy(PROGRAM, fifth.path("/usr/bin/glm-agent"))
+        unit = "/etc/systemd/system/glm-agent.service"
+        fifth.path(unit).write_text(first.path(unit).read_text().replace("/usr/local/", "/usr/"))
+        text = self.glm("config", "show").replace("\nnodes:\n", "\nnodes:\n  - {name: node-5, address: 198.18.0.5}\n")
+        add = "glm-agent members add node-5 198.18.0.5"
+        command = ["install", "-y", "--config", self.write("five.yaml", text)]
+        self.glm(*command, nodes="node-5", code=1, says=["no secret was created"])
+        self.glm(*command, says=["node-5 keeps the program", add])
+        self.assertIn("\njoin: true", fifth.sh(f"cat {FILE}"))
+        first.sh(add)
+        wait_until("node-5 has joined", lambda: fifth.status()["ready"])
+        self.glm("upgrade", "-y", code=1, says=["a package owns the program on node-5", "rpm --upgrade"])
+
+
+class ServingCluster(NodesTest):
+    """After each test, the engines must be the same processes as before."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.write("profile.yaml", run(str(PROGRAM), "profiles", "show", "glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms"))
+        cls.glm("install", "-y", "--config", cls.write("agent.yaml", CONFIGURATION))
+
+    def setUp(self):
+        self.engines = self.ready_engines()
+
+    def tearDown(self):
+        self.assertEqual(self.ready_engines(), self.engines)
+
+    def ready_engines(self):
+        wait_until("the cluster is ready", lambda: self.nodes[0].status()["ready"])
+        status = self.nodes[0].status()
+        return [status["router"]["pid"]] + [rank["pid"] for group in status["groups"] for rank in group["ranks"]]
+
+    def temporarily(self, node, command, undo):
+        node.sh(command)
+        self.addCleanup(node.sh, undo)
+
+    def archive(self, version, architecture=platform.machine(), program=None):
+        """The program of an archive is the real one. It ends with the version, so that its checksum differs."""
+        name = f"glm-agent-{version}-linux-{architecture}"
+        files = {
+            "bin/glm-agent": program or PROGRAM.read_bytes() + name.encode(),
+            "lib/systemd/system/glm-agent.service": UNIT.read_bytes(),
+            "share/glm-agent/agent.yaml": version.encode(),
+        }
+        for path, content in files.items():
+            (self.directory / name / path).parent.mkdir(parents=True)
+            (self.directory / name / path).write_bytes(content)
+        run("tar", "-C", str(self.directory), "-I", "gzip -1", "-cf", f"{self.directory}/{name}.tar.gz", name)
+        return f"{name}.tar.gz"
+
+    def fail_start(self, node, condition, effect="exit 1"):
+        """The start of the agent has this effect while the condition holds."""
+        directory = "/etc/systemd/system/glm-agent.service.d"
+        self.temporarily(node, f"mkdir {directory}", f"rm -r {directory}; systemctl daemon-reload")
+        node.path(f"{directory}/fault.conf").write_text(
+            f"[Service]\nExecStartPre=/bin/sh -c 'if {condition}; then {effect}; fi'\n")
+
+    # Upgrades
+
+    def test_an_upgrade_gives_each_node_the_program_of_its_architecture_one_after_the_other(self):
+        uname = "/usr/local/bin/uname"
+        self.temporarily(self.nodes[3], f"echo 'echo other' >{uname}; chmod +x {uname}", f"rm {uname}")
+        self.glm("upgrade", "-y", code=2, says=["node-4 is other", "linux-other.tar.gz"])
+        archives = [self.archive("2"), self.archive("2", "other")]
+        self.glm("upgrade", "-y", *archives, says=["ready     yes"])
+        for node, architecture in zip(self.nodes, [platform.machine()] * 3 + ["other"]):
+            node.sh(f"tail -c 50 /proc/{node.agent()}/exe | grep -q 2-linux-{architecture}")
+        starts = self.everywhere("systemctl show --value -p ExecMainStartTimestampMonotonic glm-agent")
+        for earlier, later in zip(starts, starts[1:]):
+            self.assertGreater(int(later) - int(earlier), 5e6)
+        self.glm("upgrade", *archives, says=["nothing to change"])
+
+    def test_an_upgrade_with_a_program_that_cannot_run_restarts_nothing(self):
+        agents = self.agents()
+        self.glm("upgrade", "-y", self.archive("3", program=b"\x7fELF\0"), code=1, says=["does not start here"])
+        self.assertEqual(self.agents(), agents)
+
+    def test_an_upgrade_is_undone_on_all_nodes_if_the_last_agent_hangs(self):
+        before = self.everywhere(INSTALLED)
+        self.fail_start(self.nodes[3], "grep -q agent-4-linux /usr/local/bin/glm-agent", "exec sleep 600")
+        self.glm("upgrade", "-y", "--timeout", "30s", self.archive("4"), code=1,
+                 says=["node-3: done", "node-4 did not come back", "node-1: has its old files again"])
+        self.assertEqual(self.everywhere(INSTALLED), before)
+        for node in self.nodes:
+            node.sh(f"cmp /proc/{node.agent()}/exe /usr/local/bin/glm-agent")
+
+    def test_an_upgrade_is_undone_by_the_node_itself_if_the_operator_is_gone(self):
+        node = self.nodes[1]
+        before = node.sh(INSTALLED)
+        self.fail_start(node, "grep -q agent-5-linux /usr/local/bin/glm-agent")
+        with self.start("upgrade", "-y", self.archive("5"), nodes="node-2") as command:
+            wait_until("the new program is installed", lambda: node.sh(INSTALLED) != before)
+            os.killpg(command.pid, signal.SIGKILL)
+        wait_until("the old program runs", lambda: node.sh(INSTALLED) == before and node.agent() != "0")
+
+    def test_the_old_files_stay_on_a_node_that_cannot_go_back(self):
+        node, program = self.nodes[3], "/usr/local/bin/glm-agent"
+        before = node.sh(f"cksum <{program}")
+        # The failed start leaves a directory that blocks the next replacement of the program.
+        self.fail_start(node, f"grep -q agent-6-linux {program}", f"mkdir -p {program}.glm-new; exit 1")
+        output = self.glm("upgrade", "-y", self.archive("6"), nodes="node-4", code=1, says=["has failed too"])
+        kept = re.search(r"the old files stay in (\S+)", output)[1]
+        self.assertEqual(node.sh(f"cksum <{kept}{program}"), before)
+        node.sh(f"rm -r {program}.glm-new; mv {kept}{program} {program}; systemctl restart glm-agent")
+
+    def test_a_restarted_agent_still_notes_the_host_settings_that_differ(self):
+        node = self.nodes[0]
+        node.sh("systemctl restart glm-agent")
+        wait_until("the note is back", lambda: any(
+            node.name in note and "reserved ports" in note for note in node.status()["notes"]), 30)
+
+    # The unit
+
+    def test_agent_and_engine_are_restricted_but_stay_in_the_mount_namespace_of_the_host(self):
+        node = self.nodes[0]
+        for pid in node.agent(), node.status()["groups"][0]["ranks"][0]["pid"]:
+            self.assertEqual(node.sh(f"readlink /proc/{pid}/ns/mnt"), node.sh("readlink /proc/1/ns/mnt"))
+            self.assertRegex(node.sh(f"cat /proc/{pid}/status"), r"NoNewPrivs:\s1\sSeccomp:\s2")
+
+    # The configuration
+
+    def shown(self):
+        return self.glm("config", "show", "node-1")
+
+    def give_key(self, node, user="root"):
+        """Lets a user of this node log in to the other nodes."""
+        self.temporarily(node, f"mkdir ~{user}/.ssh", f"rm -r ~{user}/.ssh")
+        shutil.copy(self.directory / "key", node.path(node.sh(f"echo ~{user}/.ssh/id_ed25519")))
+        node.sh(f"chown -R {user} ~{user}/.ssh")
+
+    def test_config_push_from_a_node_restarts_its_agent_too_and_keeps_the_own_lines_and_mode_of_others(self):
+        first, agents, own = self.nodes[0], self.agents(), "interface: lo # only this node"
+        self.give_key(first)
+        shutil.copy(self.directory / "known", first.path("/root/.ssh/known_hosts"))
+        self.nodes[2].sh(f"echo '{own}' >>{FILE}; chmod 600 {FILE}")
+        self.nodes[3].sh(f"chmod 644 {FILE}")
+        self.glm("config", "diff", says=["node-1, node-2, node-3, node-4:\n  no difference"])
+        first.sh(f"echo 'timing: {{stop_grace: 21s}}' >>{FILE}")
+        self.glm("config", "diff", code=3, says=["node-1:\n  no difference", "stop_grace: 21s"])
+        first.sh("glm-agent config push --yes && glm-agent config diff")
+        self.glm("config", "show", "node-3", says=[own, "node: node-3", "stop_grace: 21s"])
+        self.assertEqual(self.everywhere(f"stat -c %a {FILE}"), ["640", "640", "600", "640"])
+        self.assertFalse([old for old, new in zip(agents, self.agents()) if old == new])
+        self.assertRegex(first.sh("glm-agent events"), r"orders `config push` for node-.* \(asked by user .*root on node-1\)")
+
+    def test_config_push_refuses_a_mistake_and_another_secret(self):
+        before = self.everywhere(INSTALLED)
+        self.glm("config", "push", "-y", self.write("new.yaml", self.shown() + "peer_prot: 1\n"), code=1, says=["peer_port"])
+        self.temporarily(self.nodes[2], f"cp -p {SECRET} /tmp; echo x >>{SECRET}", f"mv /tmp/secret {SECRET}")
+        output = self.glm("config", "diff", code=3, says=["node-3:\n  the secret is different"])
+        self.assertNotIn(self.nodes[0].sh(f"cat {SECRET}"), output)
+        self.glm("config", "push", "-y", "agent.yaml", code=1, says=["the secret is different on node-3"])
+        self.assertEqual(self.everywhere(INSTALLED), before)
+
+    def test_config_push_keeps_a_secret_that_only_the_new_file_names(self):
+        node, other = self.nodes[2], f"{SECRET}-2"
+        self.temporarily(node, f"echo another >{other}", f"rm {other}")
+        file = self.write("new.yaml", self.shown().replace(SECRET, other))
+        self.glm("config", "push", "-y", file, code=1, says=["the secret is different on node-3"])
+        self.assertEqual(node.sh(f"cat {other}"), "another")
+
+    def test_config_diff_hides_keys(self):
+        file = self.write("new.yaml", self.shown() + "# HF_TOKEN: abcdefgh\n")
+        self.assertNotIn("abcdefgh", self.glm("config", "diff", file, code=3, says=["HF_TOKEN: <secret>"]))
+
+    def test_config_push_is_undone_if_the_agent_runs_but_finds_no_majority(self):
+        before, file = self.everywhere(INSTALLED), self.write("new.yaml", self.shown() + "peer_port: 7700\n")
+        output = self.glm("config", "push", "-y", "--timeout", "20s", file, code=1, says=["the change was undone"])
+        self.assertRegex(output, r"ends with:\n +\d{4}-")
+        self.assertNotIn("remains running", output)
+        self.assertEqual(self.everywhere(INSTALLED), before)
+
+    def test_config_push_restarts_groups_only_with_permission(self):
+        file = self.write("new.yaml", self.shown() + "overrides: {roles: {decode: {environment: {A: 1}}}}\n")
+        self.glm("config", "push", "-y", file, code=1, says=["would restart", "decode-0", "--restart-groups"])
+        self.assertEqual(self.ready_engines(), self.engines)
+        self.glm("config", "push", "-y", "--restart-groups", file)
+        wait_until("decode-0 has restarted", lambda: self.ready_engines()[3:] != self.engines[3:])
+        self.engines[3:] = self.ready_engines()[3:]
+
+    def test_config_push_needs_permission_if_engines_run_and_no_agent_answers(self):
+        node, before = self.nodes[3], self.everywhere(INSTALLED)
+        push = ["config", "push", "-y", self.write("new.yaml", self.shown() + "# a comment\n")]
+        for fault, repair in [(f"echo 'control_socket: /run/none' >>{FILE}", f"sed -i '$d' {FILE}"),
+                              ("systemctl stop glm-agent", "systemctl start glm-agent")]:
+            node.sh(fault)
+            try:
+                self.glm(*push, nodes="node-4", code=1, says=["effect is not known on node-4", "--restart-groups"])
+                self.assertNotIn("not known", self.glm(*push, "--dry-run", nodes="node-1,node-4"))
+            finally:
+                node.sh(repair)
+        self.assertEqual(self.everywhere(INSTALLED), before)
+
+    # Weights
+
+    def make_weights(self, source):
+        self.everywhere("rm -rf /data/*")
+        source.sh("""mkdir -p /data/model/sub; cd /data/model; echo {} >config.json; touch -- -empty
+            echo x >"sub/it's a \\$name"; head -c 8M /dev/urandom >a.safetensors
+            head -c 1M /dev/urandom >../blob; ln -s ../blob b.safetensors""")
+
+    def assert_same_weights(self):
+        sums = self.everywhere("find -L /data/model -type f -exec sha256sum {} + | sort")
+        self.assertEqual(sums, sums[:1] * 4)
+
+    def test_weights_that_differ_are_named_by_the_doctor_and_replaced(self):
+        copy = ["weights", "copy", "--from", "node-1"]
+        self.make_weights(self.nodes[0])
+        self.glm(*copy, says=["through this machine"])
+        damage = "echo damage | dd of=/data/model/a.safetensors bs=1M conv=notrunc seek="
+        self.nodes[1].sh(damage + "4")
+        self.nodes[2].sh("truncate -s 5 /data/model/b.safetensors")
+        self.nodes[3].sh(damage + "1")  # The fingerprint does not cover this place.
+        report = self.nodes[0].sh("glm-agent doctor", check=False)
+        self.assertRegex(report, r"node-2.*\s+a.safetensors: fingerprint")
+        self.assertRegex(report, r"node-3.*\s+b.safetensors: 5 bytes")
+        self.glm(*copy, code=1, says=["this replaces 2 files"])
+        self.glm(*copy, "-y", says=["node-4 needs 0 files"])
+        wait_until("the doctor agrees", lambda: "safetensors" not in self.nodes[0].sh("glm-agent doctor", check=False))
+        self.glm(*copy, "-y", "--checksum", says=["node-4 needs 1 file"])
+        self.assert_same_weights()
+
+    def interrupt_copy(self, source, target, entry):
+        """Presses Ctrl-C during a copy over a slow link."""
+        def arrived():
+            return int(target.sh(f"stat -c %s {PARTIAL}/a.safetensors", check=False) or 0)
+
+        source.sh("tc qdisc add dev lo root tbf rate 6mbit burst 256k latency 200ms")
+        try:
+            with self.start("weights", "copy", "--from", source.name, nodes=f"{source.name},{entry}") as process:
+                wait_until("a part has arrived", lambda: arrived() > 1 << 16)
+                os.killpg(process.pid, signal.SIGINT)
+            for node in source, target:
+                wait_until("the copy has ended", lambda: not node.sh("pgrep -x 'rsync|tail|ssh|dd'", check=False))
+        finally:
+            source.sh("tc qdisc delete dev lo root")
+        self.assertLess(arrived(), 8 << 20)
+
+    def test_weights_continue_after_an_interruption_and_are_verified_on_every_way(self):
+        source, targets = self.nodes[1], [self.nodes[0], *self.nodes[2:]]
+        self.make_weights(source)
+        self.give_key(source, "deployer")
+        self.temporarily(self.nodes[2], "mv /usr/bin/rsync /tmp", "mv /tmp/rsync /usr/bin")
+        command = ["weights", "copy", "--from", "node-2"]
+        entries = ["deployer@node-1", "deployer@node-3", "deployer@node-4=127.0.0.9"]  # No sshd has that address.
+        nodes = ",".join(["node-2", *entries])
+        for node, entry in zip(targets, entries):
+            self.interrupt_copy(source, node, entry)
+        # A wrong first byte is noticed only if the copy continues and verifies.
+        for node in targets:
+            node.sh(f"test ! -e /data/model/a.safetensors; echo damage | dd of={PARTIAL}/a.safetensors conv=notrunc")
+        ways = ["node-1: copying directly with rsync", "node-3: copying directly with ssh", "node-4: copying through"]
+        self.glm(*command, nodes=nodes, says=ways + [f"{node.name}: a.safetensors has a wrong" for node in targets])
+        self.assert_same_weights()
+
+        for node in targets:
+            node.sh(f"mkdir {PARTIAL}; mv /data/model/a.safetensors {PARTIAL}; truncate -s 3145729 {PARTIAL}/*")
+        output = self.glm(*command, nodes=nodes, says=["3.0 MiB have already arrived", "100%, 24.0 MiB of 24.0 MiB"])
+        self.assertNotIn("wrong checksum", output)
+        self.assert_same_weights()
+
+    def test_weights_are_not_copied_to_a_disk_that_is_too_small(self):
+        self.make_weights(self.nodes[0])
+        self.temporarily(self.nodes[3], "mount -t tmpfs -o size=2m tmpfs /data", "umount /data")
+        self.glm("weights", "copy", "--from", "node-1", code=1, says=["node-4 needs 9.0 MiB", "only 2.0 MiB are free"])
+
+
+if __name__ == "__main__":
+    unittest.main()

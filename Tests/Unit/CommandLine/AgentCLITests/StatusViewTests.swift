@@ -1,0 +1,100 @@
+// Tests the text and JSON output of the status against recorded files. Another check compares the JSON with the schema.
+
+import Base
+import Membership
+import Supervision
+@testable import Node
+import Testing
+
+@testable import AgentCLI
+@testable import ControlAPI
+
+@Suite struct StatusViewTests {
+    @Test(arguments: StatusSamples.all.map(\.name))
+    func `the text output of a status is as recorded`(name: String) throws {
+        let sample = try #require(StatusSamples.all.first { $0.name == name })
+        let view = StatusView(
+            status: sample.status, screen: Screen(colour: false, now: StatusSamples.now))
+        expectGolden(view.text, "Tests/Support/Golden/status-\(name).txt")
+    }
+
+    private func answer(_ members: [ClusterStatus.Member]) -> MembersAnswer {
+        MembersAnswer(members: members, leader: nil)
+    }
+
+    @Test func `the text output of the members is as recorded`() {
+        let view = MembersView(
+            answer: answer(StatusSamples.ready.members),
+            screen: Screen(colour: false, now: StatusSamples.now))
+        expectGolden(view.text, "Tests/Support/Golden/members.txt")
+    }
+
+    @Test func `nodes with the same file differences share one line`() {
+        let members = [("a", "still the old file"), ("b", nil), ("c", "still the old file")].map {
+            ClusterStatus.Member(
+                node: $0, address: "10.0.0.1", state: .alive, since: StatusSamples.start,
+                fileDifferences: $1)
+        }
+        let text = MembersView(
+            answer: answer(members), screen: Screen(colour: false, now: StatusSamples.now)
+        ).text
+        #expect(text.hasSuffix("\na, c: still the old file\n"), "\(text)")
+    }
+
+    /// Protocols/check_status.py checks these files against the schema.
+    @Test(arguments: StatusSamples.all.map(\.name))
+    func `the JSON output of a status is as recorded`(name: String) throws {
+        let sample = try #require(StatusSamples.all.first { $0.name == name })
+        expectGolden(sample.status.json.pretty, "Protocols/vectors/status/\(name).json")
+        #expect(try ClusterStatus(json: sample.status.json) == sample.status)
+    }
+
+    @Test func `the schema has exactly the members of the status`() throws {
+        let schema = try JSONValue(parsing: readText("\(repository)/Protocols/status.schema.json"))
+        let status = StatusSamples.ready.json
+        let definitions = schema["$defs"]
+        let pairs: [(JSONValue?, JSONValue?)] = [
+            (schema, status),
+            (schema["properties"]?["quorum"], status["quorum"]),
+            (definitions?["member"], status["members"]?[0]),
+            (definitions?["inventory"], status["members"]?[0]?["inventory"]),
+            (definitions?["group"], status["groups"]?[0]),
+            (definitions?["rank"], status["groups"]?[0]?["ranks"]?[0]),
+            (definitions?["router"], status["router"]),
+            (
+                definitions?["failure"],
+                StatusSamples.recovered.json["groups"]?[0]?["last_failure"]
+            ),
+        ]
+        for (definition, value) in pairs {
+            let known = definition?["properties"]?.objectValue?.map(\.name)
+            let required = definition?["required"]?.arrayValue?.compactMap(\.stringValue)
+            let written = value?.objectValue?.map(\.name)
+            #expect(written != nil)
+            #expect(known == written)
+            #expect(required == written)
+            #expect(definition?["additionalProperties"] == false)
+        }
+    }
+
+    @Test(arguments: [GroupCondition.ready, .degraded])
+    func `a group that nobody observes is shown as unwatched`(state: GroupCondition) {
+        var group = StatusSamples.ready.groups[0]
+        group.state = state
+        group.standing = ClusterStatus.Standing(isStale: true)
+        #expect(Table.Cell.state(of: group).text == "unwatched")
+    }
+
+    @Test func `colour only adds escape sequences`() {
+        let status = StatusSamples.backoff
+        let plain = StatusView(
+            status: status, screen: Screen(colour: false, now: StatusSamples.now)
+        ).text
+        let coloured = StatusView(
+            status: status, screen: Screen(colour: true, now: StatusSamples.now)
+        ).text
+        #expect(!plain.contains("\u{1B}"))
+        #expect(coloured.contains("\u{1B}[31mexited\u{1B}[0m"))
+        #expect(coloured.replacing(/\u{1B}\[[0-9;]*m/, with: "") == plain)
+    }
+}
