@@ -1,6 +1,6 @@
 // A whole cluster in one value: the production node machines on a simulated network, with simulated disks and engines.
 // A seed determines everything, so the same seed gives the same run on every machine. The invariants are checked after
-// every step. Protocols/simulation.md describes the model.
+// every step. Tests/Support/simulation.md describes the model.
 
 import Base
 import ClusterState

@@ -1,5 +1,5 @@
 // Conditions that must always hold, whatever fails. If a condition is broken, the check reports it as a sentence.
-// Protocols/simulation.md lists all conditions. They are checked after every step and every action, against everything
+// Tests/Support/simulation.md lists all conditions. They are checked after every step and every action, against everything
 // that was observed in the run.
 
 import Base

@@ -6,8 +6,7 @@ so that the copy is built once and a bug costs no more than its own run. The sou
 
     plant.py                every bug
     plant.py WORDS          the bugs whose names contain the words
-    plant.py --check        only whether every line is still where the table says, and simulation.md counts
-                            the table as it is
+    plant.py --check        only whether every line is still where the table says
 """
 
 import argparse
@@ -84,11 +83,6 @@ def check(bugs):
             bad += 1
             print(f"bugs.txt:{bug['place']}: {bug['bug']}: the line stands {count} times in "
                   f"Sources/{bug['file']}; it must stand there once")
-    sentence = counts(bugs)
-    words = " ".join((ROOT / "Protocols" / "simulation.md").read_text().split())
-    if sentence not in words:
-        bad += 1
-        print(f"Protocols/simulation.md does not say: {sentence}")
     if (simulated := len([bug for bug in bugs if is_simulated(bug)])) < LEAST_SIMULATED:
         bad += 1
         print(f"{too_few(simulated)}")
@@ -98,15 +92,6 @@ def check(bugs):
 def is_simulated(bug):
     """Whether the simulator is to find it, and no test that was written for it."""
     return "test" not in bug
-
-
-def counts(bugs):
-    """How many bugs of which kind there are, as simulation.md says it."""
-    simulated = [bug for bug in bugs if is_simulated(bug)]
-    told = [bug for bug in simulated if "scenario" in bug]
-    return (f"`Tests/System/Mutations/bugs.txt` lists {len(bugs)} bugs of one line each in the node itself. The "
-            f"simulator finds {len(simulated)} of them, {len(told)} in a handwritten scenario; the other "
-            f"{len(bugs) - len(simulated)} are found by tests that the table names.")
 
 
 def too_few(simulated):

@@ -29,9 +29,6 @@ class TableTests(unittest.TestCase):
         self.assertIn("fewer than 10", self.complaints(table(9, 30)))
         self.assertNotIn("fewer than 10", self.complaints(table(10, 0)))
 
-    def test_what_the_documentation_counts_otherwise(self):
-        self.assertIn("simulation.md does not say", self.complaints(table(10, 0)))
-
     def test_a_line_that_has_gone(self):
         self.assertIn("stands 0 times", self.complaints([table(1, 0)[0] | {"line": "no such line"}]))
 

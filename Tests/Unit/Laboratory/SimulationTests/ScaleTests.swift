@@ -1,4 +1,4 @@
-// Tests clusters with many nodes. `Tests/run scale` prints the table in Protocols/simulation.md.
+// Tests clusters with many nodes. `Tests/run scale` prints the table in Tests/Benchmarks/README.md.
 
 import Base
 import ClusterState
