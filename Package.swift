@@ -99,7 +99,7 @@ let ascend = join(
 // Profiles, planning, checks and supervision.
 let deployment = join(
     module(
-        "Profiles", in: "Deployment", ["Base", "YAML"],
+        "Profiles", in: "Deployment", ["Base", "CBOR", "YAML"],
         embedsFiles: true, settings: optimized),
     module(
         "Planning", in: "Deployment", ["Base", "YAML", "Ascend", "Profiles"],
@@ -115,7 +115,7 @@ let cluster = join(
     module("Consensus", in: "Cluster", ["Base"], settings: optimized),
     module(
         "ClusterState", in: "Cluster",
-        ["Base", "CBOR", "YAML", "Ascend", "Diagnosis", "Planning", "Supervision"],
+        ["Base", "CBOR", "YAML", "Ascend", "Diagnosis", "Profiles", "Planning", "Supervision"],
         settings: optimized),
     module(
         "WireProtocol", in: "Cluster",
@@ -205,7 +205,8 @@ let tests: [Target] = [
         name: "EndToEndTests",
         dependencies: [
             "Base", "EventLoop", "HTTP", "Host", "RehearsalEngine", "PretendNode",
-            "CBOR", "ClusterState", "Consensus", "Planning", "Transport", "WireProtocol",
+            "CBOR", "ClusterState", "Consensus", "Profiles", "Planning", "Transport",
+            "WireProtocol",
         ], path: "Tests/System/EndToEndTests", swiftSettings: oneBatch),
     .testTarget(
         name: "TidyTests", dependencies: ["Base"], path: "Tests/Unit/TidyTests",

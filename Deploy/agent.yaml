@@ -35,6 +35,10 @@ secret_file: secret
 profile: glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms
 # profile_file: my-profile.yaml
 
+# The number of groups of each role, if it differs from the profile. Each router runs on another node. A mixed
+# profile has no router unless you ask for one. A change of a number starts or ends only the difference.
+# groups: {prefill: 3, decode: 1, router: 2}
+
 # The directory of the weights, the same on every node.
 model_path: /data/glm-5.1-w4a8
 

@@ -21,7 +21,6 @@ struct LaunchComparison: Sendable {
     /// The version of the installed SGLang when it was last checked.
     private var sglang: Version?
     private var answers: [GroupName: Answer] = [:]
-    private var profiles = ParsedProfiles()
 
     init(interface: String) {
         self.interface = interface
@@ -64,7 +63,7 @@ struct LaunchComparison: Sendable {
     mutating func specs(
         of group: PlannedGroup, _ generation: Generation, _ deployment: Deployment
     ) throws -> [LaunchSpec] {
-        let profile = try profiles.of(deployment)
+        let profile = deployment.profile
         guard profile.hasCommand(for: group) else { return [] }
         let launched = group.launched(in: generation, of: profile)
         return try group.ranks.indices.map { rank in

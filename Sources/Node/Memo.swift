@@ -1,4 +1,4 @@
-// Every decision needs the parsed profile and a plan, and each takes milliseconds to compute. Therefore the last
+// Every decision needs a plan, which takes milliseconds to compute. Therefore the last
 // results are kept together with their inputs, and only a new input is computed.
 
 import Base
@@ -23,19 +23,6 @@ struct Memo<Input: Equatable & Sendable, Output: Sendable>: Sendable {
         if results.count == limit { results.removeFirst() }
         results.append((input, output))
         return output
-    }
-}
-
-/// The parsed profiles of the agreed deployment and of the previous one.
-struct ParsedProfiles: Sendable {
-    private var memo = Memo<Deployment, Profile>(limit: 2)
-
-    /// - Throws: the error in the profile's text.
-    mutating func of(_ deployment: Deployment) throws -> Profile {
-        try memo.result(for: deployment) {
-            try Profile.parse(
-                deployment.profileYAML, file: "\(deployment.profileName) (committed)")
-        }
     }
 }
 

@@ -34,9 +34,7 @@ extension NodeMachine {
     public var allowedDeployment: Deployment? { worker.deployment }
 
     /// The profile of ``allowedDeployment``.
-    public mutating func allowedProfile() -> Profile? {
-        worker.deployment.flatMap { try? worker.profiles.of($0) }
-    }
+    public func allowedProfile() -> Profile? { worker.deployment?.profile }
 
     /// Whether other nodes reported that this node was removed from the cluster.
     public var isDismissed: Bool { directory.nodes.isDismissed }
@@ -68,7 +66,7 @@ extension NodeMachine {
             view: view(at: now, wall: wall), consensus: consensus, membership: membership,
             ownReport: ownReport, findings: findings, quorumLoss: worker.quorumLoss,
             outsideText: directory.outsideText, clocks: directory.clocks,
-            memories: directory.memories, unasked: directory.unasked, profiles: worker.profiles)
+            memories: directory.memories, unasked: directory.unasked)
     }
 
     var report: StatusReport { report(at: now, wall: wall) }

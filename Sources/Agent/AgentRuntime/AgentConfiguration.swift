@@ -83,7 +83,7 @@ public struct AgentConfiguration: Sendable {
     /// The operator's deployment in its replicated form.
     public var deployment: Deployment {
         Deployment(
-            profileName: profile.name, profileYAML: profile.yaml, modelPath: modelPath,
+            profile: profile, modelPath: modelPath,
             engine: engine)
     }
 }

@@ -24,7 +24,8 @@ struct ConfigurationReader {
     static let fields = [
         "cluster", "nodes", "join", "node", "interface", "secret_file", "state_directory",
         "control_socket", "peer_port", "http_listen", "engine", "profile", "profile_file",
-        "model_path", "overrides", "allow", "ascend_environment", "host_tuning", "launch_gate",
+        "model_path", "groups", "overrides", "allow", "ascend_environment", "host_tuning",
+        "launch_gate",
         "preflight", "isolation", "notify", "access", "host_root", "timing",
     ]
 
@@ -203,7 +204,8 @@ struct ConfigurationReader {
             root.report("expected the field \"profile\" (a published name) or \"profile_file\"")
             return nil
         }
-        guard let profile else { return nil }
+        guard var profile else { return nil }
+        if let groups = fields["groups"] { profile = profile.scaled(by: groups) }
         guard let overrides else {
             // Report the other errors in the overrides too.
             if let reader = fields["overrides"] {

@@ -67,7 +67,7 @@ extension PlanAnswer {
             $0.state == .alive && $0.cordon == nil && !held.contains($0.node)
         }
         self.init(
-            epoch: state.epoch, profile: state.deployment?.profileName,
+            epoch: state.epoch, profile: state.deployment?.profile.name,
             groups: state.groupsAsLaunched.map { Group($0) },
             spares: state.plan == nil ? [] : free.map(\.node),
             explanation: notes + (explanation?.sentences ?? []))
@@ -90,10 +90,7 @@ extension ReplicatedState {
     /// The planned groups, each with the dist-init port of its newest generation.
     fileprivate var groupsAsLaunched: [PlannedGroup] {
         let groups = plan?.groups ?? []
-        guard let deployment,
-            let profile = try? Profile.parse(
-                deployment.profileYAML, file: deployment.profileName)
-        else { return groups }
+        guard let profile = deployment?.profile else { return groups }
         return groups.map { $0.launched(in: record(of: $0.name).generation, of: profile) }
     }
 }

@@ -3,6 +3,7 @@
 
 public import Base
 import Planning
+import Profiles
 
 extension ReplicatedState {
     /// Describes the consequence of an order for the operator.
@@ -23,12 +24,12 @@ extension ReplicatedState {
         case .start(nil):
             "the deployment: start agreed; every group that does not run is launched. \(Self.watch)"
         case .apply(let new, let atOnce) where new == deployment && !(atOnce && !rollout.isAtOnce):
-            "\(new.profileName): agreed already; nothing changes"
+            "\(new.profile.name): agreed already; nothing changes"
         case .deploy(let new), .apply(let new, atOnce: false):
-            "\(new.profileName): agreed; the changed groups restart one at a time, each when "
+            "\(new.profile.name): agreed; the changed groups restart one at a time, each when "
                 + "the previous group serves\(storeText)\(outageText(restarting: running)). \(Self.watch)"
         case .apply(let new, atOnce: true):
-            "\(new.profileName): agreed; the changed groups restart all at "
+            "\(new.profile.name): agreed; the changed groups restart all at "
                 + "once\(outageText(restarting: running)). \(Self.watch)"
         case .cordon(let node, let kind): cordonText(node, kind, unmoved: unmoved)
         case .uncordon(let node): uncordonText(node)

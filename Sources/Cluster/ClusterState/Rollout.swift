@@ -3,6 +3,7 @@
 // groups alone.
 
 public import Planning
+import Profiles
 
 /// An earlier deployment.
 public struct PastDeployment: Hashable, Sendable {
@@ -49,7 +50,7 @@ extension ReplicatedState {
             rollout.isAtOnce = true
             note(
                 command, .deployed,
-                text: "deployment \(new.profileName): all remaining groups change at once")
+                text: "deployment \(new.profile.name): all remaining groups change at once")
             return nil
         }
         if !isOrdered { rollout.setAside = [] }
@@ -64,7 +65,7 @@ extension ReplicatedState {
         reviveFailed()
         note(
             command, .deployed,
-            text: "deployment \(new.profileName)"
+            text: "deployment \(new.profile.name)"
                 + (isOrdered ? ", by the operator" : "") + (atOnce ? ", all groups at once" : ""))
         return nil
     }

@@ -35,7 +35,7 @@ public struct Allowance: Sendable {
         do {
             profile = try deployment.parsed()
         } catch {
-            return "the profile \(deployment.profileName) cannot be read: \(error)"
+            return "the profile \(deployment.profile.name) cannot be read: \(error)"
         }
         let uses = deployment.engine.uses + profile.uses(modelPath: deployment.modelPath)
         // Other weights are usually in the same parent directory as the current ones.
@@ -60,7 +60,7 @@ public struct Allowance: Sendable {
                 .dockerOptions(own.engine.image?.dockerOptions)
             ]
         var unknown = uses.filter { !common.contains($0) }
-        let profiles = [try? own.parsed()].compactMap { $0 } + ProfileCatalog.published
+        let profiles = [own.profile] + ProfileCatalog.published
         for profile in profiles where !unknown.isEmpty {
             unknown.removeAll(where: Set(profile.uses(modelPath: own.modelPath)).contains)
         }
@@ -109,7 +109,7 @@ extension Allowance.Use {
 
 extension Deployment {
     fileprivate func parsed() throws -> Profile {
-        try Profile.parse(profileYAML, file: profileName, suspicions: DiagnosticLog())
+        try Profile.parse(profile.yaml, file: profile.name, suspicions: DiagnosticLog())
     }
 }
 

@@ -1,31 +1,41 @@
-// The deployment that the operator wants: the resolved profile, the directory of the weights and the engine. The
-// cluster replicates it as text, so a node runs the committed deployment even if its own profile file differs.
+// The deployment that the operator wants. The log holds all of it, so no node needs a file to launch its shards.
 
 public import Ascend
 public import Base
+public import Profiles
 
 /// The wanted deployment.
-public struct Deployment: Codable, Hashable, Sendable {
-    /// The name of the profile, for people.
-    public let profileName: String
-    /// The resolved profile with every override applied, in the profile format.
-    public var profileYAML: String
+public struct Deployment: Hashable, Sendable {
+    /// The template and the number of groups of each role, with every override applied.
+    public var profile: Profile
     /// The directory of the weights, the same on every node.
     public var modelPath: String
     public var engine: EngineKind
 
-    public init(
-        profileName: String, profileYAML: String, modelPath: String, engine: EngineKind
-    ) {
-        self.profileName = profileName
-        self.profileYAML = profileYAML
-        self.modelPath = modelPath
-        self.engine = engine
+    public init(profile: Profile, modelPath: String, engine: EngineKind) {
+        (self.profile, self.modelPath, self.engine) = (profile, modelPath, engine)
+    }
+}
+
+/// In JSON, the profile is a text in the profile format. Decoding checks it like a file.
+extension Deployment: Codable {
+    enum CodingKeys: String, CodingKey { case profile, profileYAML, modelPath, engine }
+
+    public func encode(to encoder: any Encoder) throws {
+        var fields = encoder.container(keyedBy: CodingKeys.self)
+        try fields.encode(profile.name, forKey: .profile)
+        try fields.encode(profile.yaml, forKey: .profileYAML)
+        try fields.encode(modelPath, forKey: .modelPath)
+        try fields.encode(engine, forKey: .engine)
     }
 
-    enum CodingKeys: String, CodingKey {
-        case profileName = "profile"
-        case profileYAML, modelPath, engine
+    public init(from decoder: any Decoder) throws {
+        let fields = try decoder.container(keyedBy: CodingKeys.self)
+        try self.init(
+            profile: Profile.parse(
+                fields.decode(String.self, forKey: .profileYAML), file: "profile_yaml"),
+            modelPath: fields.decode(String.self, forKey: .modelPath),
+            engine: fields.decode(EngineKind.self, forKey: .engine))
     }
 }
 

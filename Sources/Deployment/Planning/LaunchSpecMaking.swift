@@ -139,7 +139,7 @@ extension Profile {
 
 extension RouterProfile {
     /// The arguments of the router. An argument with worker placeholders of one role is repeated for every worker of
-    /// that role. If an argument names the workers of both roles, it stays one argument with a value for every worker.
+    /// that role. `--worker-urls` and an argument that names two roles stay one argument, with a value for every worker.
     fileprivate func words(_ values: [String: String], _ workers: [PlannedWorker]) -> [String] {
         var common = values
         common["router_host"] = Template(host).expanded(values)
@@ -154,22 +154,15 @@ extension RouterProfile {
             }
         }
         return arguments.flatMap { argument -> [String] in
-            let roles = argument.values.compactMap(workerRole).uniqued
-            guard roles.count > 1 else {
+            let roles = argument.values.compactMap { Template($0).workerRole }.uniqued
+            guard argument.flag == "--worker-urls" || roles.count > 1 else {
                 return expansions(for: roles.first).flatMap(argument.words)
             }
             let all = argument.values.flatMap {
-                expansions(for: workerRole(of: $0)).map(Template($0).expanded)
+                expansions(for: Template($0).workerRole).map(Template($0).expanded)
             }
             return [argument.flag] + all
         }
-    }
-
-    /// The role of the workers that a value names. Nil if it names none.
-    private func workerRole(of value: String) -> Role? {
-        let names = Set(Template(value).placeholders)
-        if !names.isDisjoint(with: ["prefill_url", "bootstrap_port"]) { return .prefill }
-        return names.contains("decode_url") ? .decode : nil
     }
 }
 

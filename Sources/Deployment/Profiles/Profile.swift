@@ -74,6 +74,7 @@ public struct Publication: Hashable, Sendable {
     }
 }
 
+/// The template of a role's groups, and their number.
 public struct RoleProfile: Hashable, Sendable {
     public let role: Role
     public var groups: Int
@@ -91,14 +92,14 @@ public enum DeviceSelection: Hashable, Sendable {
     case count(Int)
     /// The same devices for every group.
     case list([Int])
-    /// One list for each group.
+    /// The groups use these lists in turn.
     case perGroup([[Int]])
 
     public func devices(ofGroup index: Int) -> [Int] {
         switch self {
         case .count(let count): Array(0..<count)
         case .list(let devices): devices
-        case .perGroup(let lists): lists[index]
+        case .perGroup(let lists): lists[index % lists.count]
         }
     }
 }
@@ -136,7 +137,9 @@ public struct StoreProfile: Hashable, Sendable {
     public static let standardCommand = ["python3", "-m", "mf_adapter.launch_ascend_mf_store"]
 }
 
+/// The template of the routers, and their number. Each router runs on another node.
 public struct RouterProfile: Hashable, Sendable {
+    public var groups = 1
     public var command: [String]
     /// The address that the router binds. `{address}` is the address of its node.
     public var host: String

@@ -107,7 +107,7 @@ extension YAMLReader {
         guard let fields = fields(names) else { return nil }
         let groups = fields.required("groups")?.integer(in: 1...256)
         let nodes = fields.required("nodes")?.integer(in: 1...1024)
-        let devices = fields.required("devices")?.readDevices(groups: groups)
+        let devices = fields.required("devices")?.readDevices()
         let ports = fields.required("ports")?.readPorts()
         let environment = fields["environment"]?.readEnvironment() ?? []
         let arguments = fields["arguments"]?.readArguments() ?? []
@@ -121,7 +121,7 @@ extension YAMLReader {
             environment: environment, arguments: arguments)
     }
 
-    private func readDevices(groups: Int?) -> DeviceSelection? {
+    private func readDevices() -> DeviceSelection? {
         guard case .list(let elements) = node.content else {
             return integer(in: 1...64).map { .count($0) }
         }
@@ -129,10 +129,7 @@ extension YAMLReader {
             return readDeviceList().map { .list($0) }
         }
         let lists = (list(of: "device lists") ?? []).map { $0.readDeviceList() }
-        guard groups == nil || lists.count == groups else {
-            report("expected \(groups ?? 0) device lists, one for each group")
-            return nil
-        }
+
         let complete = lists.compactMap { $0 }
         guard complete.count == lists.count else { return nil }
         if Set(complete.map(\.count)).count > 1 {
@@ -179,13 +176,14 @@ extension YAMLReader {
 
     private func readRouter() -> RouterProfile? {
         guard
-            let fields = fields(["command", "host", "port", "metrics_port", "arguments"]),
+            let fields = fields(["groups", "command", "host", "port", "metrics_port", "arguments"]),
             let command = fields.required("command")?.readCommand(),
             let host = fields.required("host")?.string(),
             let port = fields.required("port")?.port()
         else { return nil }
         return RouterProfile(
-            command: command, host: host, port: Int(port),
+            groups: fields["groups"]?.integer(in: 1...256) ?? 1, command: command, host: host,
+            port: Int(port),
             metricsPort: Int(fields["metrics_port"]?.port() ?? 29000),
             arguments: fields["arguments"]?.readArguments() ?? [])
     }

@@ -79,9 +79,7 @@ struct ProfileValidation {
                 "there is no field \"router\": clients need a router of their own to reach prefill and "
                     + "decode", as: .warning)
         }
-        if roles == [.mixed], profile.router != nil {
-            report(["router"], "expected no router: a mixed deployment needs none")
-        }
+
         for role in profile.roles where role.role != .prefill && role.ports.bootstrap != nil {
             report(
                 ["roles", role.role.rawValue, "ports", "bootstrap"],
@@ -112,7 +110,8 @@ struct ProfileValidation {
             check(role.environment, role.arguments, in: part, Placeholder.engine, [role])
         }
         check(profile.router?.host ?? "", at: ["router", "host"], ["address"], [])
-        check([], profile.router?.arguments ?? [], in: ["router"], Placeholder.router, [])
+        let workers = profile.roles.map { "\($0.role.rawValue)_url" }
+        check([], profile.router?.arguments ?? [], in: ["router"], Placeholder.router + workers, [])
         check([], profile.benchmark?.arguments ?? [], in: ["benchmark"], Placeholder.benchmark, [])
     }
 

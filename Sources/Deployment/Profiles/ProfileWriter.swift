@@ -70,7 +70,8 @@ extension RoleProfile: Entry {
 extension RouterProfile: Writable {
     var node: YAMLNode {
         .fields([
-            "command": command, "host": host, "port": port, "metrics_port": metricsPort,
+            "groups": groups == 1 ? nil : groups, "command": command, "host": host, "port": port,
+            "metrics_port": metricsPort,
             "arguments": arguments,
         ])
     }

@@ -1,6 +1,8 @@
 // Placeholders in a profile. `{name}` stands for a value that only the plan knows. Braces around other text, as in JSON
 // values, are ordinary characters.
 
+public import Base
+
 public struct Template: Hashable, Sendable {
     /// The original text.
     public let text: String
@@ -11,6 +13,13 @@ public struct Template: Hashable, Sendable {
 
     /// The names of the placeholders, in text order.
     public var placeholders: [String] { names.map(String.init) }
+
+    /// The role of the router's workers that the text names. Nil if it names none.
+    public var workerRole: Role? {
+        let names = placeholders
+        if names.contains("bootstrap_port") { return .prefill }
+        return Role.allCases.first { names.contains("\($0.rawValue)_url") }
+    }
 
     /// The text with all placeholders replaced. A placeholder without a value stays as it is written.
     public func expanded(_ values: [String: String]) -> String {
@@ -42,9 +51,8 @@ enum Placeholder {
         "http_port", "dist_init", "bootstrap_port", "store",
     ]
     static let router = [
-        "model", "address", "router_host", "router_port", "prefill_url", "decode_url",
-        "bootstrap_port", "served_model",
+        "model", "address", "router_host", "router_port", "bootstrap_port", "served_model",
     ]
     static let benchmark = ["model", "service_host", "service_port"]
-    static let all = engine + router + benchmark
+    static let all = engine + router + benchmark + ["prefill_url", "decode_url", "mixed_url"]
 }

@@ -24,7 +24,7 @@ extension SimulationConfiguration {
         let spares = Int.random(in: 0...2, using: &generator)
         let profile = try profile(named: profileName ?? drawn)
         let deployment = Deployment(
-            profileName: profile.name, profileYAML: profile.yaml, modelPath: "/models/glm-5.1",
+            profile: profile, modelPath: "/models/glm-5.1",
             engine: .rehearsal)
         let many = generator.chance(0.01) ? Int.random(in: 10...100, using: &generator) : 0
         var configuration = SimulationConfiguration(
@@ -58,9 +58,9 @@ extension SimulationConfiguration {
     mutating func givesStoreAProcess() {
         do {
             let overrides = try ProfileOverrides("store: {process: standalone}", file: "scenario")
-            deployment.profileYAML = try profile.applying(overrides).yaml
+            deployment.profile = try profile.applying(overrides)
         } catch {
-            fatalError("the profile \(deployment.profileName) takes no store process: \(error)")
+            fatalError("the profile \(deployment.profile.name) takes no store process: \(error)")
         }
     }
 
@@ -82,13 +82,7 @@ extension SimulationConfiguration {
     }
 
     /// The profile at the start.
-    private var profile: Profile {
-        do {
-            return try Profile.parse(deployment.profileYAML, file: deployment.profileName)
-        } catch {
-            fatalError("the profile \(deployment.profileName) cannot be parsed: \(error)")
-        }
-    }
+    private var profile: Profile { deployment.profile }
 
     /// With fewer nodes there is no plan.
     var neededNodeCount: Int { profile.nodeCount }
@@ -117,7 +111,7 @@ extension SimulationConfiguration {
 
     /// The command that repeats exactly this run.
     public var replayCommand: String {
-        "glm-simulate --seed \(seed) --nodes \(nodeCount) --profile \(deployment.profileName)"
+        "glm-simulate --seed \(seed) --nodes \(nodeCount) --profile \(deployment.profile.name)"
     }
 }
 

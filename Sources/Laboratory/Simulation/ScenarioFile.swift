@@ -12,7 +12,7 @@ extension SimulationConfiguration {
         """
         # glm-simulate --scenario FILE runs this history again.
         seed \(seed)
-        profile \(deployment.profileName)
+        profile \(deployment.profile.name)
         nodes \(nodeCount)
         newcomers \(newcomerCount)
         quiet \(quietStart.wholeMilliseconds) ms

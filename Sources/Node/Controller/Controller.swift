@@ -75,7 +75,6 @@ struct Controller: NodePart, Sendable {
     /// The leader's view of the cluster. Every node shows it in its status.
     private(set) var shownView: LeaderView?
 
-    var profiles = ParsedProfiles()
     var plans = KnownPlans()
     var generator: SeededGenerator
     /// The number of the last examination. It continues from the earlier leadership of this node, so that a late result

@@ -44,12 +44,12 @@ extension Controller {
             let difference = try difference(to: new)
             return notAllowed(new) ?? .document(difference.json.compact)
         } catch {
-            return .refused(.unavailable, "\(new.profileName): \(error)")
+            return .refused(.unavailable, "\(new.profile.name): \(error)")
         }
     }
 
     private func difference(to new: Deployment) throws -> DeploymentDifference {
-        let profile = try Profile.parse(new.profileYAML, file: new.profileName)
+        let profile = new.profile
         let next = try Planner.plan(
             profile: profile, candidates: candidates(where: isUsable), previous: state.plan,
             epoch: state.epoch.next
@@ -65,7 +65,7 @@ extension Controller {
             }.map(\.name)
         }
         return DeploymentDifference(
-            profile: new.profileName, from: state.deployment?.profileName,
+            profile: new.profile.name, from: state.deployment?.profile.name,
             groups: groups + ended.map { .init(group: $0.name, change: .ends) },
             restartWithTheStore: also, storeOwner: next.storeOwner)
     }

@@ -83,9 +83,7 @@ extension Controller {
 
     /// The next plan if a node is drained, provided that some of its ranks cannot move. Nil if all can move.
     private func planWithUnmoved(from node: NodeID) -> Plan? {
-        guard let deployment = state.deployment, let plan = state.plan,
-            let profile = try? Profile.parse(deployment.profileYAML, file: deployment.profileName)
-        else { return nil }
+        guard let profile = state.deployment?.profile, let plan = state.plan else { return nil }
         let candidates = members.map { other in
             other.candidate(
                 isUsable: absentSince(other.node) == nil && isUsable(other.node),

@@ -30,18 +30,14 @@ extension Controller {
     mutating func reconcilePlan() {
         guard let deployment = state.deployment else { return }
         planAgainAt = nil
-        do {
-            let profile = try profiles.of(deployment)
-            decodePatience = profile.decodePatience
-            let candidates = candidates { isUsable($0) }
-            if let wait = waitBeforeFirstPlan(profile, candidates) {
-                planAgainAt = wait.until
-                planFailure = wait.why
-            } else {
-                proposePlan(profile, candidates)
-            }
-        } catch {
-            planFailure = "the committed profile cannot be read: \(error)"
+        let profile = deployment.profile
+        decodePatience = profile.decodePatience
+        let candidates = candidates { isUsable($0) }
+        if let wait = waitBeforeFirstPlan(profile, candidates) {
+            planAgainAt = wait.until
+            planFailure = wait.why
+        } else {
+            proposePlan(profile, candidates)
         }
     }
 
@@ -138,10 +134,9 @@ extension Controller {
     /// Which node takes the rank of an absent node. The text gives the time if the group does not run. Otherwise the
     /// rank moves when the generation ends. Nil if no node is absent, or if the node keeps its rank.
     mutating func takeover(of planned: PlannedGroup?, _ record: GroupRecord) -> String? {
-        guard let planned, let deployment = state.deployment,
+        guard let planned, let profile = state.deployment?.profile,
             let lost = planned.ranks.firstIndex(where: { absentSince($0.node) != nil }),
-            let since = absentSince(planned.ranks[lost].node),
-            let profile = try? profiles.of(deployment)
+            let since = absentSince(planned.ranks[lost].node)
         else { return nil }
         let node = planned.ranks[lost].node
         // The node keeps its ranks while another group runs on it.

@@ -4,6 +4,7 @@
 import Ascend
 import Base
 import Planning
+import Profiles
 import YAML
 
 extension Deployment {
@@ -12,8 +13,8 @@ extension Deployment {
 
     /// `model_path: /new instead of /old`: the value in the file and the agreed value.
     func difference(from agreed: Deployment) -> String {
-        guard profileName == agreed.profileName else {
-            return "profile: \(profileName) instead of \(agreed.profileName)"
+        guard profile.name == agreed.profile.name else {
+            return "profile: \(profile.name) instead of \(agreed.profile.name)"
         }
         let (own, theirs) = (lines, agreed.lines)
         let places = (own + theirs).map(\.place).uniqued
@@ -49,8 +50,8 @@ extension Deployment {
             case .command(let words): words.joined(separator: " ")
             }
         // Both texts were written by this program and parsed before they were agreed.
-        let profile = (try? YAMLNode(parsing: profileYAML, file: profileName))?.lines(at: []) ?? []
-        return [("model_path", modelPath), ("engine", engine)] + profile
+        let fields = (try? YAMLNode(parsing: profile.yaml, file: profile.name))?.lines(at: []) ?? []
+        return [("model_path", modelPath), ("engine", engine)] + fields
     }
 }
 

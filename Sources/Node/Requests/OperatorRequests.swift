@@ -5,6 +5,7 @@ import Base
 import ClusterState
 import Membership
 import Planning
+import Profiles
 import WireProtocol
 import YAML
 
@@ -17,7 +18,7 @@ extension Requests {
         case .apply:
             let wanted = view.configuration.deployment
             guard view.agreed.state.deployment != wanted else {
-                let text = "\(wanted.profileName): agreed already; nothing changes"
+                let text = "\(wanted.profile.name): agreed already; nothing changes"
                 return [.act(.answer(id, .accepted(text)))]
             }
             forLeader = .propose(Command(.deploy(wanted), at: view.wall))

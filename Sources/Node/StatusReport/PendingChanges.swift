@@ -9,6 +9,7 @@ import Base
 import ClusterState
 import Membership
 import Planning
+import Profiles
 import Supervision
 import WireProtocol
 
@@ -25,7 +26,7 @@ extension StatusReport {
         let holders = changed.map(\.0)
         guard changed.allSatisfy({ $0.1 == new }) else {
             return "the files of \(holders.names) differ from what is agreed "
-                + "(\(agreed.profileName)) and from one another: make them the same on every node, "
+                + "(\(agreed.profile.name)) and from one another: make them the same on every node, "
                 + "then restart the agents"
         }
         let what = difference(of: new, from: agreed)
@@ -123,7 +124,7 @@ extension StatusReport {
             }
         }
         return ClusterStatus.Rollout(
-            profile: deployment.profileName, pending: pending.map(\.name), waits: why,
+            profile: deployment.profile.name, pending: pending.map(\.name), waits: why,
             isHalted: isHalted)
     }
 

@@ -9,6 +9,7 @@ import Diagnosis
 import Doctor
 import Membership
 import Planning
+import Profiles
 import WireProtocol
 
 /// All data of a node for one answer. It is read-only.
@@ -27,8 +28,6 @@ struct StatusReport: NodePart {
     /// The memories of the other nodes, and the nodes that have not sent theirs.
     var memories = MemorySurvey()
     var unasked: [NodeID] = []
-    /// The profiles that this node has parsed already.
-    var profiles = ParsedProfiles()
 
     /// The newest known report of a node.
     func report(of node: NodeID) -> NodeReport? { node == local ? ownReport : view.reports[node] }
@@ -45,7 +44,7 @@ struct StatusReport: NodePart {
             version: configuration.version, term: consensus.term.value,
             leader: consensus.leader?.name, quorum: quorum,
             ageSeconds: view.leaderViewAt.map { (now - $0).inSeconds }, epoch: state.epoch.value,
-            profile: state.deployment?.profileName,
+            profile: state.deployment?.profile.name,
             wanted: state.isWanted ? .running : .stopped,
             members: memberStatus, groups: engines, router: router,
             ready: reasons.isEmpty, serving: serving(engines, router), reasons: reasons,
@@ -58,7 +57,7 @@ struct StatusReport: NodePart {
     private var unagreedFile: String? {
         guard state.deployment == nil else { return nil }
         return "nothing is agreed yet; the file of \(local) names "
-            + "\(configuration.deployment.profileName); the file of the first leader decides the deployment"
+            + "\(configuration.deployment.profile.name); the file of the first leader decides the deployment"
     }
 
     /// Why there is no plan, or why a new one cannot be made. Empty if there is nothing to report.

@@ -32,9 +32,7 @@ extension Worker {
     /// The ports that this shard will bind on its own address. If the profile cannot be read, the launch reports the
     /// error.
     mutating func ports(of shard: ShardID, _ group: PlannedGroup) -> [Endpoint] {
-        guard let deployment, let profile = try? profiles.of(deployment) else {
-            return []
-        }
+        guard let profile = deployment?.profile else { return [] }
         return PortMap(
             profile: profile, group: group, rank: shard.rank, generation: shard.generation
         ).mustBeFree
@@ -92,7 +90,7 @@ extension Worker {
             return drive(shard, .failed("the deployment it was launched with has been replaced"))
         }
         do {
-            let profile = try profiles.of(deployment)
+            let profile = deployment.profile
             guard profile.hasCommand(for: group) else {
                 return drive(shard, .failed("its profile has no command for \(group.name)"))
             }
@@ -151,7 +149,7 @@ extension Worker {
         }
         switch finding {
         case .installed(let command): launchRouter(shard, command, isBuiltIn: false)
-        case .missing where deployment.flatMap({ try? profiles.of($0) })?.routerKey != nil:
+        case .missing where deployment?.profile.routerKey != nil:
             launchAsPublished(
                 warning: "none is installed, and the built-in router cannot check --api-key. "
                     + "Install sglang-router on this node")

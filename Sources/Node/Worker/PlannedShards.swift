@@ -37,9 +37,8 @@ extension Worker {
     /// The shards by group, in the plan's order. Empty before the first plan. The commands are translated for the given
     /// SGLang version. Without a version they are as the profile has them.
     mutating func shardsOfPlan(sglang: Version? = nil) -> [ShardOfPlan] {
-        guard let deployment, let profile = try? profiles.of(deployment) else {
-            return []
-        }
+        guard let deployment else { return [] }
+        let profile = deployment.profile
         return (state.plan?.groups ?? []).compactMap { planned in
             guard let rank = planned.rank(of: local), profile.hasCommand(for: planned) else {
                 return nil

@@ -96,7 +96,7 @@ extension Worker {
         if let deployment = state.deployment(
             ofSerial: state.record(of: shard.group).launchedSerial),
             let program = SGLang.known.routers.last(where: \.hasFixedWorkers),
-            let profile = try? profiles.of(deployment).withRouter(program.command)
+            let profile = try? deployment.profile.withRouter(program.command)
         {
             notes += profile.routerWarnings
         }

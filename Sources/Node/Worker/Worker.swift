@@ -22,7 +22,7 @@ struct Worker: NodePart, Sendable {
     var launchQuestions: [ShardID: LaunchQuestion] = [:]
     /// The version of the installed SGLang when it was last checked.
     var sglang: Version?
-    var profiles = ParsedProfiles()
+
     /// The agreed deployment. `objection` says why this node's file does not allow it, and is nil if it does.
     private(set) var checked: (deployment: Deployment, objection: String?)?
     /// Until when each outdated shard waits for the end of rank 0.

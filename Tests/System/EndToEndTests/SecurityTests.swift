@@ -8,6 +8,7 @@ import EventLoop
 import Glibc
 import Host
 import Planning
+import Profiles
 import Testing
 import Transport
 import WireProtocol
@@ -109,7 +110,7 @@ extension EndToEnd {
             let profile = try cluster.begin(["profiles", "show", Topology.mixed.rawValue])
             #expect(try profile.exitCode() == 0)
             let deployment = Deployment(
-                profileName: "foreign", profileYAML: profile.output,
+                profile: try Profile.parse(profile.output, file: "foreign"),
                 modelPath: ClusterSettings.modelPath,
                 engine: .command(["sh", "-c", "touch \(mark)"]))
             let command = ClusterState.Command(

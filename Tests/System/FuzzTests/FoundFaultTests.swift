@@ -111,7 +111,7 @@ private func repeated(_ text: String, _ count: Int) -> String {
     @Test func `a profile that lacks the roles of the plan ends no agent`() throws {
         let profile = try ProfileCatalog.profile(named: "glm-5.1-w4a8-16p-in3k5-out1k5-50ms")
         let mixed = Deployment(
-            profileName: profile.name, profileYAML: profile.yaml, modelPath: "/w", engine: .sglang)
+            profile: profile, modelPath: "/w", engine: .sglang)
         try Step.run([.agreed(.apply(mixed, atOnce: true))])
     }
 

@@ -34,8 +34,7 @@ struct AgreedLog {
             ConfiguredNode(node: NodeID("node-\($0)"), address: "10.0.0.\($0)")
         }
         let deployment = Deployment(
-            profileName: scenario.deployment.profileName,
-            profileYAML: edit(scenario.deployment.profileYAML),
+            profile: try Profile.parse(edit(scenario.deployment.profile.yaml), file: "test"),
             modelPath: scenario.deployment.modelPath, engine: engine)
         configuration = NodeConfiguration(
             cluster: "test", version: "0", local: nodes[0].node, interface: "eth0", nodes: nodes,
@@ -51,12 +50,7 @@ struct AgreedLog {
         drive(.form)
     }
 
-    var profile: Profile {
-        get throws {
-            let deployment = configuration.deployment
-            return try Profile.parse(deployment.profileYAML, file: deployment.profileName)
-        }
-    }
+    var profile: Profile { configuration.deployment.profile }
 
     /// The current input of a part.
     var view: NodeView { view() }

@@ -19,7 +19,7 @@ import Testing
         try Cluster(.onePrefill, nodes: 4) { configuration in
             let old = configuration.deployment
             configuration.deployment = Deployment(
-                profileName: old.profileName, profileYAML: old.profileYAML,
+                profile: old.profile,
                 modelPath: old.modelPath, engine: engine)
             configuration.routerFinding = finding
         }
@@ -65,10 +65,10 @@ import Testing
     @Test func `the built-in router does not replace a router that demands a key`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4) { configuration in
             let old = configuration.deployment
-            var profile = try? Profile.parse(old.profileYAML, file: "")
-            profile?.router?.arguments.append(Argument("--api-key", ["key"]))
+            var profile = old.profile
+            profile.router?.arguments.append(Argument("--api-key", ["key"]))
             configuration.deployment = Deployment(
-                profileName: old.profileName, profileYAML: profile?.yaml ?? "",
+                profile: profile,
                 modelPath: old.modelPath, engine: .sglang)
             configuration.routerFinding = .missing
         }

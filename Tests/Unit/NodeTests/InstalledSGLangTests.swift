@@ -19,7 +19,7 @@ import Testing
             configuration.sglang = .version(version)
             let old = configuration.deployment
             configuration.deployment = Deployment(
-                profileName: old.profileName, profileYAML: old.profileYAML,
+                profile: old.profile,
                 modelPath: old.modelPath, engine: engine)
         }
         return cluster
@@ -120,7 +120,7 @@ import Testing
         var cluster = try Cluster(.onePrefill, nodes: 4) { configuration in
             let old = configuration.deployment
             configuration.deployment = Deployment(
-                profileName: old.profileName, profileYAML: old.profileYAML,
+                profile: old.profile,
                 modelPath: old.modelPath, engine: .sglang)
             configuration.sglang = nil
         }

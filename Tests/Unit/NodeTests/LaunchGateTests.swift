@@ -23,7 +23,7 @@ import Testing
             $0.gatesCommands = gatesCommands
             let old = $0.deployment
             $0.deployment = Deployment(
-                profileName: old.profileName, profileYAML: old.profileYAML,
+                profile: old.profile,
                 modelPath: old.modelPath, engine: engine)
         }
         if let obstructed { cluster.simulation.hosts[obstructed].obstacles = [Self.held] }
@@ -200,7 +200,7 @@ import Testing
         cluster.settle()
         let old = try cluster.machine(0).configuration.deployment
         let new = Deployment(
-            profileName: old.profileName, profileYAML: old.profileYAML, modelPath: "/models/new",
+            profile: old.profile, modelPath: "/models/new",
             engine: old.engine)
         cluster.simulation.invariants.filesHaveChanged = true
         #expect(try cluster.ask(0, .propose(.apply(new, atOnce: true))).isAccepted)

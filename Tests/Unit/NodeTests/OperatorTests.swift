@@ -21,7 +21,7 @@ import WireProtocol
         cluster.simulation.crashHost(gone)
         let old = try cluster.machine(cluster.follower).configuration.deployment
         let new = Deployment(
-            profileName: old.profileName, profileYAML: old.profileYAML, modelPath: "/models/new",
+            profile: old.profile, modelPath: "/models/new",
             engine: old.engine)
         for index in cluster.indices where index != gone {
             cluster.simulation.replaceFile(of: index, by: new)
@@ -344,7 +344,7 @@ import WireProtocol
         let before = cluster.processes
         let old = cluster.simulation.configuration.deployment
         let new = Deployment(
-            profileName: old.profileName, profileYAML: old.profileYAML,
+            profile: old.profile,
             modelPath: "/models/another", engine: old.engine)
         for index in cluster.indices.dropLast() {
             cluster.simulation.replaceFile(of: index, by: new)

@@ -17,10 +17,9 @@ import WireProtocol
     /// The deployment of a cluster with other overrides.
     private func changed(_ cluster: Cluster, _ overrides: String) throws -> Deployment {
         let old = try cluster.machine(0).configuration.deployment
-        let profile = try Profile.parse(old.profileYAML, file: old.profileName)
-            .applying(ProfileOverrides(overrides, file: "test"))
+        let profile = try old.profile.applying(ProfileOverrides(overrides, file: "test"))
         return Deployment(
-            profileName: old.profileName, profileYAML: profile.yaml, modelPath: old.modelPath,
+            profile: profile, modelPath: old.modelPath,
             engine: old.engine)
     }
 
@@ -203,7 +202,7 @@ import WireProtocol
         _ = try log.plan()
         let old = log.configuration.deployment
         let new = Deployment(
-            profileName: old.profileName, profileYAML: old.profileYAML, modelPath: old.modelPath,
+            profile: old.profile, modelPath: old.modelPath,
             engine: .command(["in-container"]))
         func preview() -> PeerAnswer {
             Controller(log.view, term: log.consensus.term, seed: 1).preview(of: new)

@@ -129,7 +129,7 @@ import WireProtocol
         cluster.settle()
         let old = try cluster.machine(0).configuration.deployment
         let new = Deployment(
-            profileName: old.profileName, profileYAML: old.profileYAML, modelPath: "/models/new",
+            profile: old.profile, modelPath: "/models/new",
             engine: old.engine)
         for index in 0..<2 { cluster.simulation.replaceFile(of: index, by: new) }
         cluster.pass(.seconds(10))

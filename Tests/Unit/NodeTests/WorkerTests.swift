@@ -86,7 +86,7 @@ import WireProtocol
         log.agree(
             .deploy(
                 Deployment(
-                    profileName: old.profileName, profileYAML: old.profileYAML,
+                    profile: old.profile,
                     modelPath: old.modelPath + "-2",
                     engine: old.engine)))
         #expect(step(.shard(shard, .portsChecked(conflict: nil))) == [])

@@ -4,15 +4,16 @@ import Ascend
 import Base
 public import CBOR
 public import Planning
+import Profiles
 
 extension Deployment: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(profileName, profileYAML, modelPath, engine)
+        output.record(profile, modelPath, engine)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
-            profileName: fields.next(), profileYAML: fields.next(), modelPath: fields.next(),
+            profile: fields.next(), modelPath: fields.next(),
             engine: fields.next())
     }
 

@@ -18,7 +18,6 @@ extension WireNumber {
 extension Epoch: WireNumber {}
 extension Generation: WireNumber {}
 extension NodeRank: WireNumber {}
-extension Role: CBORWrapper {}
 
 extension NodeID: CBORWrapper {
     public var wrapped: String { name }

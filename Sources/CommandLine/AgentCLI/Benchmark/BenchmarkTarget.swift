@@ -35,7 +35,8 @@ struct BenchmarkTarget {
 
     /// - Throws: an error if no agent answers or no deployment serves.
     init(asking control: ControlClient, named: Profile?) throws {
-        let (deployment, running) = try control.deployment()
+        let deployment = try control.deployment()
+        let running = deployment.profile
         plan = try control.get("/v1/plan")
         engine = deployment.engine
         deployed = running

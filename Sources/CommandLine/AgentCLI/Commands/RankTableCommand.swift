@@ -29,7 +29,7 @@ func showRankTable(_ invocation: Invocation) throws -> ExitCode {
     let version = try invocation.value(
         .tableVersion, "1.0 or 1.2", RankTable.Version.init(rawValue:))
     let control = invocation.control
-    let (_, profile) = try control.deployment()
+    let profile = try control.deployment().profile
     let plan: PlanAnswer = try control.get("/v1/plan")
     let engines = plan.groups.filter(\.role.isEngine)
     let name = invocation.subject

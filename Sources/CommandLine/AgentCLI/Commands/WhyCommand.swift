@@ -6,6 +6,7 @@ import ControlAPI
 import EventLoop
 import Node
 import Planning
+import Profiles
 
 extension OptionSpec {
     static let evidence = OptionSpec(
@@ -60,7 +61,7 @@ private func bundle(_ answer: WhyAnswer, from control: ControlClient) throws -> 
     add("why") { WhyView(answer: answer, screen: screen, showsEvidence: true).text }
     add("status") { status.json.pretty }
     add("events") { try control.events().suffix(100).map { EventView().text(of: $0) }.text }
-    add("profile") { try control.deployment().0.profileYAML }
+    add("profile") { try control.deployment().profile.yaml }
     let ranks = status.allGroups.first { $0.name == answer.group }?.ranks ?? []
     for generation in [answer.lastFailure?.generation ?? answer.generation, answer.generation]
         .uniqued

@@ -95,13 +95,8 @@ struct ControlClient {
         return all.compactMap { try? EventLine(json: JSONValue(parsing: $0)).event }
     }
 
-    /// The agreed deployment with its profile.
-    func deployment() throws -> (Deployment, Profile) {
-        let agreed: Deployment = try get("/v1/deployment")
-        return try reading {
-            (agreed, try Profile.parse(agreed.profileYAML, file: agreed.profileName))
-        }
-    }
+    /// The agreed deployment.
+    func deployment() throws -> Deployment { try get("/v1/deployment") }
 
     /// Decodes a part of an answer.
     func reading<Value>(_ read: () throws -> Value) throws -> Value {

@@ -6,7 +6,7 @@ import YAML
 
 /// One router program.
 public struct RouterProgram: Sendable {
-    /// Arguments that a translated command gets unless it has them already.
+    /// Arguments that a translated command gets unless it has them already, or they name workers of another layout.
     private struct Default {
         let arguments: [Argument]
         /// The command must have these arguments.
@@ -60,12 +60,16 @@ public struct RouterProgram: Sendable {
     public var command: [String] { isModule ? ["python3", "-m", name] : [name] }
 
     /// Translates the arguments of another router.
-    fileprivate func translate(_ written: [Argument]) throws(DialectRefusal) -> TranslatedRole {
+    fileprivate func translate(_ written: [Argument], for roles: [Role]) throws(DialectRefusal)
+        -> TranslatedRole
+    {
         var result = try TranslatedRole(arguments: written).translated(by: [rules], for: name)
         for row in defaults
         where row.required.allSatisfy(result.arguments.contains)
             && result.arguments.named(row.excluded) == nil
         {
+            let workers = row.arguments.flatMap(\.values).compactMap { Template($0).workerRole }
+            guard workers.allSatisfy(roles.contains) else { continue }
             let missing = row.arguments.filter { result.arguments.named([$0.flag]) == nil }
             result.arguments += missing
         }
@@ -90,7 +94,7 @@ extension Profile {
             if !new.isModule { profile.router?.command.replaceSubrange(0...0, with: command) }
             return profile
         }
-        let translated = try new.translate(router.arguments)
+        let translated = try new.translate(router.arguments, for: roles.map(\.role))
         profile.router?.command = command
         profile.router?.arguments = translated.arguments
         profile.router?.translations = translated.translations

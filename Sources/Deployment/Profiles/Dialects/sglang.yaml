@@ -158,6 +158,7 @@ routers:
       - {renamed: --cb-cool-down-secs, to: --cb-timeout-duration-secs *}
     defaults:
       - add: --pd-disaggregation --prefill {prefill_url} {bootstrap_port} --decode {decode_url}
+      - add: --worker-urls {mixed_url}
       - add: --host {router_host} --port {router_port} --policy round_robin
   sgl-router:
     has_fixed_workers: true
@@ -191,6 +192,7 @@ routers:
         why: a proxy in front of sgl-router must provide authentication, TLS and rate limits
     defaults:
       - add: --model-id {served_model} --worker-urls {prefill_url} {decode_url} --host {router_host} --port {router_port}
+      - add: --model-id {served_model} --worker-urls {mixed_url} --host {router_host} --port {router_port}
       # This is the default policy of the older router.
       - add: --policy cache_aware
       # Without one of these two, sgl-router tries to download a tokenizer.

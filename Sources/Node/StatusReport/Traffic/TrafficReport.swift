@@ -16,10 +16,7 @@ extension StatusReport {
             GroupMetrics(
                 name: $0.name, role: $0.role, result: metrics(of: state.record(of: $0.name)))
         }
-        // A spare node must parse the profile for this, so it does so only if there is something to compare.
-        var profiles = profiles
-        let deployment = groups.contains { $0.metrics != nil } ? state.deployment : nil
-        let published = deployment.flatMap { try? profiles.of($0) }?.published
+        let published = state.deployment?.profile.published
         let targets = TrafficStatus.Targets(
             timeToFirstTokenSeconds: published?.ttftSeconds,
             timePerTokenSeconds: published?.tpotSeconds)

@@ -75,9 +75,9 @@ import YAML
         #expect(configuration.hostRoot == "/")
         #expect(configuration.supervision == SupervisionPolicy())
         #expect(configuration.ownNode == nil)
-        #expect(configuration.deployment.profileName == Self.profile)
+        #expect(configuration.deployment.profile.name == Self.profile)
         #expect(configuration.deployment.modelPath == "/data/glm")
-        #expect(configuration.deployment.profileYAML.contains(" date: "))
+        #expect(configuration.deployment.profile.yaml.contains(" date: "))
     }
 
     @Test func `a misspelt name causes a warning, in the configuration file and in an own profile`()
@@ -233,7 +233,7 @@ import YAML
                   environment: {HCCL_BUFFSIZE: 77}
                   roles: {mixed: {arguments: {--mem-fraction-static: 0.5}}}
                 """)
-        #expect(configuration.deployment.profileYAML.contains("HCCL_BUFFSIZE: 77"))
+        #expect(configuration.deployment.profile.yaml.contains("HCCL_BUFFSIZE: 77"))
         let mixed = try #require(configuration.profile.role(.mixed))
         #expect(mixed.arguments.contains(Argument("--mem-fraction-static", ["0.5"])))
     }

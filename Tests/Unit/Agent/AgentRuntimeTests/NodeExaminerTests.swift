@@ -8,6 +8,7 @@ import Doctor
 import EventLoop
 import Glibc
 import Planning
+import Profiles
 import PretendNode
 import Testing
 import WireProtocol
@@ -122,7 +123,7 @@ import WireProtocol
         let configuration = NodeConfiguration(
             cluster: "c", version: "1", local: NodeID("node-1"), interface: "lo", nodes: [],
             deployment: Deployment(
-                profileName: "", profileYAML: "", modelPath: "", engine: .rehearsal))
+                profile: ProfileCatalog.published[0], modelPath: "", engine: .rehearsal))
         #expect(NodeExaminer.listenLimit == configuration.examinationTimeout + .seconds(30))
         let listeners = PlannedListeners(loop, limit: .milliseconds(300))
         let begin = loop.now

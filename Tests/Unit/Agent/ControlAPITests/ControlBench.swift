@@ -11,6 +11,7 @@ import EventLoop
 import HTTP
 @testable import Node
 import Planning
+import Profiles
 import Testing
 import WireProtocol
 
@@ -63,7 +64,7 @@ final class RememberingAgent: ControlSource {
     var state = ReplicatedState()
     let distrust: [String] = []
     let ownDeployment = Deployment(
-        profileName: "own", profileYAML: "profile: own", modelPath: "/m", engine: .rehearsal)
+        profile: .named("own"), modelPath: "/m", engine: .rehearsal)
     var planNotes: [String] = []
     var planExplanation: PlanExplanation?
     var asked: [OperatorRequest] = []
@@ -169,5 +170,14 @@ final class RememberingAgent: ControlSource {
         var node = InventoriesAnswer.Node(NodeID("a"))
         node.error = "out of reach"
         completion(InventoriesAnswer(nodes: [node]))
+    }
+}
+
+extension Profile {
+    /// A published profile under another name.
+    static func named(_ name: String) -> Profile {
+        var profile = ProfileCatalog.published[0]
+        profile.name = name
+        return profile
     }
 }

@@ -7,9 +7,11 @@ import ControlAPI
 import EventLoop
 import HTTP
 import Membership
+import Profiles
 import Supervision
 @testable import Node
 import Planning
+import Profiles
 import Testing
 import WireProtocol
 
@@ -310,12 +312,13 @@ import WireProtocol
         let bench = try ControlBench()
         #expect(try bench.send(.get, "/v1/deployment").status == .notFound)
         let deployment = Deployment(
-            profileName: "ours", profileYAML: "profile: ours", modelPath: "/w",
+            profile: .named("ours"), modelPath: "/w",
             engine: .command(["/bin/wrapper", "-v"]))
         bench.agent.state.apply(
             Command(.deploy(deployment), at: WallTime(millisecondsSinceEpoch: 1)))
         let told = try JSONValue(parsing: bench.send(.get, "/v1/deployment").body)
-        #expect(told["profile_yaml"] == "profile: ours" && told["model_path"] == "/w")
+        #expect(
+            told["profile_yaml"] == .string(deployment.profile.yaml) && told["model_path"] == "/w")
         #expect(try Deployment(json: told) == deployment)
         let open = try ControlBench(as: .read)
         #expect(try open.send(.get, "/v1/deployment").status == .forbidden)

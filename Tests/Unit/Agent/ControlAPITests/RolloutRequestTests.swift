@@ -18,7 +18,7 @@ import WireProtocol
         #expect(none.status == .notFound && none.bodyText.contains("nothing to go back to"))
         for name in ["first", "second"] {
             let deployment = Deployment(
-                profileName: name, profileYAML: name, modelPath: "/w", engine: .rehearsal)
+                profile: .named(name), modelPath: "/w", engine: .rehearsal)
             bench.agent.state.apply(
                 Command(.apply(deployment, atOnce: false), at: WallTime(millisecondsSinceEpoch: 1)))
         }

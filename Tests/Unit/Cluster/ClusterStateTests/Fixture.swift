@@ -3,6 +3,7 @@
 import Base
 import ClusterState
 import Planning
+import Profiles
 import Testing
 
 enum Fixture {
@@ -11,7 +12,7 @@ enum Fixture {
 
     static func deployment(_ name: String) -> Deployment {
         Deployment(
-            profileName: name, profileYAML: "name: \(name)", modelPath: "/model",
+            profile: .named(name), modelPath: "/model",
             engine: .rehearsal)
     }
 
@@ -43,5 +44,14 @@ extension ReplicatedState {
     ) {
         let refusal = apply(Command(action, at: Fixture.time))
         #expect(refusal == nil, sourceLocation: sourceLocation)
+    }
+}
+
+extension Profile {
+    /// A published profile under another name.
+    static func named(_ name: String) -> Profile {
+        var profile = ProfileCatalog.published[0]
+        profile.name = name
+        return profile
     }
 }

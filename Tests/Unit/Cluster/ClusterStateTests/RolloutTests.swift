@@ -49,7 +49,7 @@ import Testing
         #expect(state.rollout.setAside == [b, a])
         for number in 0..<40 {
             let new = Deployment(
-                profileName: "\(number)", profileYAML: "", modelPath: "/m", engine: .rehearsal)
+                profile: .named("\(number)"), modelPath: "/m", engine: .rehearsal)
             state.take(.apply(new, atOnce: false))
         }
         #expect(state.rollout.setAside.count == 16 && state.rollout.setAside.first == b)

@@ -5,6 +5,7 @@ import Base
 @testable import ClusterState
 import Diagnosis
 import Planning
+import Profiles
 import Supervision
 
 extension Sample {
@@ -12,9 +13,34 @@ extension Sample {
         Endpoint(host: host, port: port)
     }
 
+    /// A small profile that has every optional part.
+    private static let profile: Profile = {
+        let text = """
+            profile: small
+            summary: 中文
+            published: {heading: h, category: c, deploy_mode: d, dataset: s, tpot: 50ms, configuration: o}
+            model: m
+            hardware: h
+            cards: 3
+            sglang: ">=0.5.9"
+            command: [serve]
+            environment: {A: b}
+            roles:
+              prefill:
+                {groups: 2, nodes: 1, devices: [[0], [1]], ports: {http: 8000, bootstrap: 8998, step: 10},
+                 arguments: {--disaggregation-mode: prefill}}
+              decode: {groups: 1, nodes: 1, devices: 1, ports: {http: 8001}, arguments: {--disaggregation-mode: decode}}
+            store: {port: 24670}
+            router: {groups: 2, command: [route], host: "{address}", port: 6688}
+            benchmark: {command: [bench]}
+            deviations: {router argument --host: {published: a, ours: b, why: c}}
+            """
+        do { return try Profile.parse(text, file: "sample") } catch { fatalError("\(error)") }
+    }()
+
     private static func deployment(_ engine: EngineKind) -> Deployment {
         Deployment(
-            profileName: "glm-5.1-mixed", profileYAML: "name: glm-5.1-mixed\n# 中文\n",
+            profile: profile,
             modelPath: "/data/GLM-5.1", engine: engine)
     }
 

@@ -14,7 +14,7 @@ import Testing
         var profile = ProfileCatalog.published[0]
         change(&profile)
         return Deployment(
-            profileName: profile.name, profileYAML: profile.yaml, modelPath: model, engine: engine)
+            profile: profile, modelPath: model, engine: engine)
     }
 
     private static func variable(_ name: String, _ value: String) -> Deployment {

@@ -174,10 +174,7 @@ struct Mistake: Sendable, CustomTestStringConvertible {
             "    devices: 2\n    ports: {http: 8000",
             "    devices: [[0, 1], [2, 2]]\n    ports: {http: 8000",
             "p.yaml:14:23: roles.prefill.devices[1]: expected device numbers, each once"),
-        Mistake(
-            "    devices: 2\n    ports: {http: 8000",
-            "    devices: [[0, 1]]\n    ports: {http: 8000",
-            "p.yaml:14:14: roles.prefill.devices: expected 2 device lists, one for each group"),
+
         Mistake(
             "model: M", "model: M\nextends: [glm-5.1-w4a9]",
             "p.yaml:3:11: extends[0]: unknown profile \"glm-5.1-w4a9\"; did you mean "

@@ -34,7 +34,7 @@ struct ScaleTrial {
             """
         let profile = try Profile.parse(text, file: "scale")
         let deployment = Deployment(
-            profileName: profile.name, profileYAML: profile.yaml, modelPath: "/models/glm-5.1",
+            profile: profile, modelPath: "/models/glm-5.1",
             engine: .rehearsal)
         var configuration = SimulationConfiguration(
             seed: 1, nodeCount: nodeCount, deployment: deployment)

@@ -2,6 +2,8 @@
 // A failure prints the command that repeats it.
 
 import Planning
+import Profiles
+import Profiles
 import Testing
 
 @testable import Simulation
@@ -27,7 +29,7 @@ import Testing
         let missing = Fault.Kind.allCases.map(\.rawValue).filter { counters[$0] == nil }
         #expect(missing.isEmpty, "sixty seeds without \(missing)")
         #expect(
-            Set(scenarios.map(\.deployment.profileName)).count
+            Set(scenarios.map(\.deployment.profile.name)).count
                 == SimulationConfiguration.profileNames.count)
         let needed = Coverage.states.filter {
             $0.hasPrefix("node ") || $0 == "ended decode nodeLost" || $0 == "shard decode exited"
