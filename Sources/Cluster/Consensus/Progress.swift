@@ -30,8 +30,6 @@ struct Progress: Hashable, Sendable {
     private(set) var isNewLife = false
     /// The newest read round that the node has answered.
     private(set) var round = ReadRound.zero
-    /// The node elects nobody else until this time, by the leader's clock.
-    var loyalUntil = Instant.zero
 
     init(next: LogIndex, heardAt: Instant) {
         self.next = next

@@ -7,7 +7,7 @@ import Base
 extension Raft {
     /// Whether this node leads, or has heard from the leader within the shortest election timeout.
     func hearsLeader(at now: Instant) -> Bool {
-        if role == .leader || now < promise.until { return true }
+        if role == .leader { return true }
         return heardLeaderAt.map { now - $0 < configuration.electionTimeout.lowerBound } ?? false
     }
 
@@ -29,13 +29,8 @@ extension Raft {
     mutating func suspect(_ node: NodeID, at now: Instant) {
         guard role == .follower, node == leader else { return }
         heardLeaderAt = nil
-        armElection(after: max(now, promise.until))
-    }
-
-    /// Moves the election deadline to shortly after that moment, unless it is earlier already.
-    private mutating func armElection(after moment: Instant) {
         let wait = generator.duration(in: configuration.suspectedLeaderWait)
-        electionDeadline = min(electionDeadline, moment + wait)
+        electionDeadline = min(electionDeadline, now + wait)
     }
 
     mutating func becomeFollower(in newTerm: Term, of newLeader: NodeID?, at now: Instant) {
@@ -150,9 +145,6 @@ extension Raft {
         let grants =
             newTerm > term && !hearsLeader(at: now) && (!begins || mayBegin)
             && mayElect(lastIndex: lastIndex, lastTerm: lastTerm, begins: begins)
-        // A promise from an earlier run may still be in force for a moment. This node campaigns right after it, or both
-        // nodes would wait for another timeout.
-        if leader == nil, now < promise.until { armElection(after: promise.until) }
         // A grant names the term of the planned campaign. A refusal names this node's term, so that the sender learns
         // it.
         send(.preVoteReply(granted: grants), to: sender, in: grants ? newTerm : term)
@@ -173,11 +165,9 @@ extension Raft {
     }
 
     mutating func answerVote(
-        lastIndex: LogIndex, lastTerm: Term, isTransfer: Bool, begins: Bool, from sender: NodeID,
-        at now: Instant
+        lastIndex: LogIndex, lastTerm: Term, begins: Bool, from sender: NodeID, at now: Instant
     ) {
-        let isFree =
-            hardState.votedFor == nil && leader == nil && (isTransfer || now >= promise.until)
+        let isFree = hardState.votedFor == nil && leader == nil
         let grants =
             (isFree || hardState.votedFor == sender)
             && mayElect(lastIndex: lastIndex, lastTerm: lastTerm, begins: begins)

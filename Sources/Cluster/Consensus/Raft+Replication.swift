@@ -205,11 +205,7 @@ extension Raft {
     private mutating func answer(
         _ accepted: Bool, _ matched: LogIndex, _ round: ReadRound, _ leader: NodeID
     ) {
-        send(
-            .appendReply(
-                accepted: accepted, matched: matched, round: round,
-                promise: round == .zero ? .zero : configuration.lease),
-            to: leader)
+        send(.appendReply(accepted: accepted, matched: matched, round: round), to: leader)
     }
 
     /// Appends the entries that this log lacks, and replaces entries that conflict with them.

@@ -54,7 +54,6 @@ extension Raft {
             progress[transfer.target]?.match == log.lastIndex
         else { return }
         self.transfer?.isCampaignRequested = true
-        reads.mayLease = false
         send(.timeoutNow, to: transfer.target)
     }
 

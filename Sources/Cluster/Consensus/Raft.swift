@@ -34,8 +34,6 @@ public struct Raft: Sendable {
     var electionDeadline: Instant
     /// When this node last heard from the leader of this term; nil if it never did or the leader is suspected.
     var heardLeaderAt: Instant?
-    /// Until when this node elects nobody except a successor that the leader chose.
-    var promise: Promise
     /// The commit index in the leader's first append to this run of the node, with the leader's term.
     private(set) var firstAppend: (term: Term, commit: LogIndex)?
     /// The replies to this node's campaign.
@@ -102,8 +100,6 @@ public struct Raft: Sendable {
         announced = Standing(role: .follower, term: hardState.term, leader: nil)
         generator = SeededGenerator(seed: seed)
         electionDeadline = now
-        // An earlier run may have made a promise just before it ended.
-        promise = Promise(until: now + configuration.lease)
         heartbeatDue = now
         // The only voter of a cluster need not wait for another leader.
         if quorum.voters != [local] { armElection(at: now) }
@@ -273,22 +269,20 @@ extension Raft {
             countPreVote(
                 Ballot(isGranted: granted, disk: message.stamp?.disk), in: message.term,
                 from: sender, at: now)
-        case .voteRequest(let lastIndex, let lastTerm, let isTransfer):
+        case .voteRequest(let lastIndex, let lastTerm, _):
             answerVote(
-                lastIndex: lastIndex, lastTerm: lastTerm, isTransfer: isTransfer,
-                begins: message.cluster == nil, from: sender, at: now)
+                lastIndex: lastIndex, lastTerm: lastTerm, begins: message.cluster == nil,
+                from: sender, at: now)
         case .voteReply(let granted):
             countVote(
                 Ballot(isGranted: granted, disk: message.stamp?.disk), from: sender, at: now)
         case .append(let index, let term, let entries, let commit, let round):
             guard follow(sender, at: now) else { return }
             if firstAppend?.term != self.term { firstAppend = (self.term, commit) }
-            promiseLoyalty(in: round, at: now)
             appendFromLeader(
                 after: index, of: term, entries, commit: commit, round: round, from: sender)
-        case .appendReply(let accepted, let matched, let round, let promise):
+        case .appendReply(let accepted, let matched, let round):
             recognise(message, from: sender, at: now)
-            noteLoyalty(of: sender, promise, in: round)
             appendAnswered(
                 accepted: accepted, matched: matched, round: round, by: sender, at: now)
         case .installSnapshot(let snapshot):

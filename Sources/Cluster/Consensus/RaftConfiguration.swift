@@ -34,10 +34,6 @@ public struct RaftConfiguration: Hashable, Sendable {
     /// The number of pending reads. Further reads are refused.
     public var readsLimit = 1024
 
-    /// How long a node that has confirmed its leader elects nobody else. During this time the leader answers reads
-    /// without asking again. If the leader dies, the next election may be later by this time.
-    var lease: Duration { electionTimeout.lowerBound / 3 }
-
     /// The defaults. A killed leader is replaced within two to three seconds, or within half a second if membership
     /// notices the kill.
     public static let standard = RaftConfiguration()

@@ -140,9 +140,7 @@ public struct RaftMessage: Hashable, Sendable {
             round: ReadRound = .zero)
         /// - `matched`: the logs agree up to this index. On refusal it is a hint where to try next.
         /// - `round`: the round of the append.
-        /// - `promise`: how long the sender elects nobody else, from when it first saw that round.
-        case appendReply(
-            accepted: Bool, matched: LogIndex, round: ReadRound = .zero, promise: Duration = .zero)
+        case appendReply(accepted: Bool, matched: LogIndex, round: ReadRound = .zero)
         case installSnapshot(Snapshot)
         case snapshotReply(matched: LogIndex)
         /// Each piece is sent after the reply to the previous one.

@@ -68,7 +68,7 @@ extension RaftMessage {
             max(index.value, term.value)
         case .append(let index, let term, let entries, let commit, let round):
             max(max(index, commit, entries.last?.index ?? .zero).value, term.value, round.value)
-        case .appendReply(_, let matched, let round, _): max(matched.value, round.value)
+        case .appendReply(_, let matched, let round): max(matched.value, round.value)
         case .installSnapshot(let snapshot): max(snapshot.index.value, snapshot.term.value)
         case .snapshotPiece(let piece):
             max(piece.index.value, piece.term.value, piece.stateByteCount, piece.offset)

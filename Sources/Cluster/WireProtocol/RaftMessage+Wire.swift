@@ -53,8 +53,8 @@ extension RaftMessage.Kind: CBORRecord {
         case .voteReply(let granted): output.record(4, granted)
         case .append(let index, let term, let entries, let commit, let round):
             output.record(5, index, term, entries, commit, round)
-        case .appendReply(let accepted, let matched, let round, let promise):
-            output.record(6, accepted, matched, round, promise)
+        case .appendReply(let accepted, let matched, let round):
+            output.record(6, accepted, matched, round)
         case .installSnapshot(let snapshot): output.record(7, snapshot)
         case .snapshotReply(let matched): output.record(8, matched)
         case .timeoutNow: output.record(9)
@@ -77,8 +77,7 @@ extension RaftMessage.Kind: CBORRecord {
                 commit: fields.next(), round: fields.next())
         case 6:
             self = try .appendReply(
-                accepted: fields.next(), matched: fields.next(), round: fields.next(),
-                promise: fields.next())
+                accepted: fields.next(), matched: fields.next(), round: fields.next())
         case 7: self = try .installSnapshot(fields.next())
         case 8: self = try .snapshotReply(matched: fields.next())
         case 9: self = .timeoutNow

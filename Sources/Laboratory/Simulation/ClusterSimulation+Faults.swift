@@ -130,8 +130,8 @@ extension ClusterSimulation {
         if let index = memberIndices.first(where: { hosts[$0].isAgentUp }) { ask(index, request) }
     }
 
-    /// Requests confirmed reads from one node after the other while the fault begins. A leader lease that lasts too
-    /// long would make them return stale data.
+    /// Requests confirmed reads from one node after the other while the fault begins. A deposed leader that still
+    /// answers them would return stale data.
     private mutating func readThrough(_ fault: Fault) {
         for number in 0..<10 {
             let index = (Int(fault.choice % 1000) + number) % nodes.count

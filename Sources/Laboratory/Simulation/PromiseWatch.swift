@@ -19,7 +19,7 @@ struct PromiseWatch {
     mutating func sent(
         _ message: RaftMessage, to receiver: NodeID, by node: NodeID, on host: SimulatedHost
     ) -> String? {
-        guard case .appendReply(_, let copied, _, _) = message.kind else {
+        guard case .appendReply(_, let copied, _) = message.kind else {
             return voted(message.term, for: receiver, by: node, on: host)
         }
         // A confirmation from an earlier term may have waited for the same flush that removed the entry. It is only
@@ -75,7 +75,7 @@ struct PromiseWatch {
             case .raft(let message)? = try? WireMessage(frame: frame)
         else { return nil }
         return switch message.kind {
-        case .voteReply(granted: true), .appendReply(accepted: true, _, _, _): message
+        case .voteReply(granted: true), .appendReply(accepted: true, _, _): message
         default: nil
         }
     }

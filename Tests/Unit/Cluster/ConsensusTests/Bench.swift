@@ -28,8 +28,6 @@ struct Bench {
             configuration: configuration, local: local,
             bootstrap: Participants(voters: voters, learners: learners), restored: restored,
             disk: disk, seed: seed, at: now)
-        // Promises of an earlier process life have expired by now.
-        now = now + configuration.lease
     }
 
     @discardableResult

@@ -170,80 +170,12 @@ import Testing
         #expect(actions.contains(.unreadable(ReadID(2), .unconfirmed)))
     }
 
-    // MARK: - Leases
-
-    private static let lease = RaftConfiguration().lease
-
-    /// A leader that has a lease: `b` and `c` have promised not to elect another leader.
-    private func leaderWithLease() -> Bench {
+    @Test func `a read right after a confirmed one needs a round of its own`() {
         var bench = leader()
         bench.step(.read(ReadID(1)))
-        let promise = RaftMessage.Kind.appendReply(
-            accepted: true, matched: LogIndex(1), round: ReadRound(1), promise: Self.lease)
-        #expect(bench.receive(promise, from: b) == [.readable(ReadID(1))])
-        return bench
-    }
-
-    @Test func `a leader with a lease answers reads at once, until shortly before it ends`() {
-        var bench = leaderWithLease()
-        #expect(bench.step(.read(ReadID(2))) == [.readable(ReadID(2))])
-        bench.now = bench.now + Self.lease * 0.89
-        #expect(bench.step(.read(ReadID(3))) == [.readable(ReadID(3))])
-        bench.now = bench.now + Self.lease * 0.02
-        #expect(bench.step(.read(ReadID(4))).sends.count == 2, "a new round")
-    }
-
-    @Test func `a leader that has started a transfer has no lease any more`() {
-        var bench = leaderWithLease()
-        bench.step(.transferLeadership(to: c, ProposalID(1)))
-        bench.receive(accepted(1, round: 1), from: c)
+        #expect(bench.receive(accepted(1, round: 1), from: b) == [.readable(ReadID(1))])
         #expect(!bench.step(.read(ReadID(2))).contains(.readable(ReadID(2))))
-    }
-
-    @Test func `a node that promised a lease elects no other leader until it ends`() {
-        var bench = Bench(c)
-        let asked = RaftMessage.Kind.append(
-            previousIndex: .zero, previousTerm: .zero, entries: [], commit: .zero,
-            round: ReadRound(1))
-        let answer = bench.receive(asked, from: a, term: 1).sends.map(\.kind)
-        #expect(
-            answer == [
-                .appendReply(
-                    accepted: true, matched: .zero, round: ReadRound(1), promise: Self.lease)
-            ])
-        let (end, almost) = (bench.now + Self.lease, bench.now + (Self.lease - .milliseconds(1)))
-        bench.step(.leaderSuspected(a))
-        let request = RaftMessage.Kind.voteRequest(lastIndex: .zero, lastTerm: .zero)
-        let refused = [RaftMessage.Kind.voteReply(granted: false)]
-        bench.now = almost
-        // Further heartbeats of the same round do not extend the promise.
-        bench.receive(asked, from: a, term: 1)
-        bench.step(.leaderSuspected(a))
-        #expect(bench.receive(request, from: b, term: 2).sends.map(\.kind) == refused)
-        // The promise also holds in a newer term, which the node learns of here.
-        bench.receive(.voteReply(granted: false), from: b, term: 3)
-        #expect(bench.receive(request, from: b, term: 3).sends.map(\.kind) == refused)
-        #expect(bench.raft.nextDeadline.map { $0 >= end } == true, "it does not elect itself")
-        bench.now = end
-        #expect(
-            bench.receive(request, from: b, term: 3).sends.map(\.kind)
-                == [.voteReply(granted: true)])
-    }
-
-    @Test func `a restarted node assumes that it promised a lease before the restart`() {
-        var bench = Bench(c)
-        bench.now = .zero
-        let request = RaftMessage.Kind.voteRequest(lastIndex: .zero, lastTerm: .zero)
-        #expect(
-            bench.receive(request, from: b, term: 1).sends.map(\.kind)
-                == [.voteReply(granted: false)])
-        // The candidate retries only after a long wait. So this node campaigns itself as soon as it
-        // may.
-        bench.receive(
-            .preVoteRequest(lastIndex: .zero, lastTerm: .zero), from: b, term: 1)
-        let soon = RaftConfiguration().suspectedLeaderWait
-        let deadline = bench.raft.nextDeadline ?? .zero
-        #expect((soon.lowerBound...soon.upperBound).contains(deadline - (.zero + Self.lease)))
+        #expect(bench.receive(accepted(1, round: 2), from: b) == [.readable(ReadID(2))])
     }
 
     @Test func `a cluster of one node answers reads at once`() {

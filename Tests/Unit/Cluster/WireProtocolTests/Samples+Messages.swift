@@ -196,11 +196,6 @@ extension Sample {
             "append accepted in a round of reads", term: 7,
             .appendReply(accepted: true, matched: LogIndex(42), round: ReadRound(largest))),
         raft(
-            "append accepted with a promise to elect nobody", term: 7,
-            .appendReply(
-                accepted: true, matched: LogIndex(42), round: ReadRound(3),
-                promise: .milliseconds(333))),
-        raft(
             "snapshot with participants", term: 7,
             .installSnapshot(
                 Snapshot(
