@@ -2,7 +2,6 @@
 // node's own key identifies it.
 
 public import Base
-import CBOR
 import COpenSSL
 
 extension PlainError {
@@ -22,9 +21,6 @@ public struct ClusterKey: Hashable, Sendable, CustomStringConvertible {
     public static let lengthBytes = 32...256
 
     let bytes: [UInt8]
-    /// Identifies the key without revealing it. It is the first 16
-    /// hexadecimal digits of the SHA-256 of a label and the key.
-    public let fingerprint: String
 
     /// - Parameter bytes: the secret. Use ``lengthBytes`` random bytes, not a phrase.
     /// - Throws: an error if the length is wrong.
@@ -35,17 +31,8 @@ public struct ClusterKey: Hashable, Sendable, CustomStringConvertible {
                     + " to \(Self.lengthBytes.upperBound); make one with: openssl rand -hex 32")
         }
         self.bytes = bytes
-        let labelled = Array("glm-agent key fingerprint".utf8) + bytes
-        var digest = [UInt8](repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
-        SHA256(labelled, labelled.count, &digest)
-        fingerprint = hexadecimal(Array(digest.prefix(8)))
     }
 
-    /// The fingerprint, never the secret.
-    public var description: String { "cluster key \(fingerprint)" }
-
-    /// The name of the key in the first message of an agent without a certificate.
-    func identity(cluster: String) -> [UInt8] {
-        Array("glm-agent/\(cluster)/\(fingerprint)".utf8)
-    }
+    /// Never contains the secret.
+    public var description: String { "a cluster key" }
 }

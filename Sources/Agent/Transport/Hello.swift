@@ -77,6 +77,6 @@ extension Hello: CBORRecord {
         let reason: String? = try fields.next()
         let isTwin: Bool = try fields.next()
         refusal = reason.map { Refusal(isTwin: isTwin, reason: $0) }
-        proofs = try (fields.added() as [ByteString]?)?.map(\.bytes) ?? []
+        proofs = try (fields.next() as [ByteString]).map(\.bytes)
     }
 }

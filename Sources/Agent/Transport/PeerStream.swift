@@ -102,13 +102,14 @@ final class PeerStream {
     }
 
     private func objection(as node: NodeID, knows: ([UInt8]) -> Bool) -> String? {
-        if let named = session.peer?.node, named != node {
+        guard let peer = session.peer else { return "it has shown no certificate" }
+        guard peer.node == node else {
             return
-                "\(address.host) has the certificate of \(named), not of \(node); correct the node list"
+                "\(address.host) has the certificate of \(peer.node), not of \(node); correct the node list"
         }
         let secrets = secrets(for: node)
         return local.credentials[node, default: Credential()].objection(
-            to: peerKey, knowsSecret: knows(secrets[0]),
+            to: peer.key, knowsSecret: knows(secrets[0]),
             knowsToken: secrets.dropFirst().contains(where: knows), at: loop.wallTime
         )?.text(about: node)
     }
@@ -120,8 +121,7 @@ final class PeerStream {
     }
 
     private func peerKnows(_ secret: [UInt8]) -> Bool {
-        guard session.peer != nil else { return secret == configuration.key.bytes }
-        return remote?.proofs.contains(session.proof(of: secret, byPeer: true)) == true
+        remote?.proofs.contains(session.proof(of: secret, byPeer: true)) == true
     }
 
     // MARK: - What the owner does

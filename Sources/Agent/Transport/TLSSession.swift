@@ -1,8 +1,5 @@
 // TLS 1.3 with a certificate on both sides. It converts bytes in memory and uses no socket. The handshake proves only
 // that the peer has the private key of its certificate. The transport then checks that the key belongs to the node.
-//
-// Agents of the version before node keys use the secret as a pre-shared key (RFC 8446 §4.2.11). The listener accepts
-// that too, so that a running cluster can be upgraded one node after the other.
 
 import Base
 import COpenSSL
@@ -24,7 +21,6 @@ final class TLSContext {
         guard copenssl_require_tls13(raw) == 1,
             SSL_CTX_set_ciphersuites(raw, "TLS_AES_256_GCM_SHA384") == 1,
             SSL_CTX_set_num_tickets(raw, 0) == 1,
-            SSL_CTX_set_session_id_context(raw, [0], 1) == 1,
             SSL_CTX_use_PrivateKey(raw, configuration.identity.raw) == 1
         else { throw PlainError(openSSL: "configure TLS 1.3") }
         copenssl_disable_session_cache(raw)
@@ -32,12 +28,6 @@ final class TLSContext {
         SSL_CTX_set_verify(raw, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nil)
         // Keys are checked against the roster, not a CA. Dates are ignored, so a wrong clock cannot split a cluster.
         SSL_CTX_set_cert_verify_callback(raw, { _, _ in 1 }, nil)
-        SSL_CTX_set_psk_find_session_callback(raw) { ssl, identity, length, session in
-            let wanted = Array(UnsafeBufferPointer(start: identity, count: length))
-            let key = TLSSession.of(ssl)?.key(named: wanted)
-            session?.pointee = key.flatMap { pskSession(ssl, key: $0) }
-            return 1
-        }
     }
 
     deinit {
@@ -56,36 +46,20 @@ final class TLSContext {
     }
 }
 
-/// The session object through which OpenSSL receives a pre-shared key. The caller owns it.
-func pskSession(_ ssl: OpaquePointer?, key: ClusterKey) -> OpaquePointer? {
-    let suite: [UInt8] = [0x13, 0x02]  // TLS_AES_256_GCM_SHA384
-    guard let cipher = SSL_CIPHER_find(ssl, suite), let session = SSL_SESSION_new() else {
-        return nil
-    }
-    guard SSL_SESSION_set1_master_key(session, key.bytes, key.bytes.count) == 1,
-        SSL_SESSION_set_cipher(session, cipher) == 1,
-        SSL_SESSION_set_protocol_version(session, TLS1_3_VERSION) == 1
-    else {
-        SSL_SESSION_free(session)
-        return nil
-    }
-    return session
-}
-
 /// One end of a TLS connection.
 final class TLSSession {
     enum Side {
         case client, server
     }
 
-    private(set) var isOpen = false
-    /// The name and the key in the peer's certificate. Nil if the peer has used the secret as a pre-shared key.
+    var isOpen: Bool { peer != nil }
+    /// The name and the key in the peer's certificate. Nil until the session is open.
     private(set) var peer: KeyedNode?
     /// The peer has sent a close_notify alert, so it ended the session on purpose. A dead process cannot send one.
     private(set) var peerSaidGoodbye = false
 
     private let side: Side
-    fileprivate let context: TLSContext
+    private let context: TLSContext
     private let ssl: OpaquePointer
     private let incoming: OpaquePointer
     private let outgoing: OpaquePointer
@@ -106,7 +80,6 @@ final class TLSSession {
         case .client: SSL_set_connect_state(ssl)
         case .server: SSL_set_accept_state(ssl)
         }
-        SSL_set_ex_data(ssl, 0, Unmanaged.passUnretained(self).toOpaque())
     }
 
     deinit {
@@ -125,13 +98,8 @@ final class TLSSession {
             }
             return
         }
-        if SSL_session_reused(ssl) != 1 {
-            peer = KeyedNode(certificate: SSL_get0_peer_certificate(ssl))
-            guard peer != nil else {
-                throw PlainError("TLS handshake: the peer has no Ed25519 key")
-            }
-        }
-        isOpen = true
+        peer = KeyedNode(certificate: SSL_get0_peer_certificate(ssl))
+        guard peer != nil else { throw PlainError("TLS handshake: the peer has no Ed25519 key") }
     }
 
     /// The proof that this side, or its peer, knows a secret. It is valid only in this session and in this direction.
@@ -194,15 +162,4 @@ final class TLSSession {
 
     /// The ciphertext to send to the peer.
     func takeOutput() -> [UInt8] { takeBytes(from: outgoing) }
-
-    fileprivate func key(named identity: [UInt8]) -> ClusterKey? {
-        let key = context.configuration.key
-        return identity == key.identity(cluster: context.configuration.cluster) ? key : nil
-    }
-
-    fileprivate static func of(_ ssl: OpaquePointer?) -> TLSSession? {
-        SSL_get_ex_data(ssl, 0).map {
-            Unmanaged<TLSSession>.fromOpaque($0).takeUnretainedValue()
-        }
-    }
 }

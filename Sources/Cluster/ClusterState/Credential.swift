@@ -64,11 +64,11 @@ public struct Credential: Hashable, Sendable {
 
     /// Why an agent with that key may not speak as this node. Nil if it may.
     ///
-    /// `key` is nil for an agent of a version without keys. The two flags say what the agent has proved.
+    /// The two flags say what the agent has proved.
     public func objection(
-        to key: NodeKey?, knowsSecret: Bool, knowsToken: Bool, at now: WallTime
+        to key: NodeKey, knowsSecret: Bool, knowsToken: Bool, at now: WallTime
     ) -> Objection? {
-        if key != nil, key == self.key {
+        if key == self.key {
             return !isRevoked ? nil : token?.isUsed == false ? .revokedKey : .revoked
         }
         if let token, !token.isUsed {

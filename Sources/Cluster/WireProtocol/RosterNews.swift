@@ -82,7 +82,6 @@ extension RosterNews: CBORRecord {
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(serial: fields.next(), nodes: fields.next(), fences: fields.next())
-        guard !fields.isAtEnd else { return }
         let (names, values): ([NodeID], [Credential]) = try (fields.next(), fields.next())
         guard names.count == values.count else { throw fields.invalid(Self.self) }
         credentials = Dictionary(zip(names, values)) { first, _ in first }

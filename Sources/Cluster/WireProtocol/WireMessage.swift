@@ -313,7 +313,7 @@ extension WireMessage: CBORRecord {
         case 2: self = try .raft(fields.next())
         case 3: self = try .report(fields.next())
         case 4: self = try .view(fields.next())
-        case 5: self = try .request(fields.next(), fields.next(), by: fields.added())
+        case 5: self = try .request(fields.next(), fields.next(), by: fields.next())
         case 6: self = try .answer(fields.next(), fields.next())
         case 7: self = try .findings(fields.next())
         case 8: self = try .inventory(fields.next())

@@ -87,7 +87,7 @@ extension LedgerEvent: CBORRecord {
         try self.init(
             sequence: fields.next(), time: fields.next(), kind: fields.next(), node: fields.next(),
             group: fields.next(), generation: fields.next(), text: fields.next(),
-            logTail: fields.next(), askedBy: fields.added())
+            logTail: fields.next(), askedBy: fields.next())
     }
 }
 
@@ -166,7 +166,7 @@ extension Roster.Entry: CBORRecord {
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(fields.next(), mayVote: fields.next())
-        credential = try fields.added() ?? Credential()
+        credential = try fields.next()
     }
 }
 
@@ -175,6 +175,6 @@ extension Roster.Departure: CBORRecord {
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(fields.next(), serial: fields.next())
-        credential = try fields.added() ?? Credential()
+        credential = try fields.next()
     }
 }

@@ -17,7 +17,7 @@ extension Command: CBORRecord {
     public func write(to output: inout CBORWriter) { output.record(action, time, askedBy) }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(fields.next(), at: fields.next(), askedBy: fields.added())
+        try self.init(fields.next(), at: fields.next(), askedBy: fields.next())
     }
 }
 

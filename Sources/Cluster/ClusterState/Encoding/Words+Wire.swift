@@ -60,10 +60,3 @@ extension ShardID: CBORRecord {
         try self.init(group: fields.next(), generation: fields.next(), rank: fields.next())
     }
 }
-
-extension CBORReader {
-    /// A field that was added to its record later. Nil if the record is older.
-    public mutating func added<Value: CBORCodable>() throws(CBORError) -> Value? {
-        isAtEnd ? nil : try next()
-    }
-}

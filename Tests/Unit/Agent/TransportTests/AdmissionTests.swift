@@ -169,10 +169,8 @@ extension TransportTests {
             #expect(error?.description.contains("has \(length) bytes") == true)
         }
 
-        @Test func `a key is printed only as its fingerprint`() throws {
-            let (one, two) = (try key(1), try key(2))
-            #expect(one.fingerprint.count == 16 && one.fingerprint != two.fingerprint)
-            #expect("\(one)" == "cluster key \(one.fingerprint)")
+        @Test func `a key is printed without its bytes`() throws {
+            #expect("\(try key(1))" == "a cluster key")
         }
 
         @Test func `a contradictory configuration is refused`() throws {

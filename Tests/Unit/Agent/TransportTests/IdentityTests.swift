@@ -88,28 +88,6 @@ extension TransportTests {
             #expect(throws: PlainError.self) { try client.open(record) }
         }
 
-        @Test func `an agent from before node keys connects with the secret as a pre-shared key`()
-            throws
-        {
-            let (old, time) = (try context("old"), WallTime(millisecondsSinceEpoch: 0))
-            SSL_CTX_set_session_id_context(old.raw, [], 0)
-            SSL_CTX_set_psk_use_session_callback(old.raw) { ssl, _, name, length, session in
-                guard let secret = try? key(5) else { return 0 }
-                let bytes = secret.identity(cluster: "c")
-                // OpenSSL reads the name after this function has returned.
-                name?.pointee = UnsafeRawPointer(strdup(String(decoding: bytes, as: UTF8.self)))?
-                    .assumingMemoryBound(to: UInt8.self)
-                length?.pointee = bytes.count
-                session?.pointee = pskSession(ssl, key: secret)
-                return 1
-            }
-            let client = try TLSSession(old, .client, at: time)
-            let server = try TLSSession(context("server"), .server, at: time)
-            try client.handshake()
-            _ = try pump(client, server)
-            #expect(server.isOpen && server.peer == nil)
-        }
-
         @Test func `a proof of the secret is valid for one session and one direction`() throws {
             let server = try context("server")
             let (first, second) = (try connect(server), try connect(server))

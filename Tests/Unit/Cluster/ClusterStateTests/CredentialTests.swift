@@ -22,7 +22,7 @@ import Testing
     }
 
     private func objection(
-        to key: NodeKey?, secret: Bool = false, token: Bool = false
+        to key: NodeKey, secret: Bool = false, token: Bool = false
     ) -> Credential.Objection? {
         state.roster.credentials[node.node, default: Credential()]
             .objection(to: key, knowsSecret: secret, knowsToken: token, at: Fixture.time)
@@ -35,11 +35,9 @@ import Testing
     @Test mutating func `the secret lets a node join once, and then only its key counts`() {
         #expect(objection(to: Self.old) == .unknownSecret)
         #expect(objection(to: Self.old, secret: true) == nil)
-        #expect(objection(to: nil, secret: true) == nil)
         state.take(.identify([KeyedNode(node.node, key: Self.old)]))
         #expect(objection(to: Self.old) == nil)
         #expect(objection(to: Self.new, secret: true) == .otherKey)
-        #expect(objection(to: nil, secret: true) == .otherKey)
         #expect(refusal(.identify([KeyedNode(node.node, key: Self.new)])) != nil)
     }
 
@@ -77,12 +75,6 @@ import Testing
         state.take(.invite(node, token))
         #expect(state.ledger.last?.kind == .invited)
         #expect(!"\(state.ledger) \(token)".contains(token.text.suffix(16)))
-    }
-
-    @Test func `a roster from before node keys is read, and its nodes join with the secret`() throws
-    {
-        let fields = try [CBORValue](decoding: Roster.Entry(node).encoded).dropLast()
-        #expect(try Roster.Entry(decoding: Array(fields).encoded).credential == Credential())
     }
 
     private static let flawed: [Command.Action] = [
