@@ -118,11 +118,6 @@ model_path: /data/glm-5.1-w4a8
 # `glm-agent doctor --preflight` makes the same check when you want it.
 # preflight: off
 
-# What a node does with its engines when it has no contact with a majority of the voters. With fail-static,
-# they continue to run without a time limit. With `stop-after 10m`, the node stops them after ten minutes
-# without contact. Their groups start again when the node is back, or on a spare.
-# isolation: fail-static
-
 # Webhooks that get the events of the cluster. The format is json, slack, feishu or dingtalk. By default, the host
 # of the URL selects it. If Feishu or DingTalk requires a signature, add the field `secret`. The list `events`
 # selects kinds of events. `glm-agent notify` sends a test message.

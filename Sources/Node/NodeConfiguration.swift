@@ -47,10 +47,6 @@ public struct NodeConfiguration: Sendable {
     /// How long a node may take to examine itself. It can be slow, because npu-smi handles one query at a time.
     public var examinationTimeout: Duration = Self.standardExaminationTimeout
 
-    /// How long this node may be without contact with a majority before it stops its engines by itself. Nil if the
-    /// engines keep running.
-    public var isolation: Duration?
-
     /// The settings in this node's file that apply while it leads, as text for people. Every node compares its own
     /// settings with those of the leader.
     public var settings: [FileSetting] = []

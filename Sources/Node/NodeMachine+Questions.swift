@@ -64,7 +64,7 @@ extension NodeMachine {
         findings[configuration.local] = worker.currentFindings
         return StatusReport(
             view: view(at: now, wall: wall), consensus: consensus, membership: membership,
-            ownReport: ownReport, findings: findings, quorumLoss: worker.quorumLoss,
+            ownReport: ownReport, findings: findings,
             outsideText: directory.outsideText, clocks: directory.clocks,
             memories: directory.memories, unasked: directory.unasked)
     }

@@ -22,7 +22,6 @@ final class NodeView: Sendable {
     let hasRecordedParticipants: Bool
     /// This node's memory of the cluster.
     let memory: Memory
-    let hasQuorum: Bool
     /// The voters that answer this leader. All voters if another node leads.
     private let contactedVoters: [NodeID]
     /// The leader, which may be this node. Nil if no leader is known.
@@ -56,7 +55,6 @@ final class NodeView: Sendable {
         agreedParticipants = consensus.agreedParticipants
         hasRecordedParticipants = consensus.hasRecordedParticipants
         memory = consensus.memory
-        hasQuorum = consensus.hasQuorum
         contactedVoters =
             consensus.role == .leader
             ? consensus.contactedVoters(at: now) : consensus.participants.voters
@@ -237,11 +235,4 @@ extension NodePart {
 enum ProposalSubject: Hashable, Sendable {
     case deployment, plan, election, members, roster, keys, participants, succession
     case group(GroupName)
-}
-
-/// The state of a node without contact with a majority.
-struct QuorumLoss: Sendable {
-    let since: Instant
-    /// Whether the time limit has passed, so that the node stops all its shards.
-    var hasStoppedAll = false
 }

@@ -153,7 +153,6 @@ public final class Agent: ControlSource {
             node.planGrace = configuration.planGrace
             node.allowance = Allowance(own: node.deployment, lists: configuration.allowed)
             node.joins = configuration.joins
-            node.isolation = configuration.isolation
             node.settings = configuration.settings
             node.gatesCommands = configuration.launchGate.gatesCommands
             var entropy = SystemRandomNumberGenerator()

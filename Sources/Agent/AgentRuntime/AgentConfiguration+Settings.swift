@@ -29,7 +29,7 @@ struct Timing: Sendable {
 
 extension AgentConfiguration {
     /// The settings with their names in the file. Settings that only affect the node itself are left out, such as
-    /// `isolation` and the findings that its launch gate accepts.
+    /// the findings that its launch gate accepts.
     var settings: [FileSetting] {
         let hooks = webhooks.flatMap { [$0.url, $0.format.rawValue, $0.secret ?? ""] + $0.kinds }
         let tokens = accessPolicy.tokens.map { "\($0.key) \($0.value.role)" }

@@ -51,8 +51,6 @@ public struct AgentConfiguration: Sendable {
     public var launchGate: LaunchGateMode
     /// Whether the installed SGLang checks the commands before a launch.
     public var preflight: PreflightMode
-    /// How long a node without a majority keeps its engines running; nil for no limit.
-    public var isolation: Duration?
     /// The root of the node's file system: `/`, except in tests.
     public var hostRoot: String
     public var root: HostRoot { HostRoot(hostRoot) }

@@ -25,8 +25,7 @@ struct ConfigurationReader {
         "cluster", "nodes", "join", "node", "interface", "secret_file", "state_directory",
         "control_socket", "peer_port", "http_listen", "engine", "profile", "profile_file",
         "model_path", "groups", "overrides", "allow", "ascend_environment", "host_tuning",
-        "launch_gate",
-        "preflight", "isolation", "notify", "access", "host_root", "timing",
+        "launch_gate", "preflight", "notify", "access", "host_root", "timing",
     ]
 
     /// The configuration; nil if an error was reported. A wrong field gets its default, so one pass finds all errors.
@@ -45,7 +44,6 @@ struct ConfigurationReader {
         let hostTuning = mode(fields["host_tuning"], or: HostTuningMode.check)
         let launchGate = launchGate(fields["launch_gate"], nodes)
         let preflight = mode(fields["preflight"], or: PreflightMode.off)
-        let isolation = fields["isolation"].flatMap(isolation)
         let listener = httpListener(fields["http_listen"])
         let webhooks = fields["notify"].map(Webhook.list) ?? []
         let allowed = allowed(fields["allow"])
@@ -70,7 +68,7 @@ struct ConfigurationReader {
                 ?? "/run/glm-agent/agent.sock",
             peerPort: peerPort, httpListen: listener, engine: engine, profile: profile,
             modelPath: modelPath, ascendEnvironment: ascendEnvironment, hostTuning: hostTuning,
-            launchGate: launchGate, preflight: preflight, isolation: isolation,
+            launchGate: launchGate, preflight: preflight,
             hostRoot: fields["host_root"].flatMap(absolutePath) ?? "/", timing: timing,
             webhooks: webhooks, accessPolicy: access, places: places(fields))
     }
@@ -293,20 +291,6 @@ struct ConfigurationReader {
     private func httpListener(_ reader: YAMLReader?) -> Endpoint? {
         guard let reader else { return Endpoint(host: "127.0.0.1", port: 7601) }
         return parse(reader, "ADDRESS:PORT, or off", unless: "off", Endpoint.init(text:))
-    }
-
-    /// How long a node without a majority keeps its engines running; nil for no limit.
-    private func isolation(_ reader: YAMLReader) -> Duration? {
-        let expected = "fail-static, or stop-after and how long, such as stop-after 10m"
-        let limit = parse(reader, expected, unless: "fail-static") { text -> Duration? in
-            let words = text.split(separator: " ")
-            return words.count == 2 && words[0] == "stop-after"
-                ? Duration(shortForm: words[1]) : nil
-        }
-        if let limit, limit < .seconds(10) {
-            reader.report("expected at least 10s: an election may take that long")
-        }
-        return limit
     }
 
     /// The durations in `timing`.

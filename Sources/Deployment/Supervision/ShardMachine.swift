@@ -28,8 +28,6 @@ public enum ShardInput: Hashable, Sendable {
     case progressed(LoadingProgress)
     /// The generation of the shard has ended.
     case end
-    /// The node ends the shard on its own decision. It reports the reason when it can reach the leader again.
-    case endAlone(why: String)
     case tick
 }
 
@@ -86,8 +84,6 @@ public struct ShardMachine: Hashable, Sendable {
     /// When the last probe started.
     private var askedAt = Instant.zero
     private var isEnding = false
-    /// Why the node ended the shard on its own decision. Empty if it did not.
-    private var ownReason = ""
     /// The part of the shard that is permanently lost although its main process runs.
     private var loss: String?
 
@@ -156,7 +152,7 @@ public struct ShardMachine: Hashable, Sendable {
             gone(.exited, status, at: first, why: "\(status)\(before)", logTail: logTail)
         case .stopped(let status, let endedAt):
             if isEnding {
-                gone(.stopped, status, at: endedAt, why: ownReason)
+                gone(.stopped, status, at: endedAt, why: "")
             } else {
                 let why = "stopped by somebody else, \(status)"
                 gone(.exited, status, at: endedAt, why: why)
@@ -172,7 +168,6 @@ public struct ShardMachine: Hashable, Sendable {
             report.progress = isWarmingUp ? progress.inWarmup : progress
             if progress.phase == .ready, loggedReadyAt == nil { loggedReadyAt = now }
         case .end: end(into: &actions)
-        case .endAlone(let why): end(because: why, into: &actions)
         case .tick: tick(at: now, into: &actions)
         }
     }
@@ -228,12 +223,11 @@ public struct ShardMachine: Hashable, Sendable {
         nextDeadline = nil
     }
 
-    private mutating func end(because why: String = "", into actions: inout [ShardAction]) {
+    private mutating func end(into actions: inout [ShardAction]) {
         guard !isEnding, !isGone else { return }
         isEnding = true
-        ownReason = why
         nextDeadline = nil
-        report.why = why
+        report.why = ""
         if report.state == .waiting {
             report.state = .stopped
         } else {

@@ -25,7 +25,6 @@ extension ClusterSimulation {
         if let raft = machines[index]?.consensus {
             invariants.broken(invariants.promises.began(raft, on: hosts[index]))
         }
-        invariants.hasContact(index, at: now)
         for shard in hosts[index].engines.keys.sorted() {
             let processID = hosts[index].engines[shard]?.processID ?? 0
             let cluster = hosts[index].engines[shard]?.cluster
@@ -62,7 +61,6 @@ extension ClusterSimulation {
         node.supervision.loadLimit = Self.loadLimit
         node.supervision.stopGrace = .seconds(3)
         node.planGrace = .seconds(8)
-        node.isolation = configuration.isolation
         node.newestCommand = announced(by: index)
         node.newestCommonCommand = VersionWatch.alwaysKnown
         node.gatesCommands = configuration.gatesCommands

@@ -60,14 +60,10 @@ extension ClusterSimulation {
     /// The agent stops an engine.
     mutating func stop(_ shard: ShardID, grace: Duration, on index: Int) {
         checkSurvivor(shard, index)
-        let givesUp = invariants.givesUp(
-            shard, index, isolation: configuration.isolation, at: now)
-        if !givesUp {
-            invariants.stopping(shard, by: machines[index])
-            checkStopOrder(shard, on: index)
-        }
+        invariants.stopping(shard, by: machines[index])
+        checkStopOrder(shard, on: index)
         // A removed node acts on reports of other nodes, not on its disk. It can get them again after a restart.
-        if !givesUp, machines[index]?.isFenced(shard) != true {
+        if machines[index]?.isFenced(shard) != true {
             invariants.acts(
                 nodes[index].node, on: shard, isLaunch: false, disk: hosts[index].disk)
         }

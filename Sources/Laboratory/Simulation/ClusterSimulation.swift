@@ -194,7 +194,6 @@ public struct ClusterSimulation {
             disturbanceChanged()
         }
         guard invariants.violation == nil else { return }
-        if configuration.isolation != nil { invariants.noteContact(of: machine, index, at: now) }
         let isLeader = machine.consensus.role == .leader
         // Most steps change nothing that the other invariants read.
         guard isLeader || invariants.checked[index] != machine.appliedIndex else { return }

@@ -54,8 +54,6 @@ struct Invariants {
     /// The events that a node has posted to the webhooks.
     var posted: Set<LedgerEvent> = []
     private var stopsAsked: Set<ShardID> = []
-    /// When each node last had contact with a majority, or started.
-    private var contactAt: [Instant]
     /// The groups that an operator has stopped or restarted. They may end for that reason.
     var touched: Set<GroupName> = []
     var everythingTouched = false
@@ -82,8 +80,6 @@ struct Invariants {
         var waitedFor: Set<NodeID> = []
         /// Whether the nodes of the group were examined without findings.
         var wasFoundClean = false
-        /// The nodes that reached their limit for isolation while they knew the launch as running.
-        var givenUpBy: Set<NodeID> = []
         /// Whether one of its engines has ended or hangs.
         var hasFallen = false
     }
@@ -110,7 +106,6 @@ struct Invariants {
         asleep = disturbances
         alone = disturbances
         read = Array(repeating: .zero, count: nodes.count)
-        contactAt = Array(repeating: .zero, count: nodes.count)
     }
 
     /// Starts again for a new cluster. Disturbances of nodes and the network continue.
@@ -120,7 +115,6 @@ struct Invariants {
         new.unreachable = unreachable
         new.asleep = asleep
         new.alone = alone
-        new.contactAt = contactAt
         new.questions = questions
         new.violation = violation
         new.everythingTouched = true
@@ -363,7 +357,6 @@ struct Invariants {
         case .failure:
             isJustified =
                 history.hasFallen || wasAwayInLoad(record, at: now)
-                || cause.node.map { history.givenUpBy.contains($0) } == true
         case .nodeLost:
             let index = cause.node.flatMap { indexOfNode[$0] } ?? 0
             // If loading takes too long, the cause may be a node that is absent at that moment.
@@ -498,28 +491,6 @@ struct Invariants {
         if record.generation < shard.generation {
             broken("\(shard) is stopped by an agent that knows nothing of its generation")
         }
-    }
-
-    mutating func hasContact(_ node: Int, at now: Instant) { contactAt[node] = now }
-
-    /// Called after each step of a node with a limit for isolation. After the limit, the node also gives up shards that
-    /// still wait for their start. No action shows that.
-    mutating func noteContact(of machine: NodeMachine, _ index: Int, at now: Instant) {
-        if machine.consensus.hasQuorum { return hasContact(index, at: now) }
-        guard let limit = machine.configuration.isolation, now - contactAt[index] >= limit
-        else { return }
-        for record in machine.state.groups where record.phase == .running {
-            self[Launch(record)].givenUpBy.insert(machine.configuration.local)
-        }
-    }
-
-    /// Whether an agent stops this engine because it had no contact with a majority for the time that its file sets.
-    mutating func givesUp(
-        _ shard: ShardID, _ node: Int, isolation: Duration?, at now: Instant
-    ) -> Bool {
-        guard let isolation, now - contactAt[node] >= isolation else { return false }
-        stopsAsked.insert(shard)
-        return true
     }
 
     /// An agent may act only on entries that are on its own disk. Otherwise it would not know the reason after a

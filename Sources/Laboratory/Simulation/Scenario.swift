@@ -33,20 +33,13 @@ extension SimulationConfiguration {
         configuration.draw(using: &generator)
         if asPublished { return configuration }
         if profile.store != nil, generator.chance(0.2) { configuration.givesStoreAProcess() }
-        if generator.chance(0.1) {
-            configuration.isolation = .seconds(Int64.random(in: 3...8, using: &generator))
-        }
         // The nodes of the real engine are examined before each launch.
         if generator.chance(0.3) {
             configuration.deployment.engine = .sglang
             configuration.obstacleChance = generator.pick([0, 0.2, 0.5])
         }
-        // With an isolation limit, nodes end their engines themselves after losing the majority. Then engines may end
-        // although only disks were lost.
-        if configuration.isolation == nil {
-            var chance = SeededGenerator(seed: seed ^ 0x10_57)
-            configuration.losesMemories = chance.chance(0.34)
-        }
+        var chance = SeededGenerator(seed: seed ^ 0x10_57)
+        configuration.losesMemories = chance.chance(0.34)
         // A group with too many failures starts again when an operator orders it.
         if generator.chance(0.1) {
             configuration.restartBudget = Int.random(in: 1...3, using: &generator)

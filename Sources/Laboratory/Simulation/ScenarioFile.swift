@@ -28,8 +28,7 @@ extension SimulationConfiguration {
         budget \(restartBudget) failures
         memories \(losesMemories ? "lost" : "kept")
 
-        """ + (isolation.map { "isolation \($0.wholeMilliseconds) ms\n" } ?? "")
-            + (plantedBug.map { "planted \($0.rawValue)\n" } ?? "")
+        """ + (plantedBug.map { "planted \($0.rawValue)\n" } ?? "")
             + faults.map { "\($0)\n" }.joined()
     }
 
@@ -61,7 +60,6 @@ extension SimulationConfiguration {
         }
         faults = []
         newcomerCount = 0
-        isolation = nil
         for (number, words, line) in lines {
             guard take(words, line) else {
                 throw ScenarioError(line: number, what: "cannot be understood: \(line)")
@@ -101,7 +99,6 @@ extension SimulationConfiguration {
         case "dial": dialPatience = .milliseconds(max(number, 5))
         case "append": appendBytesLimit = Int(max(number, 1))
         case "hang": hangChance = Double(min(number, 100)) / 100
-        case "isolation": isolation = .milliseconds(number)
         case "obstacles": obstacleChance = Double(min(number, 100)) / 100
         case "budget": restartBudget = Int(max(number, 1))
         case "log": logLimit = UInt64(max(number, 1))

@@ -29,8 +29,6 @@ public struct SimulationConfiguration: Sendable {
     var tailEntriesLimit = RaftConfiguration.standard.tailEntriesLimit
     /// The longest delay before a node connects again.
     public var dialPatience = Duration.seconds(1)
-    /// How long a node without contact to a majority keeps its engines. Nil means forever.
-    public var isolation: Duration?
     /// Whether the launch gate also examines nodes for an operator's own command.
     var gatesCommands = false
     /// The probability that an engine hangs forever when another rank of its generation has ended.

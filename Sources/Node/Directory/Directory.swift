@@ -219,8 +219,7 @@ struct Directory: NodePart, Sendable {
             .warning,
             "this node hears less than a majority of the cluster"
                 + (silent.isEmpty ? "" : ", and nothing of \(silent.names)")
-                + "; its engines continue to run"
-                + (configuration.isolation.map { " for \($0.wholeSeconds)" } ?? ""))
+                + "; its engines continue to run")
     }
 
     mutating func log(_ level: LogLevel, _ text: String) { actions.append(.log(level, text)) }

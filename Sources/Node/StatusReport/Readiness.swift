@@ -19,7 +19,8 @@ extension StatusReport {
         if !quorum.ok {
             let isEnough = quorum.have >= quorum.need
             reasons.append(
-                "\(isEnough ? "no leader" : "no quorum"): \(quorum.why ?? ""); \(isolationText)")
+                "\(isEnough ? "no leader" : "no quorum"): \(quorum.why ?? ""); "
+                    + "engines continue to run, and nothing is restarted")
         }
         guard state.isWanted else {
             return reasons + ["the deployment is stopped by the operator"]
@@ -135,21 +136,6 @@ extension StatusReport {
         return
             "they wait for \(unasked.names) until \(wall.text(of: deadline, at: now)), as "
             + "\(unasked.count == 1 ? "it" : "they") may know newer orders"
-    }
-
-    /// The effect of the missing quorum on running engines, for `status`.
-    private var isolationText: String {
-        guard let limit = configuration.isolation, let loss = quorumLoss else {
-            return "engines continue to run, and nothing is restarted"
-        }
-        if loss.hasStoppedAll {
-            return "what ran on \(local) was stopped after \(limit.wholeSeconds) "
-                + "(isolation: stop-after), and nothing is restarted"
-        }
-        let until = wall.text(of: loss.since + limit, at: now)
-        return
-            "what runs on \(local) is stopped at \(until) (isolation: stop-after), "
-            + "and nothing is restarted"
     }
 }
 

@@ -21,7 +21,6 @@ struct StatusReport: NodePart {
     var ownReport: NodeReport
     /// The log findings of this node and, on a leader, of all others.
     var findings: [NodeID: NodeLogFindings] = [:]
-    var quorumLoss: QuorumLoss?
     /// Why this node does not belong to the cluster. Nil if it belongs to it.
     var outsideText: String?
     var clocks = ClockComparison()

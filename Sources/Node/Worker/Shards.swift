@@ -33,8 +33,7 @@ extension Worker {
             }
         }
         guard view.agreed.isCaughtUp, !view.nodes.isDismissed,
-            !shards.keys.contains(where: { wanted[$0] == nil }),
-            quorumLoss?.hasStoppedAll != true
+            !shards.keys.contains(where: { wanted[$0] == nil })
         else { return }
         for shard in wanted.keys.sorted() where shards[shard] == nil {
             drive(shard, .begin)

@@ -27,8 +27,6 @@ struct Worker: NodePart, Sendable {
     private(set) var checked: (deployment: Deployment, objection: String?)?
     /// Until when each outdated shard waits for the end of rank 0.
     var stopLimits: [ShardID: Instant] = [:]
-    /// Nil while there is contact with a majority, or if no limit is configured.
-    var quorumLoss: QuorumLoss?
     var router: RunningRouter?
     /// The last router on this node that was launched as the built-in one.
     var builtInRouter: ShardID?
@@ -69,7 +67,6 @@ struct Worker: NodePart, Sendable {
         self.view = view
         if state.deployment != checked?.deployment { checkDeployment() }
         handle(input)
-        watchQuorum()
         let current = Basis(self)
         let isNews = current != basis
         basis = current
@@ -130,8 +127,7 @@ struct Worker: NodePart, Sendable {
 
     /// When the next step is due even if nothing happens.
     var nextDeadline: Instant? {
-        var next = earlier(
-            reportDeadline, earlier(quorumLossDeadline, router?.machine.nextDeadline))
+        var next = earlier(reportDeadline, router?.machine.nextDeadline)
         for shard in shards.values { next = earlier(next, shard.nextDeadline) }
         for limit in stopLimits.values where limit > now { next = earlier(next, limit) }
         return next
@@ -144,7 +140,6 @@ struct Worker: NodePart, Sendable {
         let isCaughtUp: Bool
         let isDurable: Bool
         let isDismissed: Bool
-        let hasStoppedAll: Bool
         let fences: [GroupName: Generation]
         let leader: LeaderContact?
         let shards: [ShardID: ShardMachine]
@@ -160,7 +155,6 @@ struct Worker: NodePart, Sendable {
             isCaughtUp = view.agreed.isCaughtUp
             isDurable = view.agreed.isDurable
             isDismissed = view.nodes.isDismissed
-            hasStoppedAll = worker.quorumLoss?.hasStoppedAll == true
             fences = view.nodes.roster.fences
             leader = view.leader
             shards = worker.shards

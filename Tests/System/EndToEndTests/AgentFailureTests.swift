@@ -106,36 +106,6 @@ extension EndToEnd {
             }
         }
 
-        @Test
-        func `with stop-after, engines stop when the quorum is lost and restart when it returns`()
-            throws
-        {
-            var settings = ClusterSettings()
-            settings.isolation = "stop-after 10s"
-            try TestCluster.run(settings) { cluster in
-                let before = try cluster.waitUntilReady()
-                let decode = before.groups.first { $0.name == "decode-0" }
-                let last = try cluster.node(decode?.ranks.first?.node)
-                let others = cluster.nodes.filter { $0 != last }
-                for node in others { try cluster.end(node, signal: SIGKILL) }
-                let isolated = try cluster.wait(for: "no quorum", on: last) { !$0.hasQuorum }
-                #expect(isolated.reasons.first?.contains("is stopped at 20") == true)
-                cluster.pause(.seconds(6))
-                #expect(!cluster.shards(on: last).isEmpty, "not before its time")
-                try cluster.wait(for: "the end of its engines", on: last) { _ in
-                    cluster.shards(on: last).isEmpty
-                }
-                let told = try cluster.status(last).reasons.first ?? ""
-                #expect(told.contains("was stopped after 10 s (isolation: stop-after)"), "\(told)")
-                for node in others { try cluster.start(node) }
-                let after = try cluster.waitUntilReady(on: last)
-                let known = try KnownAnswers(cluster, on: last)
-                try cluster.checkAnswers(after, known)
-                let reasons = try cluster.events(last).map { $0.text("text") }
-                #expect(reasons.contains { $0.contains("isolation: stop-after") }, "\(reasons)")
-            }
-        }
-
         /// The status without the parts that each node observes itself, and without the age of its
         /// data.
         private func story(_ status: Status) -> [JSONValue?] {

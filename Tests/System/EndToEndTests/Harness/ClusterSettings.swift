@@ -42,7 +42,6 @@ struct ClusterSettings {
     /// `check`, a map that accepts findings, or `off` for engines that count as real on hosts
     /// without dies.
     var launchGate = "check"
-    var isolation = "fail-static"
     var preflight = "off"
     var hostTuning = "off"
     /// The directory of the weights, within the host roots.
@@ -106,7 +105,6 @@ extension ClusterSettings {
             host_tuning: "\(hostTuning)"
             preflight: "\(preflight)"
             launch_gate: \(launchGate == "off" ? "\"off\"" : launchGate)
-            isolation: \(isolation)
             host_root: \(root)
             timing:
             \(timing)overrides:

@@ -127,7 +127,6 @@ import YAML
                     host_tuning: "off"
                     launch_gate: "off"
                     preflight: check
-                    isolation: stop-after 10m
                     host_root: /srv/pretend
                     timing: {load_limit: 2h, backoff_initial: 500ms, backoff_limit: 1m,
                       restart_budget: 3, stable_view: 2s, plan_grace: 7s, canary_interval: off}
@@ -144,7 +143,6 @@ import YAML
         #expect(configuration.hostTuning == .off)
         #expect(configuration.ascendEnvironment == .inherit)
         #expect(configuration.preflight == .check)
-        #expect(configuration.isolation == .seconds(600))
         #expect(configuration.launchGate == .off && configuration.hostRoot == "/srv/pretend")
         #expect(configuration.supervision.loadLimit == .seconds(7200))
         #expect(
@@ -281,8 +279,6 @@ import YAML
         ),
         ("/data/glm", "/data/glm\nhost_tuning: aply", "did you mean \"apply\"?"),
         ("/data/glm", "/data/glm\nlaunch_gate: chek", "did you mean \"check\"?"),
-        ("/data/glm", "/data/glm\nisolation: stop", "isolation: expected fail-static, or"),
-        ("/data/glm", "/data/glm\nisolation: stop-after 5s", "isolation: expected at least 10s"),
         ("/data/glm", "/data/glm\nlaunch_gate: {accept: [{check: 17}]}", "from 1 to 16"),
         ("/data/glm", "/data/glm\nlaunch_gate: {accept: [{node: a}]}", "check"),
         (

@@ -29,8 +29,7 @@ import Testing
         let read = try SimulationConfiguration(text: scenario.text)
         #expect(read.deployment == scenario.deployment)
         #expect(read.obstacleChance == scenario.obstacleChance)
-        #expect(
-            read.restartBudget == scenario.restartBudget && read.isolation == scenario.isolation)
+        #expect(read.restartBudget == scenario.restartBudget)
     }
 
     @Test(arguments: [
