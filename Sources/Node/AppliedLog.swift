@@ -65,7 +65,7 @@ struct AppliedLog: Sendable {
         advance(to: entry.index, of: entry.term)
         guard case .command = entry.payload else { return (nil, []) }
         guard let command else {
-            state.skip(because: "entry \(entry.index) is invalid, or is of a newer version")
+            state.skip(because: "entry \(entry.index) is invalid")
             return (nil, state.ledger.suffix(1))
         }
         let (sequence, plan) = (state.nextSequence, state.plan)

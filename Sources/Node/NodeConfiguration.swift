@@ -51,11 +51,6 @@ public struct NodeConfiguration: Sendable {
     /// settings with those of the leader.
     public var settings: [FileSetting] = []
 
-    /// The highest numbers of the commands that this node reads, and that all versions read. The simulator lowers them
-    /// to model an upgrade.
-    public var newestCommand = Command.newest
-    public var newestCommonCommand = Command.newestOfVersion1
-
     /// How many applied entries the log may hold before it is compacted.
     public var logLimit = Self.standardLogLimit
 

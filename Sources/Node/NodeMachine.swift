@@ -511,9 +511,7 @@ public struct NodeMachine: Sendable {
         let command = AppliedLog.command(of: entry)
         let order = requests.isAwaited(entry) ? command?.action : nil
         let consequence = order.flatMap { order in
-            let controller = currentController
-            return state.consequence(of: order, unmoved: controller?.unmoved(by: order))
-                .map { $0 + (controller?.caution(with: order) ?? "") }
+            state.consequence(of: order, unmoved: currentController?.unmoved(by: order))
         }
         let (refusal, events) = agreed.apply(entry, command)
         actions += events.map {

@@ -34,7 +34,8 @@ public struct StateIdentity: Hashable, Sendable {
 }
 
 extension StateIdentity {
-    /// The format of the whole directory. Increase it with every change that an older agent would misread.
+    /// The format of the whole directory. Increase it with every change that an older agent would misread, such as
+    /// a new command in the log.
     private static let format = 1
 
     /// The part of the file that every version can read.

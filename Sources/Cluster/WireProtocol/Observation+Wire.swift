@@ -64,11 +64,10 @@ extension ShardReport: CBORRecord {
 }
 
 extension NodeLogFindings: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(node, shards, newestCommand) }
+    public func write(to output: inout CBORWriter) { output.record(node, shards) }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(
-            node: fields.next(), shards: fields.nextShortened(), newestCommand: fields.next())
+        try self.init(node: fields.next(), shards: fields.nextShortened())
     }
 }
 

@@ -84,13 +84,10 @@ public struct NodeLogFindings: Hashable, Sendable {
     public let node: NodeID
     /// Sorted by shard.
     public let shards: [ShardLogFindings]
-    /// The highest number of a command that the node can read.
-    public let newestCommand: Int
 
-    public init(node: NodeID, shards: [ShardLogFindings], newestCommand: Int = Command.newest) {
+    public init(node: NodeID, shards: [ShardLogFindings]) {
         self.node = node
         self.shards = shards
-        self.newestCommand = newestCommand
     }
 
     public subscript(shard: ShardID) -> [LogFinding] {
@@ -275,7 +272,8 @@ public enum Refusal: String, Hashable, Sendable, CaseIterable {
 // MARK: - Frames
 
 extension WireMessage: CBORRecord {
-    /// Increases when an older agent can no longer understand a newer one.
+    /// Increases with every change of a message or a command that an older agent would misread or refuse. Agents of
+    /// different versions drop each other's frames, so no agent receives a command that it cannot read.
     public static let version: UInt64 = 1
 
     /// The frame with this message.

@@ -61,8 +61,6 @@ extension ClusterSimulation {
         node.supervision.loadLimit = Self.loadLimit
         node.supervision.stopGrace = .seconds(3)
         node.planGrace = .seconds(8)
-        node.newestCommand = announced(by: index)
-        node.newestCommonCommand = VersionWatch.alwaysKnown
         node.gatesCommands = configuration.gatesCommands
         node.consensus.appendBytesLimit = configuration.appendBytesLimit
         node.consensus.tailEntriesLimit = configuration.tailEntriesLimit
@@ -135,7 +133,7 @@ extension ClusterSimulation {
             for shard in hosts[index].engines.keys.sorted() { engineStopped(index, shard) }
         case .startsBeforeCatchingUp:
             for shard in hosts[index].ended { launch(shard, nil, on: index) }
-        case .confirmsBeforeFlush, .stopIsNoStop, .wedgedEnginePasses, .claimsToRead, nil: break
+        case .confirmsBeforeFlush, .stopIsNoStop, .wedgedEnginePasses, nil: break
         }
     }
 

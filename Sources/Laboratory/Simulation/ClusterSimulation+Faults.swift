@@ -47,10 +47,6 @@ extension ClusterSimulation {
         case .otherVersion:
             upgrade(index, isOther: true)
             repair(after: fault.lasts) { $0.upgrade(index, isOther: false) }
-        case .olderAgent:
-            age(index, fault)
-            // An agent that is still old after the last fault stays old.
-            repair(after: fault.lasts) { if $0.faultsOn { $0.renew(index) } }
         case .clockJump:
             let jump = generator.duration(in: .seconds(-86_400)...(.seconds(86_400)))
             hosts[index].clockOffset = generator.chance(0.5) ? jump : jump / 10_000

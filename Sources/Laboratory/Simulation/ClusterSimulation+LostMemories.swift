@@ -75,14 +75,13 @@ extension ClusterSimulation {
         checkOrders()
     }
 
-    /// Whether all files list all nodes of the cluster and all agents have the newest version. Without data,
-    /// an agent knows the other nodes only from its file.
+    /// Whether all files list all nodes of the cluster. Without data, an agent knows the other nodes only from
+    /// its file.
     private var areFilesComplete: Bool {
         let members = memberIndices
         return members.allSatisfy { index in
             let listed = hosts[index].listed.compactMap { indexOfNode[$0.node] }.sorted()
             return listed == members && !hosts[index].joins
-                && hosts[index].reads == Command.newest
         }
     }
 

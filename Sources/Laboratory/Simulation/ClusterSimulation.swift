@@ -178,7 +178,6 @@ public struct ClusterSimulation {
         running[index]?.inPlace { checkStep(of: &$0, index) }
         swap(&running, &machines)
         if invariants.newestTerm > term, leaderStormEnd > now { crashNewLeader(index) }
-        if endsAtUnknownCommand(index) { return }
         for action in actions { perform(action, of: index) }
         arm(index, deadline)
         if writes > 0, hosts[index].isDiskFull { return failAtWrite(index, writes: writes) }

@@ -30,7 +30,6 @@ public struct Fault: Hashable, Sendable {
         case operatorRestart = "operator restarts"
         case logRequest = "log requests"
         case otherVersion = "other versions"
-        case olderAgent = "older agents"
         case hastyQuestion = "hasty questions"
         case newFile = "new files"
         case nodeLeaves = "nodes leave"
@@ -46,9 +45,9 @@ public struct Fault: Hashable, Sendable {
         var isMaintenance: Bool { self == .cordon || self == .drain || self == .forcedDrain }
 
         /// The kinds from which a mix is drawn. Disorder is drawn separately too, because it does not hide other
-        /// faults. Older agents exist from the start.
+        /// faults.
         static let mixed = allCases.filter {
-            !$0.isMaintenance && $0 != .disorder && $0 != .olderAgent
+            !$0.isMaintenance && $0 != .disorder
         }
 
         /// Whether the fault ends the agent of its node. False for a power cut and for storms, because they have no
@@ -56,7 +55,7 @@ public struct Fault: Hashable, Sendable {
         var endsAgent: Bool {
             switch self {
             case .agentCrash, .agentFlap, .hostCrash, .writeCrash, .otherVersion, .diskLoss,
-                .bitFlip, .fullDisk, .hastyQuestion, .nodeReplaced, .olderAgent:
+                .bitFlip, .fullDisk, .hastyQuestion, .nodeReplaced:
                 true
             case .powerCut, .leaderStorm, .voteStorm, .newFile, .partition, .oneWayCut, .lossySpell,
                 .disorder, .slowSender, .pause, .clockJump, .slowDisk, .engineKill, .engineWedge,
@@ -76,7 +75,7 @@ public struct Fault: Hashable, Sendable {
                 .voterMoves:
                 2
             case .powerCut, .otherVersion, .newFile, .clockJump, .leaderStorm, .voteStorm,
-                .disorder, .hastyQuestion, .olderAgent, .cordon, .drain, .forcedDrain:
+                .disorder, .hastyQuestion, .cordon, .drain, .forcedDrain:
                 1
             }
         }

@@ -81,20 +81,6 @@ struct FaultMix: Sendable {
         }
     }
 
-    /// Draws nodes that start with an older version of the agent and are upgraded later. They occur in one simulation
-    /// of six.
-    static func olderAgents(until end: Duration, nodeCount: Int, seed: UInt64) -> [Fault] {
-        var generator = SeededGenerator(seed: seed ^ 0x01DE)
-        guard generator.chance(0.17) else { return [] }
-        let choice = generator.next() >> 40
-        return (0..<nodeCount).filter { _ in generator.chance(0.4) }.map { node in
-            Fault(
-                kind: .olderAgent, at: .zero,
-                lasts: generator.milliseconds(in: 1000...end.wholeMilliseconds * 3 / 2),
-                nodes: [node], choice: choice)
-        }
-    }
-
     private func fault(
         at: Duration, nodeCount: Int, using generator: inout SeededGenerator
     ) -> Fault {
@@ -109,7 +95,7 @@ struct FaultMix: Sendable {
             case .partition: (0..<nodeCount).filter { _ in generator.chance(0.4) }
             case .oneWayCut: [index] + others.filter { _ in generator.chance(0.5) }
             case .agentCrash, .agentFlap, .hostCrash, .slowSender, .pause, .clockJump, .slowDisk,
-                .otherVersion, .olderAgent, .writeCrash, .diskLoss, .bitFlip, .fullDisk,
+                .otherVersion, .writeCrash, .diskLoss, .bitFlip, .fullDisk,
                 .operatorStop, .operatorRestart, .logRequest, .hastyQuestion, .nodeLeaves,
                 .nodeReplaced, .voterMoves, .cordon, .drain, .forcedDrain:
                 [index]

@@ -59,7 +59,6 @@ struct Invariants {
     var everythingTouched = false
     var maintenance = MaintenanceWatch()
     var promises = PromiseWatch()
-    private(set) var versions = VersionWatch()
     var questions: [RequestID: Question] = [:]
 
     /// One generation of a group.
@@ -172,7 +171,6 @@ struct Invariants {
         while next <= machine.consensus.lastIndex {
             defer { next = next.next }
             guard let entry = hosts[index].entry(at: next) else { continue }
-            broken(versions.proposed(entry, by: machine, hosts: hosts, index: indexOfNode))
             guard case .launch(let group, let generation, _, _)? = entry.action else { continue }
             checkStore(group, machine.state)
             let held = machine.state.record(of: group.name).launched?.ranks.map(\.node) ?? []
@@ -255,7 +253,6 @@ struct Invariants {
     }
 
     private mutating func noteCommand(of entry: LogEntry) {
-        versions.agreed(entry)
         switch entry.action {
         case .launch(let group, let generation, _, _):
             let launch = Launch(group: group.name, generation: generation)

@@ -23,8 +23,6 @@ enum PlantedBug: String, CaseIterable {
     case enginesDieWithAgent
     /// After a restart, the agent starts the shards that ran before, without reading newer commands.
     case startsBeforeCatchingUp
-    /// An older agent claims that it can read commands that it cannot read.
-    case claimsToRead
     /// The probe of a hanging engine succeeds.
     case wedgedEnginePasses
 }

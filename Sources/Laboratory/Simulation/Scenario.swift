@@ -70,8 +70,6 @@ extension SimulationConfiguration {
         faults += FaultMix.maintenance(
             from: quietStart, for: faultPeriod, nodeCount: nodeCount, seed: seed)
         faults += FaultMix.disorder(from: quietStart, for: faultPeriod, seed: seed)
-        faults += FaultMix.olderAgents(
-            until: quietStart + faultPeriod, nodeCount: nodeCount, seed: seed)
     }
 
     /// The profile at the start.

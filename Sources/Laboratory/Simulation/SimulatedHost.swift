@@ -74,8 +74,6 @@ struct SimulatedHost {
     var isDiskFull = false
     /// Whether its agent uses another protocol version. It cannot exchange frames with the others.
     var speaksOtherVersion = false
-    /// The newest kind of command that its agent can read.
-    var reads = Command.newest
     /// The number of consecutive ticks after which the next tick was due at once.
     var overdueTicks = 0
     /// The error of its clock.

@@ -39,8 +39,6 @@ struct Controller: NodePart, Sendable {
     private var relevantReports: [NodeID: NodeReport] = [:]
     /// The problems that each node found in the logs of its shards.
     private(set) var findings: [NodeID: NodeLogFindings] = [:]
-    /// The highest number of a command that each node reads. The entry of a dead node is kept.
-    private(set) var understood: [NodeID: Int] = [:]
     /// The last inventory that each node sent. The entry of a dead node is kept.
     private(set) var inventories: [NodeID: SentInventory] = [:]
 
@@ -191,7 +189,6 @@ struct Controller: NodePart, Sendable {
         case .findings(let reported):
             guard findings[sender] != reported else { return }
             findings[sender] = reported
-            understood[sender] = reported.newestCommand
         case .inventory(let reported): inventories[sender] = reported
         default: break
         }
@@ -210,7 +207,6 @@ struct Controller: NodePart, Sendable {
     private mutating func forgetStrangers(to contacts: Contacts) {
         for node in view.contacts.everyone.map(\.node) where !contacts.contains(node) {
             forgetReports(of: node)
-            understood[node] = nil
             inventories[node] = nil
         }
     }
@@ -231,8 +227,7 @@ struct Controller: NodePart, Sendable {
     // MARK: - Steps
 
     mutating func propose(_ action: Command.Action, about subject: ProposalSubject) {
-        guard !underway.contains(subject), notUnderstood(action) == nil, action.flaw == nil
-        else { return }
+        guard !underway.contains(subject), action.flaw == nil else { return }
         underway.insert(subject)
         steps.append(.propose(action, about: subject))
     }

@@ -1,5 +1,5 @@
-// Refusals of an operator's order, and warnings about an order that was accepted. The code that refuses knows the
-// reason, so it also gives the remedy. The kind of a refusal alone would not be enough.
+// Refusals of an operator's order. The code that refuses knows the reason, so it also gives the remedy.
+// The kind of a refusal alone would not be enough.
 
 public import Base
 import CBOR
@@ -15,7 +15,6 @@ extension Controller {
 
     /// Why this leader cannot propose an order. Nil if it can.
     func refusal(of action: Command.Action) -> PeerAnswer? {
-        if let refusal = notUnderstood(action) { return refusal }
         if let flaw = action.flaw { return .refused(.unsafe, flaw) }
         return switch action {
         case .cordon(let node, let kind):
@@ -68,19 +67,6 @@ extension Controller {
     /// Whether each of these members has contacted this leader.
     var hasHeardLiveMembers: Bool { liveMembers.allSatisfy { findings[$0] != nil } }
 
-    /// Refuses a command that some agent cannot read, because that agent would skip it. An absent agent must have this
-    /// version when it returns.
-    func notUnderstood(_ action: Command.Action) -> PeerAnswer? {
-        let number = action.number
-        guard number > configuration.newestCommonCommand else { return nil }
-        let unable = liveMembers.filter { findings[$0]?.newestCommand ?? 0 < number }
-        guard let first = unable.first else { return nil }
-        return .refused(
-            .unavailable,
-            "the agent of \(first) has not reported that it supports this order: it has an older "
-                + "version, or has just started; upgrade it, or try again in a moment")
-    }
-
     /// The next plan if a node is drained, provided that some of its ranks cannot move. Nil if all can move.
     private func planWithUnmoved(from node: NodeID) -> Plan? {
         guard let profile = state.deployment?.profile, let plan = state.plan else { return nil }
@@ -116,21 +102,6 @@ extension Controller {
                 + ": \(whyNoOther(than: node, in: next)); nothing is changed. To stop \(names) "
                 + "and drain it all the same: "
                 + "glm-agent drain \(node) --force")
-    }
-
-    // MARK: - Warnings about accepted orders
-
-    /// A warning about absent agents whose last known version cannot read this order. Such an agent would skip it when
-    /// it returns. Empty if there is none.
-    func caution(with action: Command.Action) -> String {
-        let old = view.contacts.names.filter { node in
-            absentSince(node) != nil
-                && understood[node].map { $0 < action.number } ?? false
-        }
-        guard !old.isEmpty else { return "" }
-        return ". The agent\(old.count == 1 ? "" : "s") of \(old.names), away now, "
-            + "\(old.count == 1 ? "was" : "were") of an older version when last heard, and cannot read "
-            + "this order: upgrade before \(old.count == 1 ? "it is" : "they are") started again"
     }
 
     // MARK: - Inventories

@@ -80,7 +80,7 @@ extension Worker {
             node: local,
             shards: logFindings.keys.sorted().map { shard in
                 ShardLogFindings(shard: shard, findings: logFindings[shard]?.all ?? [])
-            }, newestCommand: configuration.newestCommand)
+            })
     }
 
     /// The report of a shard on this node. Ranks other than 0 are not probed. If their processes are stopped or stuck,

@@ -116,32 +116,6 @@ import WireProtocol
         }
     }
 
-    @Test func `the answer to an order names absent agents whose version may be too old`()
-        throws
-    {
-        var cluster = try Cluster(.onePrefill, nodes: 5)
-        cluster.settle()
-        let leader = try #require(cluster.leader)
-        let away = try #require(cluster.indices.first { $0 != leader })
-        let old = NodeID(cluster.name(away))
-        cluster.simulation.crashAgent(away)
-        cluster.pass(.seconds(5))
-        func told() throws -> String {
-            let answer = try cluster.ask(
-                cluster.follower, .propose(.cordon(NodeID(cluster.name(leader)), .cordon)))
-            guard case .accepted(let text) = answer else { return "\(answer)" }
-            return text
-        }
-        #expect(try !told().contains("older version"), "it was of this version")
-        let words = NodeLogFindings(node: old, shards: [], newestCommand: 19)
-        cluster.simulation.give(
-            .frame(WireMessage.findings(words).frame, from: old), to: leader)
-        let text = try told()
-        #expect(
-            text.contains("nothing changes. The agent of \(old), away now, was of an older"),
-            "\(text)")
-    }
-
     @Test func `a drain without a spare is refused with the reason and changes nothing`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 5)
         cluster.settle()

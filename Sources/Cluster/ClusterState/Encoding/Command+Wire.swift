@@ -6,13 +6,6 @@ import Diagnosis
 import Planning
 public import Supervision
 
-extension Command {
-    /// The highest number of a command that every released version reads. It never changes.
-    public static let newestOfVersion1 = 23
-    /// The highest number of a command that this version reads.
-    public static let newest = 26
-}
-
 extension Command: CBORRecord {
     public func write(to output: inout CBORWriter) { output.record(action, time, askedBy) }
 
@@ -30,14 +23,6 @@ extension Requester: CBORRecord {
 }
 
 extension Command.Action: CBORRecord {
-    /// The number of this kind of command.
-    public var number: Int {
-        guard case .unsigned(let number)? = try? [CBORValue](decoding: encoded).first else {
-            fatalError("the encoding of \(self) does not begin with a number")
-        }
-        return Int(number)
-    }
-
     public func write(to output: inout CBORWriter) {
         switch self {
         case .deploy(let deployment): output.record(1, deployment)

@@ -14,9 +14,6 @@ extension Sample {
             "findings of a node whose shards are well",
             .findings(NodeLogFindings(node: NodeID("n"), shards: []))),
         Sample(
-            "findings of a node that tells which commands it reads",
-            .findings(NodeLogFindings(node: NodeID("n"), shards: [], newestCommand: 21))),
-        Sample(
             "findings",
             .findings(
                 NodeLogFindings(

@@ -26,12 +26,13 @@ import WireProtocol
         #expect(try sample.read(sample.bytes) == sample.value)
     }
 
-    @Test func `the commands are numbered up to the newest, and each has a sample`() {
+    @Test func `the commands are numbered without a gap in the samples`() throws {
         var numbers: Set<Int> = []
         for case .command(let command) in Sample.all.map(\.value) {
-            numbers.insert(command.action.number)
+            let fields = try [CBORValue](decoding: command.action.encoded)
+            numbers.insert(try Int(decoding: #require(fields.first).encoded))
         }
-        #expect(numbers == Set(1...Command.newest))
+        #expect(numbers == Set(1...numbers.count))
     }
 
     @Test func `the names of samples are unique`() {

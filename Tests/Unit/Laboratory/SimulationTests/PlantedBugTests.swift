@@ -23,7 +23,6 @@ import Testing
         .enginesDieWithAgent: ["no agent had asked for it"],
         .startsBeforeCatchingUp: ["was launched twice"],
         .wedgedEnginePasses: ["not converged"],
-        .claimsToRead: ["cannot read it"],
     ]
 
     /// A bug may first break another invariant, so several simulations may be necessary.
