@@ -219,12 +219,8 @@ paths:
     get:
       x-role: read
       summary: Examine every node
-      description: The doctor changes, resets and ends nothing. The parameters need the role change.
+      description: The doctor changes, resets and ends nothing. The parameter needs the role change.
       parameters:
-        - name: stress
-          in: query
-          schema: {$ref: "#/components/schemas/Switch"}
-          description: Each node also runs a load for about a second and measures it.
         - name: preflight
           in: query
           schema: {$ref: "#/components/schemas/Switch"}

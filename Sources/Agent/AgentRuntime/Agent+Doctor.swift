@@ -18,8 +18,6 @@ extension Agent {
         case .facts(let group): answerFacts(launchOf: group, completion: completion)
         case .inject(let fault): self.inject(fault, completion: completion)
         case .preflight(let group): answerPreflight(launchOf: group, completion: completion)
-        case .speed:
-            examiner.measureSpeed { completion(.document(of: $0)) }
         case .reach(let dials, let pings):
             examiner.reach(dials, pings, from: own) { completion(.document(of: $0)) }
         }
@@ -93,8 +91,7 @@ extension Agent {
         let survey = survey(of: members) { [weak self] text in
             for visitor in self?.visitors[visit] ?? [] { visitor.onProgress(text) }
         }
-        let scope = DoctorRound.Scope(
-            hasPreflight: visit.hasPreflight, isStressing: visit.isStressing)
+        let scope = DoctorRound.Scope(hasPreflight: visit.hasPreflight)
         DoctorRound(survey, scope) { [weak self] diagnosis, _ in
             guard let self else { return }
             var diagnosis = diagnosis

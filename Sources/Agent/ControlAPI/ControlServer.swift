@@ -257,9 +257,8 @@ public final class ControlServer {
     }
 
     private func doctor(_ exchange: Exchange) throws {
-        let visit = DoctorVisit(
-            isStressing: exchange["stress"] == "1", hasPreflight: exchange["preflight"] == "1")
-        // These checks slow the engines.
+        let visit = DoctorVisit(hasPreflight: exchange["preflight"] == "1")
+        // The preflight slows the engines.
         if visit != DoctorVisit() { try exchange.caller.require(.change) }
         sendProgress(
             of: { source.diagnose(visit, onProgress: $0, completion: $1) }, to: exchange.lines())

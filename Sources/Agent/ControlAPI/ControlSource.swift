@@ -11,13 +11,10 @@ public import WireProtocol
 
 /// Optional parts of the doctor's examination.
 public struct DoctorVisit: Hashable, Sendable {
-    /// Measures the speed of each node, which keeps the node busy for about a second.
-    public var isStressing = false
     /// Checks on each node whether its SGLang accepts the planned commands.
     public var hasPreflight = false
 
-    public init(isStressing: Bool = false, hasPreflight: Bool = false) {
-        self.isStressing = isStressing
+    public init(hasPreflight: Bool = false) {
         self.hasPreflight = hasPreflight
     }
 }

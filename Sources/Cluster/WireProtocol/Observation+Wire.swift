@@ -200,7 +200,6 @@ extension NodeQuestion: CBORRecord {
         switch self {
         case .facts(let group): output.record(1, group)
         case .reach(let dials, let pings): output.record(2, dials, pings)
-        case .speed: output.record(3)
         case .inject(let fault): output.record(4, fault)
         case .preflight(let group): output.record(5, group)
         }
@@ -210,7 +209,6 @@ extension NodeQuestion: CBORRecord {
         switch try fields.choice() {
         case 1: self = try .facts(launchOf: fields.next())
         case 2: self = try .reach(dials: fields.next(), pings: fields.next())
-        case 3: self = .speed
         case 4: self = try .inject(fields.next())
         case 5: self = try .preflight(launchOf: fields.next())
         default: throw fields.invalid(Self.self)

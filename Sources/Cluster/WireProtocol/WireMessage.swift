@@ -209,8 +209,6 @@ public enum NodeQuestion: Hashable, Sendable {
     case facts(launchOf: GroupName?)
     /// Whether the node can reach these endpoints and dies.
     case reach(dials: [DialTarget], pings: [PingTarget])
-    /// The speed of the node. The measurement keeps it busy for about a second.
-    case speed
     /// Injects a fault for a drill.
     case inject(InjectedFault)
     /// Whether the installed SGLang accepts the planned commands of the node, or that of one group.

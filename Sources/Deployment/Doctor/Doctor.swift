@@ -1,4 +1,4 @@
-// Runs the seventeen checks over the answers of all nodes. An expert runs them by hand before a launch, with about a
+// Runs the sixteen checks over the answers of all nodes. An expert runs them by hand before a launch, with about a
 // hundred commands per node. Each of these problems has stopped a real deployment.
 
 public import Ascend
@@ -53,7 +53,6 @@ struct Checker {
             case .settings: checkSettings()
             case .clock: checkClocks()
             case .hostName: checkHostName()
-            case .speed: checkSpeed()
             }
         if answered.isEmpty, check != .answers { report(.unknown, nil, "no node answered") }
         if diagnosis.findings.last?.check != check { report(.ok, nil, summary) }

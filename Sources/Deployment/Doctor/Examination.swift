@@ -225,8 +225,6 @@ public struct ClusterExamination: Hashable, Sendable {
     public var nodes: [ExaminedNode]
     public var dials: [Dial]
     public var pings: [FabricProbe]
-    /// Empty if the speed test was not requested.
-    public var speeds: [NodeFact<SpeedMeasure>]
     /// Empty if the preflight was not requested.
     public var preflights: [NodeFact<[ReadCommand]>]
     /// Whether only the nodes of one group were examined, although the plan has more nodes.
@@ -234,13 +232,12 @@ public struct ClusterExamination: Hashable, Sendable {
 
     public init(
         nodes: [ExaminedNode], dials: [Dial] = [], pings: [FabricProbe] = [],
-        speeds: [NodeFact<SpeedMeasure>] = [], preflights: [NodeFact<[ReadCommand]>] = [],
+        preflights: [NodeFact<[ReadCommand]>] = [],
         isOneGroup: Bool = false
     ) {
         self.nodes = nodes
         self.dials = dials
         self.pings = pings
-        self.speeds = speeds
         self.preflights = preflights
         self.isOneGroup = isOneGroup
     }

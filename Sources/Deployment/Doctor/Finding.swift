@@ -33,9 +33,9 @@ public enum Severity: String, Codable, Hashable, Comparable, Sendable, CaseItera
 public enum Check: Int, Codable, Hashable, Comparable, Sendable, CaseIterable {
     case answers
     case holders, interface, reachability, ports, fabric, tls, versions, dies, environment, store
-    case limits, weights, settings, clock, hostName, speed
+    case limits, weights, settings, clock, hostName
 
-    /// The printed number, 0 to 16.
+    /// The printed number, 0 to 15.
     public var number: Int { rawValue }
 
     public var name: String {
@@ -56,7 +56,6 @@ public enum Check: Int, Codable, Hashable, Comparable, Sendable, CaseIterable {
         case .settings: "kernel settings"
         case .clock: "clocks agree"
         case .hostName: "host name"
-        case .speed: "no node is slow"
         }
     }
 

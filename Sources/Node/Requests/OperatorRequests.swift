@@ -123,7 +123,7 @@ extension NodeQuestion {
     /// Limits a request from another node. Even the largest cluster needs less than these limits.
     var bounded: NodeQuestion {
         switch self {
-        case .facts, .speed, .preflight: self
+        case .facts, .preflight: self
         case .inject(.freezeAgent(let seconds)):
             .inject(.freezeAgent(seconds: min(seconds, InjectedFault.longestFreeze)))
         case .inject: self

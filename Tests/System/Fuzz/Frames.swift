@@ -191,7 +191,6 @@ extension Step {
 struct DoctorAnswers: Codable {
     var facts: NodeExamination
     var reach = ReachAnswer()
-    var speed = SpeedMeasure(millionStepsPerSecond: 900, memoryMegabytesPerSecond: 9000)
 
     init() throws { facts = try ToolOutput.sound.get() }
 
@@ -205,8 +204,7 @@ struct DoctorAnswers: Codable {
                     ExaminedNode(node, .examined(facts)),
                     ExaminedNode(other, .examined(sound.facts)),
                 ],
-                dials: reach.dials, pings: reach.pings,
-                speeds: [NodeFact(node, .known(speed)), NodeFact(other, .known(sound.speed))]))
+                dials: reach.dials, pings: reach.pings))
         _ = diagnosis.gate().map(\.text)
         _ = diagnosis.findings.map(\.dies.shown)
         let dies = (facts.inventory.dies.value ?? []).map(\.id)

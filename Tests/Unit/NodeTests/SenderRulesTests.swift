@@ -150,7 +150,9 @@ import WireProtocol
             return actions.count { if case .examine = $0 { true } else { false } }
         }
         let questions = (1...100).map {
-            NodeInput.frame(WireMessage.request(RequestID($0), .examine(.speed)).frame, from: liar)
+            NodeInput.frame(
+                WireMessage.request(RequestID($0), .examine(.facts(launchOf: nil))).frame,
+                from: liar)
         }
         #expect(examinations(after: questions) == Requests.workLimit)
         #expect(

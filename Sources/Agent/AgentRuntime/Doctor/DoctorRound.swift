@@ -19,7 +19,6 @@ final class DoctorRound {
         /// The services that the group needs from other groups.
         var served: [DialTarget] = []
         var hasPreflight = false
-        var isStressing = false
     }
 
     private let survey: NodeSurvey
@@ -81,29 +80,17 @@ final class DoctorRound {
     }
 
     private func preflight() {
-        guard scope.hasPreflight, !answering.isEmpty else { return measure() }
+        guard scope.hasPreflight, !answering.isEmpty else { return finish() }
         survey.onProgress("the SGLang of every node checks the planned commands")
         survey.put(answering, for: Fact<[ReadCommand]>.self) { _ in
             .preflight(launchOf: scope.group)
         } then: { [self] answers in
             cluster.preflights = answers.map { NodeFact($0, fact($1, "preflight")) }
-            measure()
+            finish()
         }
     }
 
-    /// This comes last, as it keeps the nodes busy.
-    private func measure() {
-        let nodes = scope.isStressing ? answering : []
-        if !nodes.isEmpty {
-            survey.onProgress("measuring processors and memory for about a second")
-        }
-        survey.put(nodes, for: Fact<SpeedMeasure>.self) { _ in
-            .speed
-        } then: { [self] answers in
-            cluster.speeds = answers.map { NodeFact($0, fact($1, "speed")) }
-            completion(Diagnosis(of: cluster), accepted)
-        }
-    }
+    private func finish() { completion(Diagnosis(of: cluster), accepted) }
 
     private func fact<Value>(_ answer: Result<Fact<Value>, PlainError>, _ subject: String) -> Fact<
         Value

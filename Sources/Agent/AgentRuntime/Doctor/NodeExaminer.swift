@@ -1,7 +1,7 @@
 // Examines one node for the doctor: its facts, its planned shards, and its connections to other nodes. It changes
 // nothing. It listens on planned ports for a while, but closes them before a launch.
 
-public import Ascend
+import Ascend
 import Base
 import ClusterState
 public import Doctor
@@ -83,11 +83,6 @@ public final class NodeExaminer {
                 }
             }
         }
-    }
-
-    /// Measures the speed, which keeps one processor busy for about a second.
-    public func measureSpeed(completion: @escaping (Fact<SpeedMeasure>) -> Void) {
-        queue.compute(SpeedTest.measure, then: completion)
     }
 
     private func takeFreshInventory(

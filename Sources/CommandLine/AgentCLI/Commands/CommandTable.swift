@@ -258,19 +258,18 @@ extension CommandSpec {
         name: "doctor", run: examine,
         summary: "find what would prevent a launch, and what to do about it",
         discussion: """
-            The doctor makes seventeen checks on all nodes and between them. It checks who holds the dies,
+            The doctor makes sixteen checks on all nodes and between them. It checks who holds the dies,
             addresses, ports, the fabric, TLS switches, versions, health, the environment, the transfer store,
             limits, weights, settings, clocks and names. With --preflight, it also checks whether the
-            installed SGLang accepts the planned commands. With --stress, it also compares the speed of the
-            nodes. It changes nothing. If it cannot find something out, it reports this as unknown.
+            installed SGLang accepts the planned commands.
+            It changes nothing. If it cannot find something out, it reports this as unknown.
             The exit code is 3 if there is an error. With --strict, it is also 3 if there is a warning or an
             unknown fact.
             """,
-        options: [.socket, .local, .root, .model, .preflight, .stress, .strict, .json],
+        options: [.socket, .local, .root, .model, .preflight, .strict, .json],
         ownExitCodes: [.notReady],
         examples: [
             "glm-agent doctor": "check the cluster before a launch or after a failure",
-            "glm-agent doctor --stress": "also find a node that is slower than the others",
             "glm-agent doctor --preflight": "also check whether SGLang accepts its commands",
             "glm-agent doctor --local --model /data/glm-5.1": "check a host without an agent",
         ])

@@ -28,8 +28,8 @@ func examine(_ invocation: Invocation) throws -> ExitCode {
 }
 
 private func examineCluster(_ invocation: Invocation) throws -> Diagnosis {
-    let flag = { invocation.arguments.has($0) ? "1" : "0" }
-    let path = controlPath("/v1/doctor", ["stress": flag(.stress), "preflight": flag(.preflight)])
+    let path = controlPath(
+        "/v1/doctor", ["preflight": invocation.arguments.has(.preflight) ? "1" : "0"])
     return try invocation.control.last(path, onProgress: invocation.console.complain)
 }
 
@@ -44,9 +44,7 @@ private func examineHost(_ invocation: Invocation, _ loop: Loop) throws -> Diagn
         examiner.examine(weights: invocation.arguments[.model]) { found in
             let node = ExaminedNode(
                 NodeID(found.inventory.hostName.or("this host")), .examined(found))
-            let end = { finish(ClusterExamination(nodes: [node], speeds: $0)) }
-            guard invocation.arguments.has(.stress) else { return end([]) }
-            examiner.measureSpeed { end([NodeFact(node.node, $0)]) }
+            finish(ClusterExamination(nodes: [node]))
         }
     }
     return Diagnosis(of: examined)

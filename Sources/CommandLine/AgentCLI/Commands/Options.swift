@@ -65,8 +65,6 @@ extension OptionSpec {
         "local", "examine only this host, without an agent; --root and --model do this too")
     static let preflight = OptionSpec(
         "preflight", "let the installed SGLang parse every planned command; up to a minute")
-    static let stress = OptionSpec(
-        "stress", "also measure processors and memory; slows engines down for a second")
     static let once = OptionSpec(
         "once", "end after the first answer; exit code 0 if the answer was correct")
     static let directory = OptionSpec(

@@ -165,10 +165,9 @@ import WireProtocol
             blocking.map(\.evidence) == ["cannot reach 10.0.0.1:24670 of node-1: timed out"])
     }
 
-    @Test func `a visit asks only nodes that answer for their commands and their speed`() {
+    @Test func `a visit asks only nodes that answer for their commands`() {
         let nodes = [NodeID("a"), NodeID("b")]
         let facts = NodeExamination(inventory: NodeInventory(), environment: [])
-        let speed = SpeedMeasure(millionStepsPerSecond: 7, memoryMegabytesPerSecond: 9)
         var asked: [String] = []
         let survey = NodeSurvey(
             loop, nodes: nodes,
@@ -178,16 +177,15 @@ import WireProtocol
                 switch question {
                 case .facts: answer(.document(of: FactsAnswer(examination: facts)))
                 case .preflight: answer(.document(of: [ReadCommand("s", .known("no"))]))
-                case .speed: answer(.document(of: Fact.known(speed)))
                 default: answer(.document(of: ReachAnswer()))
                 }
             }, onProgress: { _ in })
         var evidence: Set<String> = []
-        DoctorRound(survey, .init(hasPreflight: true, isStressing: true)) { found, _ in
+        DoctorRound(survey, .init(hasPreflight: true)) { found, _ in
             evidence = Set(found.findings.map(\.evidence))
         }.start { _ in nil }
-        #expect(asked == ["a", "b", "a", "a", "a"])
-        let wanted = ["is silent", "SGLang rejects the command of s: no", "memory: 9 to 9 MB/s"]
+        #expect(asked == ["a", "b", "a", "a"])
+        let wanted = ["is silent", "SGLang rejects the command of s: no"]
         #expect(evidence.isSuperset(of: wanted), "\(evidence)")
     }
 

@@ -21,7 +21,7 @@ import WireProtocol
     @Test(arguments: AccessRole.allCases.dropLast())
     func `every route refuses a lower role, and nothing reaches the node`(role: AccessRole) throws {
         let bench = try ControlBench(as: role)
-        let more = ["get /v1/doctor?stress=1 change", "get /healthz?confirmed=true view"]
+        let more = ["get /v1/doctor?preflight=1 change", "get /healthz?confirmed=true view"]
         for words in (bench.server.routes + more).map({ $0.split(separator: " ").map(String.init) })
         {
             guard role < (try #require(AccessRole(rawValue: words[2]))) else { continue }

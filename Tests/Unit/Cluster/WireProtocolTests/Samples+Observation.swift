@@ -159,7 +159,7 @@ extension Sample {
                                     dies: [DieID(5), DieID(6)],
                                     evidence: "held by process 4711", remedy: "end it"),
                                 GateFinding(.accepted, .dies, node: NodeID("node-4"), evidence: ""),
-                                GateFinding(.unknown, .speed, node: nil, evidence: "x"),
+                                GateFinding(.unknown, .hostName, node: nil, evidence: "x"),
                             ])
                     ], reports: [], voters: 3))),
         Sample(
@@ -179,7 +179,7 @@ extension Sample {
                         GroupSummary(
                             group: GroupName("decode-3"), condition: .waiting, why: "for node-4",
                             gate: [
-                                GateFinding(.unknown, .speed, node: nil, evidence: "x")
+                                GateFinding(.unknown, .hostName, node: nil, evidence: "x")
                             ], serves: false),
                     ], reports: [], voters: 3))),
         Sample("view of nothing", .view(LeaderView(groups: [], reports: [], voters: 1))),
@@ -248,7 +248,6 @@ extension Sample {
         Sample(
             "request for a preflight of a group",
             .request(RequestID(7), .examine(.preflight(launchOf: GroupName("decode-0"))))),
-        Sample("request for the speed of a node", .request(RequestID(7), .examine(.speed))),
         Sample(
             "request to kill a shard",
             .request(

@@ -16,7 +16,7 @@ struct DoctorCommandTests {
         #expect(code == .notReady)
         let lines = printed.out.split(separator: "\n").map(String.init)
         #expect(
-            (0...16).allSatisfy { number in
+            (0...15).allSatisfy { number in
                 lines.contains { $0.hasPrefix("  ") && $0.contains(" \(number)  ") }
             })
         #expect(lines.contains("error [1] a3-3, die 4: held by process 4711 (python3)"))
@@ -105,21 +105,12 @@ struct DoctorCommandTests {
         #expect(runLine("doctor --strict --root \(node.directory)").0 == .notReady)
     }
 
-    @Test func `speed is measured only on request, and a hypervisor is reported`() throws {
+    @Test func `a hypervisor is reported`() throws {
         let node = try PretendNode(["machine": "QEMU"])
-        let (_, quiet) = runLine("doctor --json --root \(node.directory)")
-        let (code, stressed) = runLine("doctor --stress --json --root \(node.directory)")
+        let (code, printed) = runLine("doctor --json --root \(node.directory)")
         #expect(code == .success)
-        func findings(_ text: String, of check: Int64) throws -> [JSONValue] {
-            (try JSONValue(parsing: text)["findings"]?.arrayValue ?? [])
-                .filter { $0["check"]?.integerValue == check }
-        }
-        #expect(try findings(quiet.out, of: 16).map { $0["evidence"] } == ["not asked"])
-        let measured = try findings(stressed.out, of: 16).compactMap { $0["evidence"]?.stringValue }
-        #expect(measured.contains { $0.contains("million steps/s") })
-        #expect(measured.contains { $0.contains("MB/s") })
-        #expect(!measured.contains("memory: 0 to 0 MB/s"))
-        let machine = try findings(quiet.out, of: 13).compactMap { $0["evidence"]?.stringValue }
+        let machine = (try JSONValue(parsing: printed.out)["findings"]?.arrayValue ?? [])
+            .filter { $0["check"]?.integerValue == 13 }.compactMap { $0["evidence"]?.stringValue }
         #expect(machine.contains("this is a virtual machine (qemu)"))
     }
 

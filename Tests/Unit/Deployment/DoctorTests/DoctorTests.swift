@@ -239,36 +239,6 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
 }
 
 @Suite struct DoctorTests {
-    private func speeds(_ values: [Int?]) -> Diagnosis {
-        let speeds = values.enumerated().map { index, value in
-            NodeFact(
-                NodeID("node-\(index + 1)"),
-                value.map {
-                    .known(SpeedMeasure(millionStepsPerSecond: $0, memoryMegabytesPerSecond: 9000))
-                } ?? .unknown(Gap(.timedOut, "speed", "gave no answer")))
-        }
-        return Diagnosis(
-            of: ClusterExamination(
-                nodes: speeds.map { ExaminedNode($0.node, .silent("")) }, speeds: speeds))
-    }
-
-    @Test func `a node that is a fifth slower than the others is reported`() {
-        let slow = speeds([1000, 990, 790, 1010]).findings.filter {
-            $0.check == .speed && $0.severity == .warning
-        }
-        #expect(slow.map(\.node) == [NodeID("node-3")])
-        #expect(slow.first?.evidence.contains("790 million steps/s") == true)
-        #expect(speeds([1000, 810]).worst(of: .speed) != .warning)
-        let ofTwo = speeds([700, 1000]).findings.filter {
-            $0.check == .speed && $0.severity == .warning
-        }
-        #expect(ofTwo.map(\.node) == [NodeID("node-1")])
-        #expect(
-            speeds([1000, nil]).findings.contains {
-                $0.check == .speed && $0.severity == .unknown && $0.node == NodeID("node-2")
-            })
-    }
-
     @Test func `huge pages that are off on all nodes are mentioned but are no fault`() throws {
         let node = try Healthy.node(1).json.setting(
             "inventory.kernel.transparent_huge_pages".split(separator: ".")[...], to: "never")
@@ -287,10 +257,9 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
 
     @Test func `on a healthy cluster every check reports no fault`() throws {
         let diagnosis = Diagnosis(of: try Healthy.cluster())
-        for check in Check.allCases where check != .speed {
+        for check in Check.allCases {
             #expect(diagnosis.worst(of: check) == .ok, "\(check): \(diagnosis.findings)")
         }
-        #expect(diagnosis.worst(of: .speed) == .info)
         #expect(diagnosis.findings.map(\.check) == Check.allCases)
     }
 
