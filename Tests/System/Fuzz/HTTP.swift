@@ -60,15 +60,6 @@ extension FuzzTarget {
                 _ = router.answered(RouterClient.answer(.success(response), to: .list), at: .zero)
                 _ = EngineProbe.text(response)
             },
-            FuzzedDecoder(
-                "events",
-                texts: {
-                    ["\u{FEFF}data: {\"text\":\r\ndata: \"\\ud83d\\ude00\"}\n\n: c\rdata:1\n\n"]
-                }
-            ) {
-                var parser = EventStreamParser(limitBytes: 1024)
-                for event in try parser.take(Array($0.utf8)) { _ = try JSONValue(parsing: event) }
-            },
         ])
 }
 

@@ -202,14 +202,6 @@ private func repeated(_ text: String, _ count: Int) -> String {
         try read("loads", "{\"loads\":[\(rank),\(rank)]}")
     }
 
-    @Test func `an event of many lines is read in linear time`() throws {
-        var parser = EventStreamParser()
-        let started = ContinuousClock.now
-        let events = try parser.take(Array((repeated("data:12345678\n", 200_000) + "\n").utf8))
-        #expect(
-            events.first?.utf8.count == 1_799_999 && ContinuousClock.now - started < .seconds(30))
-    }
-
     // MARK: Profiles
 
     private let published = "profile: p\nextends: [glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms]\n"

@@ -1,6 +1,13 @@
-// The measured values, as defined by sglang.bench_serving. Its result file is also parsed here.
+// The measured values in the result file of sglang.bench_serving.
 
 import Base
+
+/// Mean, median and 99th percentile in milliseconds.
+struct LatencySummary: Codable, Hashable {
+    let mean: Double
+    let median: Double
+    let p99: Double
+}
 
 /// The measured values of a run.
 struct BenchmarkMetrics: Hashable, Sendable {
@@ -17,20 +24,6 @@ struct BenchmarkMetrics: Hashable, Sendable {
     /// ITL: the time between two tokens. One value per token.
     let betweenTokens: LatencySummary?
     let wholeRequest: LatencySummary?
-
-    /// `duration` lasts from the start of the first request to the end of the last.
-    init(_ records: [RequestRecord], duration: Duration) {
-        completed = records.count
-        durationSeconds = duration.inSeconds
-        inputTokens = records.map(\.inputTokens).reduce(0, +)
-        outputTokens = records.map(\.outputTokens).reduce(0, +)
-        let latencies = records.map(\.latencySeconds)
-        concurrency = durationSeconds > 0 ? latencies.reduce(0, +) / durationSeconds : nil
-        firstToken = LatencySummary(seconds: records.map(\.firstTokenSeconds))
-        perOutputToken = LatencySummary(seconds: records.compactMap(\.secondsPerOutputToken))
-        betweenTokens = LatencySummary(seconds: records.flatMap(\.gapSeconds))
-        wholeRequest = LatencySummary(seconds: latencies)
-    }
 
     /// - Parameter resultFile: the file from bench_serving's `--output-file`. Each line is a JSON object, and the last
     ///   one is the newest.

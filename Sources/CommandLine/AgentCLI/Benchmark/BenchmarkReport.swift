@@ -4,32 +4,21 @@ import Base
 import Planning
 import Profiles
 
-/// What a benchmark sends, and with which client.
-struct BenchmarkSetup: Encodable {
-    /// For example `sglang.bench_serving 0.5.12`.
-    var client = "built-in"
-    /// nil for the built-in client.
-    var argv: [String]?
-    var deviations: [Deviation] = []
-    /// nil if only bench_serving supports the dataset.
-    var load, publishedLoad: BenchmarkLoad?
-}
-
 /// The result of `glm-agent bench`.
 struct BenchmarkReport {
     let target: BenchmarkTarget
-    let setup: BenchmarkSetup
+    /// For example `sglang.bench_serving 0.5.12`.
+    let client: String
+    let command: BenchmarkTarget.Command
+    /// The number of requests that were sent; nil if the arguments do not tell it.
+    let requestCount: Int?
     let metrics: BenchmarkMetrics
     /// Why the result must not be compared with the published TPOT; nil if it may.
     let objection: String?
-    /// The reasons of failed requests. Each reason appears once, with its number of requests.
-    var failures: [String] = []
-    /// The number of answers that differ from the known answer; nil if there is no known answer.
-    var wrongAnswers: Int?
 
-    private var sent: Int { setup.load?.requestCount ?? metrics.completed }
+    private var sent: Int { requestCount ?? metrics.completed }
     private var failed: Int { max(0, sent - metrics.completed) }
-    var isRight: Bool { failed == 0 && metrics.completed > 0 && (wrongAnswers ?? 0) == 0 }
+    var isRight: Bool { failed == 0 && metrics.completed > 0 }
 
     /// The target is not judged if requests failed, as the other requests had less competition.
     var verdict: BenchmarkVerdict {
@@ -40,13 +29,11 @@ struct BenchmarkReport {
 
     private struct Head: Encodable {
         let ok: Bool
-        let profile, service, engine: String
+        let service, engine, client: String
     }
 
     private struct Results: Encodable {
         let failed: Int
-        let failures: [String]
-        let wrongAnswers: Int?
         let metrics: BenchmarkMetrics.Document
         let targetTpotMs: Double?
         let verdict, verdictReason: String
@@ -54,13 +41,13 @@ struct BenchmarkReport {
 
     var document: JSONValue {
         let head = Head(
-            ok: isRight, profile: target.profile.name, service: "http://\(target.service)",
-            engine: target.engineName)
+            ok: isRight, service: "http://\(target.service)",
+            engine: target.engineName, client: client)
         let results = Results(
-            failed: failed, failures: failures, wrongAnswers: wrongAnswers,
+            failed: failed,
             metrics: metrics.document, targetTpotMs: target.profile.published?.targetMilliseconds,
             verdict: verdict.word, verdictReason: verdict.sentence)
-        return JSONValue(merging: head, setup, results)
+        return JSONValue(merging: head, command, results)
     }
 
     func text(on screen: Screen) -> String {
@@ -77,21 +64,14 @@ struct BenchmarkReport {
         var lines = screen.lines(table) + [""]
         lines.append("requests    \(requests)")
         lines.append("throughput  \(throughput)")
-        for failure in failures.prefix(5) { lines.append("failed      \(failure)") }
         lines.append("verdict     \(screen.styled(verdict.sentence, verdict.style))")
         return lines.text
     }
 
     private var requests: String {
-        let whole = setup.load.map { " of \($0.requestCount)" } ?? ""
+        let whole = requestCount.map { " of \($0)" } ?? ""
         let seconds = decimal(metrics.durationSeconds, digits: 1)
-        let answers =
-            switch wrongAnswers {
-            case nil: ""
-            case 0?: "; every answer is the known one"
-            case let count?: "; \(counted(count, "answer")) not the known one"
-            }
-        return "\(metrics.completed)\(whole) answered in \(seconds) s\(answers)"
+        return "\(metrics.completed)\(whole) answered in \(seconds) s"
     }
 
     private var throughput: String {

@@ -2,7 +2,6 @@
 
 import Base
 import ControlAPI
-import HTTP
 import Node
 import Planning
 import Profiles
@@ -72,16 +71,6 @@ struct BenchmarkTarget {
                 + "`overrides: {router: {host: …}}`.")
     }
 
-    func benchmark() throws -> BenchmarkProfile {
-        guard let benchmark = profile.benchmark else {
-            throw CommandFailure(
-                "\(profile.name) has no benchmark",
-                whatToDo: "Name a published profile whose load you want to run: "
-                    + "`glm-agent profiles` lists them.", exitCode: .usage)
-        }
-        return benchmark
-    }
-
     /// The command of sglang.bench_serving, and all its differences from the publication.
     struct Command: Encodable {
         let profile: String
@@ -99,21 +88,6 @@ struct BenchmarkTarget {
         let deviations = profile.benchmarkDeviations(modelPath: modelPath, service: service)
         let argv = repaired.profile.benchmarkArguments(modelPath: modelPath, service: service)
         return Command(profile: profile.name, argv: argv ?? [], deviations: deviations + repairs)
-    }
-
-    /// Whether the built-in rehearsal engine answers, either the agent's own or one behind the operator's command.
-    var isRehearsal: Bool {
-        switch engine {
-        case .rehearsal: return true
-        case .sglang, .container: return false
-        case .command:
-            let request = HTTPClientRequest(
-                .get, "http://\(service)/get_model_info", timeout: .seconds(5))
-            guard let response = try? HTTPClient.sendAndWait(request),
-                let document = try? JSONValue(parsing: response.body)
-            else { return false }
-            return document["weight_version"] == "rehearsal"
-        }
     }
 
     var engineName: String {

@@ -8,18 +8,12 @@ import Profiles
 struct BenchmarkOptions: Hashable, Sendable {
     /// The number of requests; nil for the published number.
     var requests: Int?
-    /// Divides the lengths; nil if not given.
-    var scale: Int?
     /// A local copy of the data for the dataset `random`.
     var dataset: String?
 
     /// Why the load differs from the published one; nil if it does not.
     var objection: String? {
-        var changed: [String] = []
-        if requests != nil { changed.append("--requests") }
-        if let scale, scale != 1 { changed.append("--scale") }
-        guard !changed.isEmpty else { return nil }
-        return "the load is not the published one (\(changed.joined(separator: ", ")))"
+        requests == nil ? nil : "the load is not the published one (--requests)"
     }
 }
 
@@ -51,13 +45,27 @@ struct RepairedBenchmark {
                 "the data set random is made from ShareGPT, which bench_serving downloads from Hugging "
                     + "Face unless it has it; --dataset FILE names a copy")
         }
-        scale(options)
+        if let requests = options.requests { limit(to: requests) }
         if let resultFile {
             add("--output-file", resultFile, why: "The result is read from there.")
         }
     }
 
-    private func value(_ flag: String) -> String? { profile.benchmark?.text(flag) }
+    /// The number of requests that the benchmark sends; nil if its arguments do not tell it.
+    var requestCount: Int? {
+        let count = { value($0).flatMap { Int32($0) }.map(Int.init) }
+        guard hasSharedPrefix else { return count("--num-prompts") }
+        guard let groups = count("--gsp-num-groups") else { return nil }
+        return count("--gsp-prompts-per-group").map { $0 * groups }
+    }
+
+    /// For this dataset, the number of requests is the number of groups times the prompts of a group.
+    private var hasSharedPrefix: Bool { value("--dataset-name") == "generated-shared-prefix" }
+
+    /// The last value of a repeated flag, as in argparse.
+    private func value(_ flag: String) -> String? {
+        profile.benchmark?.arguments.last { $0.flag == flag }?.values.first
+    }
 
     private mutating func repairInterpreter() {
         guard let command = profile.benchmark?.command, command.count > 2, command[1] == "-m",
@@ -86,23 +94,12 @@ struct RepairedBenchmark {
                 ours: value, why: why))
     }
 
-    private mutating func scale(_ options: BenchmarkOptions) {
-        if let requests = options.requests {
-            let why = "Asked for with --requests."
-            if value("--dataset-name") == "generated-shared-prefix" {
-                // For this dataset, the number of requests is the product of these two.
-                add("--gsp-num-groups", "1", why: why)
-                add("--gsp-prompts-per-group", String(requests), why: why)
-            }
-            add("--num-prompts", String(requests), why: why)
+    private mutating func limit(to requests: Int) {
+        let why = "Asked for with --requests."
+        if hasSharedPrefix {
+            add("--gsp-num-groups", "1", why: why)
+            add("--gsp-prompts-per-group", String(requests), why: why)
         }
-        guard let scale = options.scale, scale > 1 else { return }
-        for flag in [
-            "--random-input-len", "--random-output-len", "--gsp-system-prompt-len",
-            "--gsp-question-len", "--gsp-output-len",
-        ] {
-            guard let length = value(flag).flatMap({ Int($0) }) else { continue }
-            add(flag, String(max(1, length / scale)), why: "Asked for with --scale \(scale).")
-        }
+        add("--num-prompts", String(requests), why: why)
     }
 }

@@ -1,5 +1,4 @@
-// `glm-agent bench`: runs the profile's published benchmark against the running deployment. It uses
-// sglang.bench_serving if that is installed. Otherwise, and in a rehearsal, it uses the built-in client.
+// `glm-agent bench`: runs the profile's published benchmark against the running deployment.
 
 import Base
 import EventLoop
@@ -7,24 +6,17 @@ import Planning
 import Profiles
 import YAML
 
-/// In a rehearsal, the published lengths are divided by `rehearsalScale`, and at most `rehearsalRequests` requests are
-/// sent. A rehearsal only proves that all answers arrive and are correct.
-let rehearsalScale = 64
-let rehearsalRequests = 16
-
 extension CommandSpec {
     static let bench = CommandSpec(
         name: "bench", run: benchmark, summary: "run the published benchmark, and compare the TPOT",
         discussion: """
-            Run this command on the node of the router. It uses sglang.bench_serving if the Python of the
-            engines has it, and a built-in client otherwise. It shows every difference from the publication
-            with its reason. Then it compares the mean TPOT with the published target, unless --requests or
-            --scale is given. In a rehearsal, the requests are fewer and shorter. The command then compares
-            every answer with the known correct one, and not the TPOT. PROFILE names another profile than the
-            running one, for the load and the target. With PROFILE and --dry-run, no agent is needed.
+            Run this command on the node of the router. It runs sglang.bench_serving with the Python of the
+            engines, and shows every difference from the publication with its reason. Then it compares the
+            mean TPOT with the published target, unless --requests is given. PROFILE names another profile than
+            the running one, for the load and the target. With PROFILE and --dry-run, no agent is needed.
             """,
         options: [
-            .socket, .profileFile, .requests, .scale, .dataset, .model, .dryRun, .json,
+            .socket, .profileFile, .requests, .dataset, .model, .dryRun, .json,
         ], positionals: [.profile], ownExitCodes: [.notReady, .targetMissed],
         examples: [
             "glm-agent bench": "run the benchmark of the running profile",
@@ -37,7 +29,6 @@ extension CommandSpec {
 func benchmark(_ invocation: Invocation) throws -> ExitCode {
     let options = BenchmarkOptions(
         requests: try invocation.number(.requests, in: 1...1_000_000),
-        scale: try invocation.number(.scale, in: 1...1_000_000),
         dataset: invocation.arguments[.dataset])
     let named = try invocation.namedProfile()
     let isDry = invocation.arguments.has(.dryRun)
@@ -47,6 +38,12 @@ func benchmark(_ invocation: Invocation) throws -> ExitCode {
         } else {
             try BenchmarkTarget(asking: invocation.control, named: named)
         }
+    guard target.profile.benchmark != nil else {
+        throw CommandFailure(
+            "\(target.profile.name) has no benchmark",
+            whatToDo: "Name a published profile whose load you want to run: "
+                + "`glm-agent profiles` lists them.", exitCode: .usage)
+    }
     let run = BenchmarkRun(invocation: invocation, target: target, options: options)
     if isDry { return try run.showDryRun() }
     try target.check(invocation.control)

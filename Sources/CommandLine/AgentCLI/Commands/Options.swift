@@ -75,12 +75,7 @@ extension OptionSpec {
     static let dryRun = OptionSpec(
         "dry-run", "print the command and its differences from the publication; run nothing")
     static let requests = OptionSpec(
-        "requests", value: "N",
-        "how many requests (default: as published; in a rehearsal at most \(rehearsalRequests))")
-    static let scale = OptionSpec(
-        "scale", value: "N",
-        "divide the lengths of prompts and answers by N (default: 1; in a rehearsal \(rehearsalScale))"
-    )
+        "requests", value: "N", "how many requests (default: as published)")
     static let dataset = OptionSpec(
         "dataset", value: "FILE", completion: .file,
         "a copy of the ShareGPT file, from which the data set `random` is made")

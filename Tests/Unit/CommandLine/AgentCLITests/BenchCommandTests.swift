@@ -40,10 +40,9 @@ import Testing
     }
 
     @Test func `the number of requests with a shared prefix is a product`() {
-        let (_, printed) = runLine("bench \(Self.shared) --dry-run --requests 7 --scale 2")
+        let (_, printed) = runLine("bench \(Self.shared) --dry-run --requests 7")
         for part in [
             "--gsp-num-groups 1 ", "--gsp-prompts-per-group 7 ", "--num-prompts 7 ",
-            "--gsp-system-prompt-len 29491 ", "--gsp-output-len 512 ",
         ] { #expect(printed.out.contains(part), "\(part): \(printed.out)") }
         #expect(!printed.complaints.contains("ShareGPT"), "it needs no download")
     }
@@ -55,7 +54,7 @@ import Testing
     }
 
     @Test(arguments: [
-        "bench --requests 0", "bench --requests many", "bench --scale 0", "bench glm-5.2 --dry-run",
+        "bench --requests 0", "bench --requests many", "bench glm-5.2 --dry-run",
         "bench \(rehearsedByDefault) --profile x.yaml", "bench --profile /no/such.yaml --dry-run",
         "bench --nonsense",
     ])
