@@ -237,18 +237,13 @@ paths:
   /v1/inventory:
     get:
       x-role: read
-      summary: The current inventory of every node
+      summary: The last inventory that a node has sent to the leader
       parameters:
-        - name: node
-          in: query
-          schema: {type: string}
-          description: Ask only the leader, for the last inventory of this node. The answer is one document and comes at once.
+        - {name: node, in: query, required: true, schema: {type: string}}
       responses:
         "200":
-          description: Without `node`, lines of progress, and then one line with every configured node.
+          description: The node may be down now.
           content:
-            application/x-ndjson:
-              schema: {oneOf: [{$ref: "#/components/schemas/Progress"}, {$ref: "#/components/schemas/Inventories"}]}
             application/json:
               schema: {$ref: "#/components/schemas/KnownInventory"}
         default: {$ref: "#/components/responses/Refused"}
@@ -590,20 +585,6 @@ components:
         dies: {type: array, items: {type: integer}, description: "Empty for the node as a whole."}
         evidence: {type: string}
         remedy: {type: string}
-    Inventories:
-      type: object
-      required: [nodes]
-      properties:
-        nodes: {type: array, items: {$ref: "#/components/schemas/NodeInventory"}}
-    NodeInventory:
-      description: A node has either `inventory` or `error`.
-      type: object
-      required: [node]
-      properties:
-        node: {type: string}
-        inventory: {type: object, description: "inventory.md specifies it."}
-        error: {type: string}
-        last_known: {$ref: "#/components/schemas/KnownInventory"}
     KnownInventory:
       description: The last inventory that a node has sent to the leader.
       type: object

@@ -102,36 +102,6 @@ extension Agent {
         }.start { [weak self] in self?.clockAhead(of: $0) }
     }
 
-    /// Collects the inventories of all nodes, with the same question as the doctor.
-    public func takeInventories(
-        onProgress: @escaping (String) -> Void, completion: @escaping (InventoriesAnswer) -> Void
-    ) {
-        survey(of: members, onProgress: onProgress).put(members, for: FactsAnswer.self) { _ in
-            .facts(launchOf: nil)
-        } then: { [weak self] answers in
-            guard let self else { return }
-            answers.gather(inventory) { completion(InventoriesAnswer(nodes: $0)) }
-        }
-    }
-
-    /// For a node that does not answer, the result has the reason and the last inventory that the leader knows.
-    private func inventory(
-        of asked: (node: NodeID, answer: Result<FactsAnswer, PlainError>),
-        completion: @escaping (InventoriesAnswer.Node) -> Void
-    ) {
-        var result = InventoriesAnswer.Node(asked.node)
-        do {
-            result.inventory = try asked.answer.get().examination?.inventory.json
-            completion(result)
-        } catch {
-            result.error = "\(asked.node): \(error)"
-            operate(.inventory(asked.node)) {
-                result.lastKnown = try? $0.decoded(as: InventoryAnswer.self).get()
-                completion(result)
-            }
-        }
-    }
-
     private func survey(of nodes: [NodeID], onProgress: @escaping (String) -> Void) -> NodeSurvey {
         NodeSurvey(
             loop, nodes: nodes,

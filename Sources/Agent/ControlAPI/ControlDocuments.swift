@@ -87,31 +87,7 @@ public struct RestartsAnswer: Codable, Sendable {
     }
 }
 
-/// `GET /v1/inventory`.
-public struct InventoriesAnswer: Codable, Sendable {
-    public let nodes: [Node]
-
-    /// The answer of a node, or the reason why it did not answer, and its last inventory that the leader knows.
-    public struct Node: Codable, Sendable {
-        public let node: NodeID
-        /// A `NodeInventory` in the JSON form that the node sent.
-        public var inventory: JSONValue?
-        public var error: String?
-        public var lastKnown: InventoryAnswer?
-
-        public init(_ node: NodeID) {
-            self.node = node
-        }
-
-        enum CodingKeys: SparseKey { case node, inventory, error, lastKnown }
-    }
-
-    public init(nodes: [Node]) {
-        self.nodes = nodes
-    }
-}
-
-/// A progress line of `GET /v1/doctor` and `GET /v1/inventory`. These lines come before the answer.
+/// A progress line of `GET /v1/doctor`. These lines come before the answer.
 public struct ProgressLine: Codable, Sendable {
     public let progress: String
 }

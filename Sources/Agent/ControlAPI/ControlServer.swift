@@ -194,10 +194,10 @@ public final class ControlServer {
                 members: source.status.members))
     }
 
-    /// Returns the leader's latest inventory of one node at once. Without a name, every node is asked.
-    private func inventory(_ exchange: Exchange) {
+    /// The last inventory that a node has sent to the leader.
+    private func inventory(_ exchange: Exchange) throws {
         guard let node = exchange["node"] else {
-            return sendProgress(of: source.takeInventories, to: exchange.lines())
+            throw Rejection(.badRequest, "node=NAME is missing", Advice.nodes)
         }
         operate(.inventory(NodeID(node)), for: exchange) { answer in
             guard case .document(let text) = answer else { throw Rejection(answer) }
@@ -256,33 +256,24 @@ public final class ControlServer {
         followers.append(follower)
     }
 
+    /// Sends one line for each step of progress, and then the answer as the last line.
     private func doctor(_ exchange: Exchange) throws {
         let visit = DoctorVisit(hasPreflight: exchange["preflight"] == "1")
         // The preflight slows the engines.
         if visit != DoctorVisit() { try exchange.caller.require(.change) }
-        sendProgress(
-            of: { source.diagnose(visit, onProgress: $0, completion: $1) }, to: exchange.lines())
-    }
-
-    /// Sends one line for each step of progress, and then the answer as the last line.
-    private func sendProgress<Answer: Encodable>(
-        of question: (
-            _ onProgress: @escaping (String) -> Void, _ completion: @escaping (Answer) -> Void
-        ) -> Void,
-        to stream: HTTPStream
-    ) {
-        question(
-            { text in
+        let stream = exchange.lines()
+        source.diagnose(
+            visit,
+            onProgress: { text in
                 guard !stream.isClosed else { return }
                 stream.write(ProgressLine(progress: text).json.compact + "\n")
             },
-            { answer in
+            completion: { answer in
                 guard !stream.isClosed else { return }
                 stream.write(answer.json.compact + "\n")
                 stream.finish()
             })
     }
-
 }
 
 @available(*, unavailable) extension ControlServer: Sendable {}

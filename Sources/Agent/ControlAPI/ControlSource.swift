@@ -48,9 +48,6 @@ public protocol ControlSource: AnyObject {
     func diagnose(
         _ visit: DoctorVisit, onProgress: @escaping (String) -> Void,
         completion: @escaping (Diagnosis) -> Void)
-    /// Asks every node for its inventory. The functions are called as in `diagnose`.
-    func takeInventories(
-        onProgress: @escaping (String) -> Void, completion: @escaping (InventoriesAnswer) -> Void)
 }
 
 extension PlanAnswer {

@@ -155,10 +155,6 @@ private final class SimulatedAgent: ControlSource {
         _ visit: DoctorVisit, onProgress: @escaping (String) -> Void,
         completion: @escaping (Diagnosis) -> Void
     ) { completion(Diagnosis(of: ClusterExamination(nodes: []))) }
-
-    func takeInventories(
-        onProgress: @escaping (String) -> Void, completion: @escaping (InventoriesAnswer) -> Void
-    ) { completion(InventoriesAnswer(nodes: [])) }
 }
 
 private let soundMetrics = SGLang.Metric.allCases.flatMap(\.names).map { name in

@@ -11,7 +11,7 @@ extension ArgumentParser {
             .events, .restart, .stop, .start, .apply, .wait, .drill, .drain, .cordon, .uncordon,
             .install, .upgrade, .configuration, .configurationShow, .configurationDiff,
             .configurationPush, .weights, .weightsCopy,
-            .doctor, .inventory, .rankTable, .notify, .token, .untune, .version, .help,
+            .doctor, .inventory, .notify, .token, .untune, .version, .help,
             .completions,
             .manual,
             .names, .record, .shim, .shimStage, .imageInventory, .rehearsalEngine,

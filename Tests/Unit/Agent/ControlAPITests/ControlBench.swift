@@ -162,15 +162,6 @@ final class RememberingAgent: ControlSource {
         onProgress("1 of 2 nodes have answered")
         completion(Diagnosis(of: ClusterExamination(nodes: [])))
     }
-
-    func takeInventories(
-        onProgress: @escaping (String) -> Void, completion: @escaping (InventoriesAnswer) -> Void
-    ) {
-        onProgress("1 of 2 nodes have answered")
-        var node = InventoriesAnswer.Node(NodeID("a"))
-        node.error = "out of reach"
-        completion(InventoriesAnswer(nodes: [node]))
-    }
 }
 
 extension Profile {

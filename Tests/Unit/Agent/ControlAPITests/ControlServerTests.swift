@@ -301,11 +301,8 @@ import WireProtocol
         #expect(try JSONValue(parsing: String(lines[1]))["worst"] != nil)
     }
 
-    @Test func `the progress of inventories comes first`() throws {
-        let response = try ControlBench(as: .read).send(.get, "/v1/inventory")
-        let lines = response.bodyText.split(separator: "\n")
-        #expect(lines.count == 2)
-        #expect(lines.last == #"{"nodes":[{"node":"a","error":"out of reach"}]}"#)
+    @Test func `an inventory needs the name of a node`() throws {
+        #expect(try ControlBench(as: .read).send(.get, "/v1/inventory").status == .badRequest)
     }
 
     @Test func `only the operator can read the deployment`() throws {
