@@ -27,7 +27,7 @@ nodes:
 
 # A file with at least 32 bytes that only the nodes of the cluster know. Its mode must be 0600. Create it
 # once with (umask 077; openssl rand -hex 32 > secret), and copy it to every node. A node needs it to join.
-# A node that joins later can have a token of `glm-agent join-token` in this file instead. The agent writes
+# A node that joins later can have a token of `glm-agent members join-token` in this file instead. The agent writes
 # the key of its node beside this file, as NODE.key. Never copy that key.
 secret_file: secret
 

@@ -25,7 +25,9 @@ struct KeyFile {
         } catch {
             throw AgentError(
                 "the key of this node, \(path), cannot be used: \(error)",
-                remedy: "Restore the file. Or remove it, and see `glm-agent join-token --help`.")
+                remedy:
+                    "Restore the file. Or remove it, and see `glm-agent members join-token --help`."
+            )
         }
         guard FileStatus(path).map({ $0.permissions & 0o077 == 0 }) == true else {
             throw AgentError("other users can read \(path)", remedy: "Run: chmod 600 \(path)")

@@ -37,7 +37,7 @@ extension ControlServer {
 
     func orderMembers(_ exchange: Exchange) throws {
         let body: MembersBody = try exchange.body(help: "members add")
-        let command = body.order == .invite ? "join-token" : "members add"
+        let command = body.order == .invite ? "members join-token" : "members add"
         let help = "`glm-agent \(command) --help` explains the arguments"
         guard body.node.isSafeName else {
             throw Rejection(

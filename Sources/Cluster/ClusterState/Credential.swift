@@ -88,7 +88,7 @@ public struct Credential: Hashable, Sendable {
 extension Credential.Objection {
     /// The reason and the remedy, for the operator.
     public func text(about node: NodeID) -> String {
-        let remedy = "`glm-agent join-token \(node)`"
+        let remedy = "`glm-agent members join-token \(node)`"
         return switch self {
         case .revoked: "\(node) is revoked"
         case .revokedKey:

@@ -38,7 +38,7 @@ extension ReplicatedState {
         if hasToken, roster.nodes.contains(new) { return nil }
         if !hasToken, roster.credentials[new.node]?.isRevoked == true {
             return "\(new.node) is revoked. It can come back only with a new key and a token: "
-                + "glm-agent join-token \(new.node)"
+                + "glm-agent members join-token \(new.node)"
         }
         if let known = roster.entry(of: new.node)?.node {
             let pod =

@@ -86,7 +86,7 @@ extension EndToEnd {
                 #expect(after.isReady && after.launches == before.launches)
 
                 let revoke = try cluster.begin([
-                    "node", "revoke", taken.name, "--socket", first.socket,
+                    "members", "revoke", taken.name, "--socket", first.socket,
                 ])
                 #expect(cluster.loop.run(within: .seconds(1)) { intruder.connected.isEmpty })
                 #expect(try revoke.exitCode() == 0, "\(revoke.errorOutput)")
@@ -143,7 +143,7 @@ extension EndToEnd {
                     try cluster.ask(first, ["members", "lead", taken.name]).code == 0
                 }
                 try cluster.wait(for: "the leader") { $0.leader == taken.name }
-                let revoke = try cluster.ask(first, ["node", "revoke", taken.name])
+                let revoke = try cluster.ask(first, ["members", "revoke", taken.name])
                 #expect(revoke.code == 0, "\(revoke.output)")
                 try cluster.wait(for: "node-4 to know", on: taken) {
                     $0.reasons.first == "node-4 is revoked"
@@ -154,7 +154,8 @@ extension EndToEnd {
                 try cluster.end(taken, signal: SIGTERM)
                 try cluster.removeState(of: taken)
                 try Files.remove(taken.keyFile)
-                let token = try cluster.ask(first, ["join-token", taken.name, "--lifetime", "1m"])
+                let token = try cluster.ask(
+                    first, ["members", "join-token", taken.name, "--lifetime", "1m"])
                 #expect(token.code == 0 && token.output.hasPrefix("glm-join-"), "\(token.output)")
                 try cluster.setSecret(of: taken, to: token.output)
                 for _ in 0..<2 {

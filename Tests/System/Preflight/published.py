@@ -58,7 +58,7 @@ def faults():
     if recorded.get(installed) != sorted(parse_argv.grammar(real)):
         yield f"the recorded arguments of SGLang {installed} differ from its parser; see Tests/System/Preflight/README.md"
     parsers = {version: parse_argv.known(lines) for version, lines in recorded.items()} | {installed: real}
-    for row in json.loads(agent("profiles", "list", "--json").stdout)["profiles"]:
+    for row in json.loads(agent("profiles", "--json").stdout)["profiles"]:
         profile = row["name"]
         written = render(profile)
         if row["current"] and digest(written) != DIGESTS.get(profile):

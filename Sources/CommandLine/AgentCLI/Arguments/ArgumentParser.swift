@@ -34,7 +34,10 @@ struct ParsedArguments: Sendable {
 
 /// The commands of a program.
 struct ArgumentParser: Sendable {
-    let commands: [CommandSpec]
+    /// The commands for people, under the name of their task.
+    let groups: KeyValuePairs<String, [CommandSpec]>
+    /// The commands that only the program itself runs.
+    let hidden: [CommandSpec]
     /// The command that runs if none is named.
     let defaultCommand: String
 
@@ -52,7 +55,8 @@ struct ArgumentParser: Sendable {
         commands.first { $0.name == name }
     }
 
-    var visible: [CommandSpec] { commands.filter { !$0.isHidden } }
+    var visible: [CommandSpec] { groups.flatMap(\.value) }
+    var commands: [CommandSpec] { visible + hidden }
 
     /// For example `profiles show` for `profiles`.
     func subcommands(of command: CommandSpec) -> [CommandSpec] {

@@ -77,10 +77,10 @@ struct CommandSpec: Sendable {
     var ownExitCodes: [ExitCode] = []
     /// Command lines, each with its purpose.
     var examples: KeyValuePairs<String, String> = [:]
-    /// Whether the help hides the command, because only the program itself runs it.
-    var isHidden = false
     /// Whether all arguments are passed on unchanged to another program.
     var takesAnything = false
+
+    var words: [String] { name.split(separator: " ").map(String.init) }
 
     /// All exit codes that the command can return.
     var exitCodes: [ExitCode] {

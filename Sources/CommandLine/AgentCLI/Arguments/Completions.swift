@@ -21,13 +21,12 @@ extension ArgumentParser {
 
     /// The first words of all commands, without duplicates, in the order of the commands.
     private var firstWords: [String] {
-        visible.map { String($0.name.prefix { $0 != " " }) }.uniqued
+        visible.map { $0.words[0] }.uniqued
     }
 
     /// What may follow a command: its second words, arguments and options.
     private func followers(of command: CommandSpec) -> [String] {
-        let seconds = subcommands(of: command)
-            .compactMap { $0.name.split(separator: " ").last.map(String.init) }
+        let seconds = subcommands(of: command).map { $0.words[1] }
         return seconds + command.positionals.flatMap { words(for: $0.completion) }
             + command.options.map { "--\($0.name)" } + ["--help"]
     }
@@ -35,7 +34,7 @@ extension ArgumentParser {
     private func words(for completion: Completion) -> [String] {
         switch completion {
         case .none, .file, .directory: []
-        case .profile: ["$(glm-agent profiles list --names 2>/dev/null)"]
+        case .profile: ["$(glm-agent profiles --names 2>/dev/null)"]
         case .group, .node, .shard: ["$(glm-agent names \(completion) 2>/dev/null)"]
         case .shardOrNode: words(for: .shard) + words(for: .node)
         case .command: firstWords
@@ -98,7 +97,7 @@ extension ArgumentParser {
     private var fishCompletions: String {
         var script = "complete -c glm-agent -f\n"
         for command in visible {
-            let words = command.name.split(separator: " ").map(String.init)
+            let words = command.words
             let seen = words.map { "__fish_seen_subcommand_from \($0)" }.joined(separator: "; and ")
             let isOffered =
                 words.count == 1

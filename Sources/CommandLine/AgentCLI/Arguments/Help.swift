@@ -10,7 +10,16 @@ extension ArgumentParser {
                    glm-agent COMMAND --help
 
             """
-        text += section("Commands", visible.map { ($0.name, $0.summary) })
+        let width = visible.filter { $0.words.count == 1 }.map(\.name.count).max() ?? 0
+        for (task, commands) in groups {
+            let rows = commands.filter { $0.words.count == 1 }.flatMap { command in
+                let seconds = subcommands(of: command).map { $0.words[1] }
+                let more = ("", "also: " + seconds.joined(separator: ", "))
+                return [(command.name.padded(to: width), command.summary)]
+                    + (seconds.isEmpty ? [] : [more])
+            }
+            text += section(task, rows)
+        }
         text += "\n`glm-agent help agent.yaml` explains all settings of the configuration file.\n"
         return text
     }

@@ -24,8 +24,10 @@ extension ArgumentParser {
 
             """
         for example in Self.firstSteps { page += manual(of: example) }
-        page += ".SH COMMANDS\n"
-        for command in visible { page += manual(of: command) }
+        for (task, commands) in groups {
+            page += ".SH COMMANDS: \(task.uppercased())\n"
+            for command in commands { page += manual(of: command) }
+        }
         page += ".SH CONFIGURATION\n"
         for part in ConfigurationReference.parts { page += manual(of: part) }
         page += ".SH EXIT STATUS\n"

@@ -3,19 +3,27 @@
 extension ArgumentParser {
     /// The command line of glm-agent.
     static let glmAgent = ArgumentParser(
-        commands: [
-            .run, .check, .status, .top, .members, .membersAdd, .membersRemove, .membersPromote,
-            .membersDemote, .membersLead, .joinToken, .node, .nodeRevoke, .recover, .plan, .why,
-            .explain, .profiles, .profilesList,
-            .profilesShow, .profilesValidate, .profilesImport, .render, .rehearse, .bench, .logs,
-            .events, .restart, .stop, .start, .apply, .wait, .drill, .drain, .cordon, .uncordon,
-            .install, .upgrade, .configuration, .configurationShow, .configurationDiff,
-            .configurationPush, .weights, .weightsCopy,
-            .doctor, .inventory, .notify, .token, .untune, .version, .help,
-            .completions,
-            .manual,
-            .names, .record, .shim, .shimStage, .imageInventory, .rehearsalEngine,
-        ], defaultCommand: "help")
+        groups: [
+            "Every day": [.status, .why, .logs, .restart, .doctor],
+            "Look closer": [.events, .top, .plan, .inventory, .explain],
+            "Change the deployment": [
+                .apply, .stop, .start, .wait, .profiles, .profilesShow, .profilesValidate,
+                .profilesImport, .render,
+            ],
+            "Maintain the nodes": [
+                .drain, .cordon, .uncordon, .members, .membersAdd, .membersJoinToken,
+                .membersRemove,
+                .membersRevoke, .membersPromote, .membersDemote, .membersLead, .recover,
+            ],
+            "Set up": [
+                .install, .upgrade, .configuration, .configurationShow, .configurationDiff,
+                .configurationPush, .weights, .weightsCopy, .check, .run, .token, .untune,
+            ],
+            "Test": [.rehearse, .drill, .bench, .notify],
+            "About this program": [.help, .version, .manual, .completions],
+        ],
+        hidden: [.names, .record, .shim, .shimStage, .imageInventory, .rehearsalEngine],
+        defaultCommand: "help")
 }
 
 // MARK: - The agent and what it knows
@@ -164,15 +172,10 @@ extension CommandSpec {
     static let profiles = CommandSpec(
         name: "profiles", run: listProfiles, summary: "list the published profiles",
         options: [.json, .names], canFail: false,
-        examples: ["glm-agent profiles": "show cards, nodes, mode, dataset and TPOT"]
-    )
-
-    static let profilesList = CommandSpec(
-        name: "profiles list", run: listProfiles,
-        summary: "list the published profiles (same as `profiles`)",
-        options: [.json, .names], canFail: false,
-        examples: ["glm-agent profiles list --names": "print only the names, for a script"]
-    )
+        examples: [
+            "glm-agent profiles": "show cards, nodes, mode, dataset and TPOT",
+            "glm-agent profiles --names": "print only the names, for a script",
+        ])
 
     static let profilesShow = CommandSpec(
         name: "profiles show", run: showProfile,
@@ -346,31 +349,29 @@ extension CommandSpec {
         positionals: [
             PositionalSpec(
                 "WHAT", completion: .words(["group", "node", "shard"]), "group, node or shard")
-        ], isHidden: true)
+        ])
 
     static let record = CommandSpec(
         name: "record", run: recordChange,
         summary: "write a change of the nodes' files into the events",
-        options: [.socket], positionals: [PositionalSpec("TEXT", "what is changed")], isHidden: true
+        options: [.socket], positionals: [PositionalSpec("TEXT", "what is changed")]
     )
 
     static let shim = CommandSpec(
         name: "shim", run: runShim, summary: "the process between an agent and one shard",
-        isHidden: true,
         takesAnything: true)
 
     static let shimStage = CommandSpec(
         name: "shim-exec", run: runShimStage, summary: "the last steps before a shard's engine",
-        isHidden: true,
         takesAnything: true)
 
     static let imageInventory = CommandSpec(
         name: "image-inventory", run: showImageInventory,
-        summary: "the inventory inside a container", isHidden: true, takesAnything: true)
+        summary: "the inventory inside a container", takesAnything: true)
 
     static let rehearsalEngine = CommandSpec(
         name: "rehearsal-engine", run: runRehearsalEngine,
-        summary: "the built-in engine and router", isHidden: true,
+        summary: "the built-in engine and router",
         takesAnything: true)
 }
 

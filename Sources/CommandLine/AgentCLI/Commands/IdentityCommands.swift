@@ -1,4 +1,4 @@
-// `glm-agent join-token` and `glm-agent node revoke`: which keys the cluster accepts.
+// `glm-agent members join-token` and `glm-agent members revoke`: which keys the cluster accepts.
 
 import Base
 import ControlAPI
@@ -42,8 +42,8 @@ extension OptionSpec {
 }
 
 extension CommandSpec {
-    static let joinToken = CommandSpec(
-        name: "join-token", run: makeJoinToken,
+    static let membersJoinToken = CommandSpec(
+        name: "members join-token", run: makeJoinToken,
         summary: "make a token with which one node can join once",
         discussion: """
             This command adds the node to the cluster, and prints its token. Write the token into the secret
@@ -56,21 +56,17 @@ extension CommandSpec {
             PositionalSpec("ADDRESS", optional: true, "its address, if the node is new"),
         ],
         examples: [
-            "glm-agent join-token node-5 10.0.0.5": "add node-5",
-            "glm-agent join-token node-3": "after node-3 was reinstalled",
+            "glm-agent members join-token node-5 10.0.0.5": "add node-5",
+            "glm-agent members join-token node-3": "after node-3 was reinstalled",
         ])
 
-    static let node = CommandSpec(
-        name: "node", run: showMembers, summary: "show the nodes (same as `members`)",
-        options: [.socket, .json, .confirmed], examples: ["glm-agent node": "list the nodes"])
-
-    static let nodeRevoke = CommandSpec(
-        name: "node revoke", run: revokeNode, summary: "shut out a node that was taken over",
+    static let membersRevoke = CommandSpec(
+        name: "members revoke", run: revokeNode, summary: "shut out a node that was taken over",
         discussion: """
             All agents close their connections to the node at once, and never accept its key again. The node is
             removed from the cluster. A group with a rank on it ends, and restarts when another node can take
             the rank. The engines on the node itself are not stopped. Run this command on a node that you trust.
             """,
         options: [.socket, .json, .yes], positionals: [.member],
-        examples: ["glm-agent node revoke node-4": "shut out node-4"])
+        examples: ["glm-agent members revoke node-4": "shut out node-4"])
 }

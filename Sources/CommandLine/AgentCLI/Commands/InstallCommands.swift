@@ -250,9 +250,9 @@ extension CommandSpec {
         examples: ["glm-agent upgrade --nodes a,b,c,d glm-agent-*.tar.gz": "upgrade four nodes"])
 
     static let configuration = CommandSpec(
-        name: "config", run: showConfiguration,
-        summary: "print the configuration file of this node",
-        examples: ["glm-agent config > new.yaml": "begin a change"])
+        name: "config", run: showOwnHelp,
+        summary: "show, compare or copy the configuration files of the nodes", canFail: false,
+        examples: ["glm-agent config": "list the subcommands"])
 
     static let configurationShow = CommandSpec(
         name: "config show", run: showConfiguration,

@@ -6,21 +6,23 @@ import Testing
 
 @Suite struct ArgumentParserTests {
     static let parser = ArgumentParser(
-        commands: [
-            CommandSpec(name: "run", summary: "runs"),
-            CommandSpec(
-                name: "logs", summary: "logs",
-                options: [.socket, .follow, .lines],
-                positionals: [PositionalSpec("SHARD", "the shard")]),
-            CommandSpec(
-                name: "stop", summary: "stops",
-                positionals: [PositionalSpec("GROUP", optional: true, "the group")]),
-            CommandSpec(name: "profiles", summary: "lists", options: [.json]),
-            CommandSpec(
-                name: "profiles show", summary: "shows",
-                positionals: [PositionalSpec("NAME", "the name")]),
-            CommandSpec(name: "shim", summary: "hidden", isHidden: true, takesAnything: true),
+        groups: [
+            "All": [
+                CommandSpec(name: "run", summary: "runs"),
+                CommandSpec(
+                    name: "logs", summary: "logs",
+                    options: [.socket, .follow, .lines],
+                    positionals: [PositionalSpec("SHARD", "the shard")]),
+                CommandSpec(
+                    name: "stop", summary: "stops",
+                    positionals: [PositionalSpec("GROUP", optional: true, "the group")]),
+                CommandSpec(name: "profiles", summary: "lists", options: [.json]),
+                CommandSpec(
+                    name: "profiles show", summary: "shows",
+                    positionals: [PositionalSpec("NAME", "the name")]),
+            ]
         ],
+        hidden: [CommandSpec(name: "shim", summary: "hidden", takesAnything: true)],
         defaultCommand: "run")
 
     private func parse(_ line: String) throws -> ParsedArguments {

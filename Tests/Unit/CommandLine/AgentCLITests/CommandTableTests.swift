@@ -9,7 +9,7 @@ import Testing
 
 @Suite struct CommandTableTests {
     static let commands = ArgumentParser.glmAgent.commands
-    static let visible = commands.filter { !$0.isHidden }
+    static let visible = ArgumentParser.glmAgent.visible
 
     @Test func `the names of commands are unique`() {
         let names = Self.commands.map(\.name)
@@ -66,12 +66,19 @@ import Testing
         }
     }
 
-    @Test func `the overview lists all commands that are not hidden`() {
-        let overview = ArgumentParser.glmAgent.overview
-        for command in Self.commands {
-            #expect(
-                overview.contains("\n  \(command.name) ") == !command.isHidden, "\(command.name)")
+    @Test func `the overview begins with the everyday commands, and names all visible ones`() {
+        let parser = ArgumentParser.glmAgent
+        let overview = parser.overview
+        let lines = overview.split(separator: "\n")
+        #expect(lines.allSatisfy { $0.count <= 80 })
+        #expect(lines.drop { !$0.hasSuffix(":") }.starts(with: ["Every day:"]))
+        for command in Self.visible {
+            let (first, second) = (command.words[0], command.words.dropFirst().first)
+            let rest = lines.drop { !$0.hasPrefix("  \(first) ") }
+            #expect(!rest.isEmpty, "\(command.name)")
+            if let second { #expect(rest.dropFirst().first?.contains(" \(second)") == true) }
         }
+        for command in parser.hidden { #expect(!overview.contains("\n  \(command.name) ")) }
     }
 
     @Test func `the manual page contains every command and exit code`() {
@@ -87,15 +94,16 @@ import Testing
     }
 
     @Test(arguments: [
-        ("glm-agent profiles ", ["list", "show", "validate"], ["glm-5.1"]),
+        ("glm-agent profiles ", ["import", "show", "validate"], ["glm-5.1"]),
         ("glm-agent profiles show ", ["--json", "PROFILES"], ["validate"]),
         ("glm-agent completions ", ["bash", "zsh", "fish"], ["glm-5.1"]),
         ("glm-agent wait ", ["ready", "stopped", "NAMES-group"], []),
         ("glm-agent drill ", ["kill-shard", "kill-agent", "NAMES-shard", "NAMES-node"], []),
         ("glm-agent help ", ["status", "profiles"], []),
-        ("glm-agent render ", ["PROFILES", "--nodes"], ["list"]),
+        ("glm-agent render ", ["PROFILES", "--nodes"], ["show"]),
         ("glm-agent why ", ["NAMES-group"], ["PROFILES", "NAMES-node"]),
         ("glm-agent logs ", ["NAMES-shard", "--since"], ["NAMES-node"]),
+        ("glm-agent members ", ["add", "join-token", "revoke"], ["NAMES-node"]),
         ("glm-agent members remove ", ["NAMES-node"], ["NAMES-group"]),
     ])
     func `bash offers only completions that fit`(
@@ -108,7 +116,7 @@ import Testing
             ArgumentParser.glmAgent.completions(for: .bash) + """
                 glm-agent() {
                     case "$*" in
-                    "profiles list --names") echo PROFILES ;;
+                    "profiles --names") echo PROFILES ;;
                     "names "*) echo "NAMES-$2" ;;
                     esac
                 }
