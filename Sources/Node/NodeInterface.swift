@@ -37,8 +37,8 @@ public enum NodeInput: Sendable {
     case routerAnswered(ShardID, RouterAnswer)
     /// The result of the `examineGroup` with the same number.
     case groupExamined(GroupName, round: UInt64, [GateFinding])
-    /// The inventory of this node. Every member gets the digest, and the leader gets the JSON document.
-    case inventoried(InventoryDigest, document: String? = nil)
+    /// The inventory of this node. Every member gets the digest, and the leader gets the document.
+    case inventoried(InventoryDigest, document: Document? = nil)
     /// All notes of the agent for operators. They replace the previous notes.
     case noted([String])
     /// The metrics of all serving shards on this node. They replace the previous ones.

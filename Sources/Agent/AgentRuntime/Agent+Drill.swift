@@ -60,6 +60,6 @@ extension Agent {
 
 extension PeerAnswer {
     fileprivate static func outcome(at time: WallTime, processes: [Int32]) -> PeerAnswer {
-        .document(of: InjectionAnswer(injectedAt: time, processes: processes).json)
+        .document(of: InjectionAnswer(injectedAt: time, processes: processes))
     }
 }

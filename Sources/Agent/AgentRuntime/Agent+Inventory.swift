@@ -11,6 +11,7 @@ import EventLoop
 import Host
 import Node
 import Planning
+import WireProtocol
 
 /// The subject of a note. Each subject has one set of texts. They are shown in this order.
 enum NoteSubject: Int, CaseIterable {
@@ -46,7 +47,7 @@ extension Agent {
 
     private func takeDigest() {
         examiner.takeDigest(weights: configuration.modelPath) { [weak self] inventory in
-            self?.give(.inventoried(inventory.digest, document: inventory.json.compact))
+            self?.give(.inventoried(inventory.digest, document: Document(inventory)))
         }
     }
 

@@ -109,8 +109,8 @@ extension ControlServer {
             if case .refused(_, let text, let advice) = answer {
                 throw Rejection(.badRequest, text, advice)
             }
-            guard case .document(let text) = answer else { throw Rejection(answer) }
-            exchange.answer(try JSONValue(parsing: text))
+            guard case .document(let document) = answer else { throw Rejection(answer) }
+            exchange.answer(document.tree)
         }
     }
 
@@ -129,10 +129,10 @@ extension ControlServer {
         _ fault: InjectedFault, on node: NodeID, _ body: DrillBody, _ exchange: Exchange
     ) {
         operate(.examine(node, .inject(fault)), for: exchange) { [self] answer in
-            guard case .document(let text) = answer else {
+            guard case .document(let document) = answer else {
                 throw Rejection(answer, isNameKnown: true)
             }
-            let outcome = try InjectionAnswer(json: JSONValue(parsing: text))
+            let outcome = try document.value(as: InjectionAnswer.self)
             exchange.answer(
                 DrillAnswer(
                     what: body.what, target: body.target, node: node.name,

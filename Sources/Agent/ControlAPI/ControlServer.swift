@@ -200,8 +200,8 @@ public final class ControlServer {
             throw Rejection(.badRequest, "node=NAME is missing", Advice.nodes)
         }
         operate(.inventory(NodeID(node)), for: exchange) { answer in
-            guard case .document(let text) = answer else { throw Rejection(answer) }
-            exchange.answer(try JSONValue(parsing: text))
+            guard case .document(let document) = answer else { throw Rejection(answer) }
+            exchange.answer(document.tree)
         }
     }
 

@@ -163,6 +163,8 @@ extension SentInventory: CBORRecord {
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(node: fields.next(), time: fields.next(), document: fields.next())
+        // The leader keeps the inventory of every node.
+        guard document.sizeBytes <= Self.limitBytes else { throw fields.invalid(Self.self) }
     }
 }
 
@@ -238,7 +240,7 @@ extension PeerAnswer: CBORRecord {
         case .accepted(let text): output.record(1, text)
         case .refused(let kind, let text, let advice): output.record(2, kind, text, advice)
         case .log(let text, let next): output.record(3, text, Bits(next))
-        case .document(let text): output.record(4, text)
+        case .document(let document): output.record(4, document)
         case .confirmed(let index): output.record(5, index)
         }
     }

@@ -111,10 +111,13 @@ public struct SentInventory: Hashable, Sendable {
     public let node: NodeID
     /// By the node's own clock.
     public let time: WallTime
-    /// JSON, see Protocols/inventory.md.
-    public let document: String
+    /// See Protocols/inventory.md.
+    public let document: Document
 
-    public init(node: NodeID, time: WallTime, document: String) {
+    /// The maximum size of the document. A node with sixteen dies and a large model needs a tenth of it.
+    public static let limitBytes = 512 << 10
+
+    public init(node: NodeID, time: WallTime, document: Document) {
         self.node = node
         self.time = time
         self.document = document
@@ -249,8 +252,8 @@ public enum PeerAnswer: Hashable, Sendable {
     case refused(Refusal, String, advice: String? = nil)
     /// A piece of a log, and the offset of the next piece.
     case log(text: String, next: UInt64)
-    /// A JSON document with the result of a doctor's question.
-    case document(String)
+    /// The result of a question.
+    case document(Document)
     /// A node that has applied the log up to this index knows everything that was committed when the request arrived.
     case confirmed(LogIndex)
 }

@@ -277,7 +277,8 @@ public struct ClusterSimulation {
         case .examineGroup(let group, let nodes, let served, let round):
             examine(group, nodes, reaching: served, round: round, for: index)
         case .findSGLang(let shard, _): findSGLang(shard, on: index)
-        case .examine(let asker, _): later(.found(asker, .document("{}")), index)
+        case .examine(let asker, _):
+            later(.found(asker, .document(Document(JSONValue.null))), index)
         case .answer(let id, let answer):
             if keepsTranscript {
                 note("\(nodes[index].node): request \(id.value) is answered: \(answer)")

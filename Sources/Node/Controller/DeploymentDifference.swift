@@ -42,7 +42,7 @@ extension Controller {
     func preview(of new: Deployment) -> PeerAnswer {
         do {
             let difference = try difference(to: new)
-            return notAllowed(new) ?? .document(difference.json.compact)
+            return notAllowed(new) ?? .document(Document(difference))
         } catch {
             return .refused(.unavailable, "\(new.profile.name): \(error)")
         }

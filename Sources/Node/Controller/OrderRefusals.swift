@@ -115,9 +115,9 @@ extension Controller {
                 "\(node) has not sent its inventory to the leader \(local)",
                 advice: Advice.missing)
         }
-        let inventory = (try? JSONValue(parsing: reported.document)) ?? .null
-        let answer = InventoryAnswer(node: node, reportedAt: reported.time, inventory: inventory)
-        return .document(answer.json.compact)
+        let answer = InventoryAnswer(
+            node: node, reportedAt: reported.time, inventory: reported.document.tree)
+        return .document(Document(answer))
     }
 }
 

@@ -102,17 +102,15 @@ extension Worker {
 
     // MARK: - The inventory
 
-    /// The maximum size of an inventory. A node with sixteen dies and a large model needs a tenth of it.
-    private static let inventoryLimitBytes = 512 << 10
     /// The minimum time between two inventories. They are long, and no decision depends on them.
     static let inventoryPause = Duration.seconds(10)
 
     /// Stores a new inventory. Members get its digest by gossip, and the leader gets the document. Values that change
     /// all the time are not in the digest, so they do not cause a new message.
-    mutating func inventoried(_ digest: InventoryDigest, _ document: String?) {
+    mutating func inventoried(_ digest: InventoryDigest, _ document: Document?) {
         guard let document, digest != inventoryDigest || inventory == nil else { return }
-        let bytes = document.utf8.count
-        guard bytes <= Self.inventoryLimitBytes else {
+        let bytes = document.sizeBytes
+        guard bytes <= SentInventory.limitBytes else {
             log(
                 .warning,
                 "the inventory of this node is too long to be sent to the leader (\(bytes) bytes)")

@@ -106,7 +106,7 @@ private struct JSONMemberReader<Key: CodingKey>: KeyedDecodingContainerProtocol 
     func nestedContainer<Other: CodingKey>(
         keyedBy type: Other.Type, forKey key: Key
     ) throws -> KeyedDecodingContainer<Other> {
-        try JSONReader(json: member(key) ?? .null).container(keyedBy: type)
+        try JSONReader(json: json[key.stringValue] ?? .null).container(keyedBy: type)
     }
     func nestedUnkeyedContainer(forKey key: Key) throws -> any UnkeyedDecodingContainer {
         try JSONReader(json: member(key) ?? .null).unkeyedContainer()

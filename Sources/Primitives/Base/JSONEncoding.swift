@@ -1,5 +1,6 @@
 // Writes `Codable` values as JSON. The members have the order of the type's properties, or of its `CodingKeys` if it
 // declares them. A nil value becomes null. The property `ageSeconds` becomes the member `age_seconds`.
+// An enum with data becomes an object with one member, which has the unchanged name of the case.
 
 extension Encodable {
     /// The JSON form.
@@ -10,7 +11,7 @@ extension Encodable {
         } catch {
             fatalError("\(Self.self) has no JSON form: \(error)")
         }
-        return writer.json
+        return writer.result
     }
 }
 
@@ -103,6 +104,9 @@ extension CodingKey {
 /// Writes a single value.
 private final class JSONWriter: Encoder, SingleValueEncodingContainer {
     var json = JSONValue.null
+    /// If the value is the case of an enum: its name, and the writer of its data.
+    var choice: (name: String, data: JSONWriter)?
+    var result: JSONValue { choice.map { .object([.init($0.name, $0.data.result)]) } ?? json }
     var codingPath: [any CodingKey] { [] }
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 
@@ -151,7 +155,7 @@ private struct JSONMemberWriter<Key: CodingKey>: KeyedEncodingContainerProtocol 
     private func nested(_ key: Key, _ write: (JSONWriter) throws -> Void) rethrows {
         let inner = JSONWriter()
         try write(inner)
-        writer.add(JSONValue.Member(key.memberName, inner.json))
+        writer.add(JSONValue.Member(key.memberName, inner.result))
     }
 
     func encodeNil(forKey key: Key) { nested(key) { _ in } }
@@ -186,9 +190,14 @@ private struct JSONMemberWriter<Key: CodingKey>: KeyedEncodingContainerProtocol 
     func encodeIfPresent(_ v: UInt32?, forKey k: Key) throws { try write(v, k) }
     func encodeIfPresent(_ v: UInt64?, forKey k: Key) throws { try write(v, k) }
 
+    /// The compiler calls this for the case of an enum with data.
     func nestedContainer<Other: CodingKey>(
         keyedBy type: Other.Type, forKey key: Key
-    ) -> KeyedEncodingContainer<Other> { fatalError("a nested value has a type of its own") }
+    ) -> KeyedEncodingContainer<Other> {
+        let data = JSONWriter()
+        writer.choice = (key.stringValue, data)
+        return data.container(keyedBy: type)
+    }
     func nestedUnkeyedContainer(forKey key: Key) -> any UnkeyedEncodingContainer {
         fatalError("a nested value has a type of its own")
     }
@@ -206,7 +215,7 @@ private struct JSONElementWriter: UnkeyedEncodingContainer {
     func encode<Value: Encodable>(_ value: Value) throws {
         let inner = JSONWriter()
         try value.encode(to: inner)
-        writer.add(inner.json)
+        writer.add(inner.result)
     }
 
     func nestedContainer<Key: CodingKey>(

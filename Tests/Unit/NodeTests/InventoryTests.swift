@@ -44,12 +44,13 @@ import WireProtocol
         #expect(status.members[3].inventory == digest(of: 3), "what it told before")
     }
 
-    private func ask(_ cluster: inout Cluster, _ index: Int, of node: Int) throws -> String {
+    private func document(_ number: Int) -> Document { Document(["n": number]) }
+
+    /// The number in the inventory that the leader has of a node. Nil if it has none.
+    private func ask(_ cluster: inout Cluster, _ index: Int, of node: Int) throws -> Int64? {
         let answer = try cluster.ask(index, .inventory(NodeID(cluster.name(node))))
-        switch answer {
-        case .document(let text), .refused(_, let text, _): return text
-        case .accepted, .log, .confirmed: return ""
-        }
+        guard case .document(let document) = answer else { return nil }
+        return try document.value(as: InventoryAnswer.self).inventory["n"]?.integerValue
     }
 
     @Test func `the leader knows the inventory of every node, whichever node leads`() throws {
@@ -57,11 +58,11 @@ import WireProtocol
         cluster.settle()
         for index in cluster.indices {
             cluster.simulation.give(
-                .inventoried(digest(of: index), document: "{\"n\":\(index)}"), to: index)
+                .inventoried(digest(of: index), document: document(index)), to: index)
         }
         cluster.pass(.seconds(2))
         for asked in cluster.indices {
-            #expect(try ask(&cluster, asked, of: 3).hasSuffix("\"inventory\":{\"n\":3}}"))
+            #expect(try ask(&cluster, asked, of: 3) == 3)
         }
         let leader = try #require(cluster.leader)
         cluster.simulation.crashAgent(leader)
@@ -69,42 +70,44 @@ import WireProtocol
         cluster.pass(Worker.inventoryPause + .seconds(2))
         let next = try #require(cluster.leader)
         for index in cluster.indices where index != leader {
-            let told = try ask(&cluster, next, of: index)
-            #expect(told.hasSuffix("{\"n\":\(index)}}"), "\(told)")
+            #expect(try ask(&cluster, next, of: index) == Int64(index))
         }
-        #expect(try ask(&cluster, next, of: leader).contains("has not sent its inventory"))
+        let gone = NodeID(cluster.name(leader))
+        #expect(
+            try cluster.ask(next, .inventory(gone))
+                == .refused(.noInventory(gone, leader: NodeID(cluster.name(next)))))
     }
 
     @Test func `the last inventory of an absent node stays available`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 5)
         cluster.settle()
         let other = cluster.follower
-        cluster.simulation.give(.inventoried(digest(of: 1), document: "{\"n\":1}"), to: other)
+        cluster.simulation.give(.inventoried(digest(of: 1), document: document(1)), to: other)
         cluster.pass(.seconds(1))
         cluster.simulation.crashAgent(other)
         cluster.pass(.seconds(5))
         let leader = try #require(cluster.leader)
-        #expect(try ask(&cluster, leader, of: other).hasSuffix("{\"n\":1}}"))
+        #expect(try ask(&cluster, leader, of: other) == 1)
     }
 
     @Test func `a node sends its inventory only if its digest changes, and not too often`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
         let other = cluster.follower
-        var told: [String] = []
+        var told: [Int64?] = []
         for (ill, document) in [
-            ([], "{\"n\":1}"), ([], "{\"n\":2}"), ([DieID(3)], "{\"n\":3}"),
-            ([DieID(4)], String(repeating: "x", count: 600 << 10)),
-        ] as [([DieID], String)] {
+            ([], document(1)), ([], document(2)), ([DieID(3)], document(3)),
+            ([DieID(4)], Document(String(repeating: "x", count: 600 << 10))),
+        ] as [([DieID], Document)] {
             cluster.simulation.give(
                 .inventoried(digest(of: 1, ill: ill), document: document), to: other)
             cluster.pass(.seconds(1))
             told.append(try ask(&cluster, other, of: other))
         }
-        #expect(told[1].hasSuffix("{\"n\":1}}"), "the digest is the same")
-        #expect(told[2].hasSuffix("{\"n\":1}}"), "not before its time")
+        #expect(told[1] == 1, "the digest is the same")
+        #expect(told[2] == 1, "not before its time")
         cluster.pass(Worker.inventoryPause)
-        #expect(try ask(&cluster, other, of: other).hasSuffix("{\"n\":3}}"))
+        #expect(try ask(&cluster, other, of: other) == 3)
         #expect(cluster.simulation.transcript.contains { $0.contains("too long to be sent") })
     }
 

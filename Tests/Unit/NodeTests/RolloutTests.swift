@@ -165,13 +165,13 @@ import WireProtocol
         cluster.settle()
         let new = try changed(cluster, "roles: {decode: {environment: {GLM_TEST: \"1\"}}}")
         let answer = try cluster.ask(cluster.follower, .compare(new))
-        guard case .document(let text) = answer else {
+        guard case .document(let result) = answer else {
             Issue.record("\(answer)")
             return
         }
-        let document = try JSONValue(parsing: text)
+        let document = result.tree
         let changes = (document["groups"]?.arrayValue ?? []).map { $0["change"]?.stringValue }
-        #expect(changes == ["none", "restarts", "none"], "\(text)")
+        #expect(changes == ["none", "restarts", "none"], "\(result)")
         let lines = document["groups"]?[1]?["ranks"]?[0]?["difference"]?["environment"]?.compact
         #expect(lines?.contains("GLM_TEST=1") == true, "\(lines ?? "")")
         let command = document["groups"]?[1]?["ranks"]?[0]?["difference"]?["argv"]
@@ -190,11 +190,11 @@ import WireProtocol
         let new = try changed(cluster, "roles: {decode: {environment: {GLM_TEST: \"1\"}}}")
         cluster.simulation.crashAgent(away)
         cluster.pass(.seconds(10))
-        guard case .document(let text) = try cluster.ask(asked, .compare(new)) else {
+        guard case .document(let result) = try cluster.ask(asked, .compare(new)) else {
             Issue.record("no document")
             return
         }
-        #expect(try JSONValue(parsing: text)["groups"]?[0]?["change"] == "none", "\(text)")
+        #expect(result.tree["groups"]?[0]?["change"] == "none", "\(result)")
     }
 
     @Test func `a comparison includes the operator's own command, if the file allows it`() throws {
@@ -209,14 +209,14 @@ import WireProtocol
         }
         #expect(preview().refusal == .unsafe)
         log.configuration.allowance = Allowance(own: old, lists: [.programs: ["in-container"]])
-        guard case .document(let text) = preview() else {
+        guard case .document(let result) = preview() else {
             Issue.record("no document")
             return
         }
-        let ranks = try JSONValue(parsing: text)["groups"]?[0]?["ranks"]
+        let ranks = result.tree["groups"]?[0]?["ranks"]
         #expect(
             ranks?[0]?["difference"]?["argv"]?[0]?["new"]?[0]?.stringValue == "in-container",
-            "\(text)")
+            "\(result)")
     }
 
     @Test func `the answer to a rollout names the groups that restart with the store's owner`()

@@ -75,16 +75,17 @@ extension PeerAnswer {
     private static let documentLimitBytes = 3 << 20
 
     static func document(of value: some Encodable) -> PeerAnswer {
-        let text = value.json.compact
-        guard text.utf8.count > documentLimitBytes else { return .document(text) }
+        let document = Document(value)
+        let bytes = document.sizeBytes
+        guard bytes > documentLimitBytes else { return .document(document) }
         return .refused(
-            .unavailable, "the result is too long to be sent (\(text.utf8.count) bytes)")
+            .unavailable, "the result is too long to be sent (\(bytes) bytes)")
     }
 
     func decoded<Value: Decodable>(as type: Value.Type) -> Result<Value, PlainError> {
         switch self {
-        case .document(let text):
-            Result { try Value(json: JSONValue(parsing: text)) }.mapError { PlainError("\($0)") }
+        case .document(let document):
+            Result { try document.value(as: type) }.mapError { PlainError("\($0)") }
         case .refused(_, let text, _), .accepted(let text), .log(let text, _):
             .failure(PlainError(text))
         case .confirmed: .failure(PlainError("another question was answered"))

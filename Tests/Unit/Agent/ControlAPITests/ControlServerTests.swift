@@ -123,7 +123,7 @@ import WireProtocol
                 since: WallTime(millisecondsSinceEpoch: 0))
         ]
         bench.agent.answer = .document(
-            #"{"injected_at": "2026-11-24T19:05:28.120Z", "processes": [1]}"#)
+            Document(["injected_at": "2026-11-24T19:05:28.120Z", "processes": [1]] as JSONValue))
         let body = #"{"what": "kill-agent", "target": "a"}"#
         let response = try bench.send(.post, "/v1/drill", body: body)
         #expect(try JSONValue(parsing: response.body)["injected_at"]?.stringValue == time)

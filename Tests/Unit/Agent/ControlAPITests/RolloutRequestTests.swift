@@ -24,7 +24,7 @@ import WireProtocol
         }
         #expect(try JSONValue(parsing: bench.send(.get, path).body)["profile"] == "first")
 
-        bench.agent.answer = .document("{}")
+        bench.agent.answer = .document(Document(JSONValue.null))
         #expect(try bench.send(.post, "/v1/diff", body: "{}").status == .ok)
         #expect(bench.agent.asked == [.compare(bench.agent.ownDeployment)])
         #expect(

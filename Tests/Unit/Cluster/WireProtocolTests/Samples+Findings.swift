@@ -45,17 +45,18 @@ extension Sample {
 }
 
 extension Sample {
-    private static func told(_ document: String, at time: Int64) -> Sample {
+    private static func told(_ document: JSONValue, at time: Int64) -> Sample {
         Sample(
-            "inventory \(document.isEmpty ? "without a word" : "of a node")",
+            "inventory \(document == .null ? "without a word" : "of a node")",
             .inventory(
                 SentInventory(
                     node: NodeID("node-1"), time: WallTime(millisecondsSinceEpoch: time),
-                    document: document)))
+                    document: Document(document))))
     }
 
     static let inventory: [Sample] = [
-        told(#"{"hostname":"节点-1","dies":[]}"#, at: 1_795_547_128_120), told("", at: .min),
+        told(["hostname": "节点-1", "dies": [-1, .number(0.5), true]], at: 1_795_547_128_120),
+        told(.null, at: .min),
         Sample(
             "request for what a node told the leader",
             .request(RequestID(7), .inventory(NodeID("node-3")))),

@@ -316,7 +316,8 @@ extension Sample {
             "answer: a log of two lines",
             .answer(RequestID(6), .log(text: "加载中…\nready\n", next: .max))),
         Sample(
-            "answer: a document", .answer(RequestID(7), .document("{\"wall_ms\":1795547128120}"))),
+            "answer: a document",
+            .answer(RequestID(7), .document(Document(["wall_ms": 1_795_547_128_120])))),
     ]
 
     static let time = WallTime(millisecondsSinceEpoch: 1_795_547_128_120)
