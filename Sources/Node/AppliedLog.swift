@@ -54,18 +54,18 @@ struct AppliedLog: Sendable {
 
     /// Whether a node can continue from the state in a snapshot.
     static func isUsable(_ state: [UInt8]) -> Bool {
-        (try? ReplicatedState(decoding: state)).map { $0.flaw == nil } ?? false
+        (try? ReplicatedState(decoding: state)).map { $0.validationError == nil } ?? false
     }
 
     /// Applies the next entry.
     /// - Returns: why the state refuses the command, and the new events of the ledger.
     mutating func apply(
         _ entry: LogEntry, _ command: Command?
-    ) -> (refusal: String?, events: [LedgerEvent]) {
+    ) -> (refusal: CommandRefusal?, events: [LedgerEvent]) {
         advance(to: entry.index, of: entry.term)
         guard case .command = entry.payload else { return (nil, []) }
         guard let command else {
-            state.skip(because: "entry \(entry.index) is invalid")
+            state.skip(because: .unreadable)
             return (nil, state.ledger.suffix(1))
         }
         let (sequence, plan) = (state.nextSequence, state.plan)

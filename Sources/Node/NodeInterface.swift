@@ -40,7 +40,7 @@ public enum NodeInput: Sendable {
     /// The inventory of this node. Every member gets the digest, and the leader gets the document.
     case inventoried(InventoryDigest, document: Document? = nil)
     /// All notes of the agent for operators. They replace the previous notes.
-    case noted([String])
+    case noted([NodeNote])
     /// The metrics of all serving shards on this node. They replace the previous ones.
     case measured([ShardMetrics])
     /// An operator's request. The `answer` has the same number. `by` is the user or token that gave an order.
@@ -124,9 +124,9 @@ public enum NodeAction: Sendable {
     /// to them. ``NodeMachine/credentials`` may have changed too.
     case connect(to: [ConfiguredNode], accepting: [ConfiguredNode])
     case persist(PersistRequest)
-    /// The cluster that continues is not the one that this node remembers. Set its consensus directory aside and start
-    /// the node again without one. Its shards keep running. This machine emits no further actions.
-    case beginAnew(String)
+    /// The cluster of that node continues, and it is not the one that this node remembers. Set the consensus directory
+    /// aside and start the node again without one. Its shards keep running. This machine emits no further actions.
+    case beginAnew(joining: NodeID)
     case checkPorts(ShardID, [Endpoint])
     /// Run the doctor's checks for a launch of that group: on these nodes, between them, and from them to the ports of
     /// other groups that they need. `groupExamined` with the same number returns the result.

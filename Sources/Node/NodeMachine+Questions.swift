@@ -40,7 +40,7 @@ extension NodeMachine {
     public var isDismissed: Bool { directory.nodes.isDismissed }
 
     /// Whether this node knows that it does not belong to the cluster.
-    public var isOutside: Bool { directory.outsideText != nil }
+    public var isOutside: Bool { directory.outside != nil }
 
     /// Whether other nodes reported that this generation is over.
     public func isFenced(_ shard: ShardID) -> Bool { view.isFenced(shard) }
@@ -59,21 +59,23 @@ extension NodeMachine {
     // MARK: - Status
 
     /// All data for a status report.
-    func report(at now: Instant, wall: WallTime) -> StatusReport {
+    func report(at now: Instant, wall: WallTime, agent: AgentFacts = AgentFacts()) -> StatusReport {
         var findings = controller?.findings ?? [:]
         findings[configuration.local] = worker.currentFindings
         return StatusReport(
             view: view(at: now, wall: wall), consensus: consensus, membership: membership,
             ownReport: ownReport, findings: findings,
-            outsideText: directory.outsideText, clocks: directory.clocks,
+            outside: directory.outside, agent: agent, clocks: directory.clocks,
             memories: directory.memories, unasked: directory.unasked)
     }
 
     var report: StatusReport { report(at: now, wall: wall) }
 
     /// The status of the cluster as this node knows it now.
-    public func status(at now: Instant, wall: WallTime) -> ClusterStatus {
-        report(at: now, wall: wall).status
+    public func status(at now: Instant, wall: WallTime, agent: AgentFacts = AgentFacts())
+        -> ClusterStatus
+    {
+        report(at: now, wall: wall, agent: agent).status
     }
 
     /// Why there is no plan, or why a new one cannot be made. Empty if there is nothing to report.

@@ -257,7 +257,7 @@ public struct NodeMachine: Sendable {
             stepParts(.tick, directory: routed.forDirectory)
         }
         for held in refuted where held.message.isRaft {
-            dropped(from: held.sender, because: "it claims to lead, but no voter follows it")
+            dropped(from: held.sender, because: .notElected)
         }
     }
 
@@ -280,7 +280,7 @@ public struct NodeMachine: Sendable {
             return .periodic
         case .shutOut(let node): return .other(forDirectory: .shutOut(node, by: sender))
         case .request(let id, _, _) where !directory.nodes.contacts.isMember(sender):
-            answer(.peer(sender, id), .refused(.unsafe, "\(sender) is not a node of the cluster"))
+            answer(.peer(sender, id), .refused(.state(.notMember(sender))))
         case .request(let id, let request, let name):
             serve(request, for: .peer(sender, id), by: name)
         case .answer(let id, let answer):
@@ -324,16 +324,16 @@ public struct NodeMachine: Sendable {
             // way to it without loss.
             consensus.mayForm = directory.hasAskedAll || !state.isUntouched
         }
-        if let reason = directory.reasonToBeginAnew { beginAnew(reason) }
+        if let node = directory.supersededBy { beginAnew(joining: node) }
         // Most inputs change nothing in the directory.
         return changes.isEmpty && directory.nodes == view.nodes ? view : self.view
     }
 
     /// Ends this machine. The agent starts a new one.
-    private mutating func beginAnew(_ reason: String) {
+    private mutating func beginAnew(joining node: NodeID) {
         guard !isOver else { return }
         isOver = true
-        actions.append(.beginAnew(reason))
+        actions.append(.beginAnew(joining: node))
     }
 
     private mutating func tellLeader(_ message: WireMessage) {
@@ -395,7 +395,8 @@ public struct NodeMachine: Sendable {
             switch output {
             case .act(let action): actions.append(action)
             case .serve(let request, let id, let name): serve(request, for: .local(id), by: name)
-            case .lacksLeader(let id): actions.append(.answer(id, report.refusalWithoutLeader))
+            case .lacksLeader(let id):
+                actions.append(.answer(id, .refused(report.refusalWithoutLeader)))
             case .compare(let deployment, let id):
                 let planner = currentController ?? Controller(view, term: consensus.term, seed: 0)
                 actions.append(.answer(id, planner.preview(of: deployment)))
@@ -434,7 +435,9 @@ public struct NodeMachine: Sendable {
         _ order: MembersOrder, for asker: Recipient, by requester: Requester
     ) {
         guard let controller = currentController else { return answer(asker, deposed) }
-        if let refusal = controller.refusal(of: order, consensus) { return answer(asker, refusal) }
+        if let refusal = controller.refusal(of: order, consensus) {
+            return answer(asker, .refused(refusal))
+        }
         switch order {
         case .add(let node): propose(.admit(node), for: asker, by: requester)
         case .remove(let node, _): propose(.dismiss(node), for: asker, by: requester)
@@ -443,7 +446,7 @@ public struct NodeMachine: Sendable {
         case .promote(let node): propose(.seat(node, mayVote: true), for: asker, by: requester)
         case .demote(let node): propose(.seat(node, mayVote: false), for: asker, by: requester)
         case .lead(let node) where node == configuration.local:
-            answer(asker, .accepted("\(node) leads already; nothing changes"))
+            answer(asker, .accepted(.unchanged(.leader(node))))
         case .lead(let node):
             driveConsensus(.transferLeadership(to: node, requests.newProposal(for: .asker(asker))))
         }
@@ -452,12 +455,13 @@ public struct NodeMachine: Sendable {
     private mutating func propose(
         _ action: Command.Action, for asker: Recipient, by requester: Requester
     ) {
-        if let refusal = currentController?.refusal(of: action) { return answer(asker, refusal) }
+        if let refusal = currentController?.refusal(of: action) {
+            return answer(asker, .refused(refusal))
+        }
         if consensus.role == .leader, consensus.participants.cluster == nil {
             driveConsensus(.form)
             guard consensus.participants.cluster != nil else {
-                let text = "the cluster is still forming, and accepts no order yet"
-                return answer(asker, .refused(.unavailable, text, advice: Advice.again))
+                return answer(asker, .refused(.forming(waitsFor: [])))
             }
         }
         if case .stop(let group) = action {
@@ -468,10 +472,7 @@ public struct NodeMachine: Sendable {
         driveConsensus(.propose(Command(action, at: wall, askedBy: requester).encoded, proposal))
     }
 
-    private var deposed: PeerAnswer {
-        .refused(
-            .unavailable, "\(configuration.local) does not lead any more", advice: Advice.again)
-    }
+    private var deposed: PeerAnswer { .refused(.deposed(mayBeAgreed: false)) }
 
     private mutating func answer(_ asker: Recipient, _ answer: PeerAnswer) {
         perform(requests.answer(asker, answer))
@@ -509,20 +510,17 @@ public struct NodeMachine: Sendable {
 
     private mutating func apply(_ entry: LogEntry) {
         let command = AppliedLog.command(of: entry)
-        let order = requests.isAwaited(entry) ? command?.action : nil
-        let consequence = order.flatMap { order in
-            state.consequence(of: order, unmoved: currentController?.unmoved(by: order))
+        var result = PeerAnswer.accepted(.done)
+        if requests.isAwaited(entry), let order = command?.action {
+            let unmoved = currentController?.unmoved(by: order)
+            result = .accepted(state.consequence(of: order, unmoved: unmoved))
         }
         let (refusal, events) = agreed.apply(entry, command)
         actions += events.map {
             .ledger($0, isNews: agreed.isNews(at: entry.index), isOwn: agreed.isOwn(entry))
         }
-        var result = PeerAnswer.accepted(consequence ?? "agreed")
-        if let refusal {
-            // An order for a state that already holds succeeds. Otherwise the state changed after the leader's check.
-            let repetition = order.flatMap { state.repetition(of: $0) }
-            result = repetition.map { .accepted($0) } ?? .refused(.unsafe, refusal)
-        }
+        // An order for a state that already holds succeeds. Otherwise the state changed after the leader's check.
+        if let refusal, refusal != .redundant { result = .refused(.state(refusal)) }
         perform(requests.committed(entry, result))
         let length = agreed.index.value - consensus.snapshotIndex.value
         if length >= configuration.logLimit {
@@ -535,16 +533,17 @@ public struct NodeMachine: Sendable {
         if case .contradictsCommitted = reason, consensus.participants.cluster == nil,
             sender == consensus.leader
         {
-            beginAnew("\(sender) leads a cluster that began before this node did")
+            beginAnew(joining: sender)
         }
-        dropped(from: sender, because: "\(reason)")
+        dropped(from: sender, because: .raft(reason))
     }
 
     /// Logged once for each peer, like frames that cannot be decoded.
-    private mutating func dropped(from sender: NodeID, because reason: String) {
+    private mutating func dropped(from sender: NodeID, because violation: SenderRules.Violation) {
         if rejectedMessages[sender, default: 0] == 0 {
             log(
-                .error, "dropped a message from \(sender) (further drops are not logged): \(reason)"
+                .error,
+                "dropped a message from \(sender) (further drops are not logged): \(violation.text)"
             )
         }
         rejectedMessages[sender, default: 0] += 1

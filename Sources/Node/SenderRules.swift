@@ -14,7 +14,17 @@ struct SenderRules: Sendable {
         case hold
         /// A removed node sends such messages until it knows of its removal.
         case ignore
-        case drop(String)
+        case drop(Violation)
+    }
+
+    /// Something that no correct node sends.
+    enum Violation: Equatable, Sendable {
+        /// It asks for a command that only the leader decides on.
+        case notAnOrder
+        case notMember, reportsForAnother
+        /// It claims to lead, but no voter follows it.
+        case notElected
+        case raft(RaftRejection)
     }
 
     /// A message that waits for its confirmation.
@@ -59,15 +69,15 @@ struct SenderRules: Sendable {
         case .findings(let findings): return speaks(sender, of: findings.node)
         case .inventory(let inventory): return speaks(sender, of: inventory.node)
         case .request(_, .propose(let command), _) where !command.action.isOrder:
-            return .drop("it asks for a command that only the leader decides on")
+            return .drop(.notAnOrder)
         case .shutOut where !directory.nodes.contacts.isMember(sender):
-            return .drop("it gives an order, but is not a node of the cluster")
+            return .drop(.notMember)
         default: return .accept
         }
     }
 
     private func speaks(_ sender: NodeID, of node: NodeID) -> Verdict {
-        sender == node ? .accept : .drop("it reports for another node")
+        sender == node ? .accept : .drop(.reportsForAnother)
     }
 
     /// Whether there is independent evidence that the node leads: this node voted for it, or another voter follows it.

@@ -3,11 +3,13 @@
 // write hangs, the store fails. If somebody removes files of the running agent, the agent writes them again.
 
 import Base
+import ClusterState
 import ControlAPI
 import Doctor
 import EventLoop
 import Node
 import Storage
+import WireProtocol
 
 extension Agent {
     /// How often the agent checks its files at most. An idle node has a tick every two seconds.
@@ -18,25 +20,25 @@ extension Agent {
     private static let slowLogPause = Duration.seconds(60)
 
     func diskIsSlow(_ write: SlowWrite) {
-        let text: String
+        let note: NodeNote
         switch write {
         case .lasts(let time):
-            // The text names the start of the write, so it does not change every second. Each change would be sent to
+            // The note names the start of the write, so it does not change every second. Each change would be sent to
             // the whole cluster.
             let since = slowWriteSince ?? loop.wallTime + (.zero - time)
             slowWriteSince = since
             diskNoteTimer = nil
-            text = "a write to \(store.directory) has not ended since \(since)"
+            note = .hangingWrite(directory: store.directory, since: since)
         case .over(let time):
             slowWriteSince = nil
             forgetDiskNoteLater()
-            text = "a write to \(store.directory) took \(time.millisecondsRoundedUp) ms"
+            note = .slowWrite(
+                directory: store.directory, milliseconds: Int(time.millisecondsRoundedUp))
         }
-        let note = "slow disk: \(text); the Raft votes and the log of this node wait for it"
         self.note(.disk, [note], logs: false)
         guard loop.now >= slowLogDue else { return }
         slowLogDue = loop.now + Self.slowLogPause
-        log(.warning, "\(text): find out what else uses the disk")
+        log(.warning, "\(note.text(on: own.node)): find out what else uses the disk")
     }
 
     private func forgetDiskNoteLater() {
@@ -65,10 +67,7 @@ extension Agent {
     }
 
     func directoryWasRestored() {
-        let text =
-            "\(store.directory) was removed or replaced while the agent was running. The agent has restored it, "
-            + "and the agreed state is complete. Find out what removes it"
-        note(.disk, [text])
+        note(.disk, [.restored(directory: store.directory)])
         forgetDiskNoteLater()
     }
 
@@ -93,7 +92,6 @@ extension Agent {
     }
 
     private func note(_ subject: NoteSubject, _ trouble: AgentTrouble?) {
-        troubles[subject] = trouble
-        note(subject, trouble.map { ["\($0.evidence). \($0.remedy)"] } ?? [])
+        note(subject, trouble.map { [.trouble($0)] } ?? [])
     }
 }

@@ -45,7 +45,9 @@ extension Agent {
                 var found = $0
                 found.interface = interface
                 found.untuned = untuned
-                found.troubles = NoteSubject.allCases.compactMap { troubles[$0] }
+                found.troubles = allNotes.compactMap {
+                    if case .trouble(let trouble) = $0 { trouble } else { nil }
+                }
                 found.engine =
                     engine.isSGLang ? .sglang : engine == .rehearsal ? .rehearsal : .command
                 completion(.document(of: FactsAnswer(examination: found, accepted: accepted)))

@@ -43,16 +43,14 @@ extension Agent {
         _ completion: @escaping (PeerAnswer) -> Void
     ) {
         guard let shards else {
-            return completion(.refused(.unavailable, "this agent is stopping"))
+            return completion(.refused(.stopping))
         }
         log(.warning, "an operator has ordered a drill: \(fault.word) \(shard)")
         let wall = loop.wallTime
         shards.inject(shard, signal: number) { outcome in
             completion(
                 outcome.isEmpty
-                    ? .refused(
-                        .notFound, "no engine of \(shard) runs on \(self.own.node)",
-                        advice: "`glm-agent status` shows what runs")
+                    ? .refused(.noEngine(shard, on: self.own.node))
                     : .outcome(at: wall, processes: outcome))
         }
     }

@@ -111,12 +111,13 @@ extension Agent {
         case .off: completion()
         case .check:
             findTuningDifferences { [weak self] differences in
-                self?.note(.tuning, differences.map(\.description))
+                self?.note(
+                    .tuning, differences.map { .untuned(setting: $0.description, wasTried: false) })
                 completion()
             }
         case .apply:
             runTuning({ [tuning] in tuning.apply($0) }) { [weak self] failed in
-                self?.note(.tuning, failed.map { "host setting not applied: \($0)" })
+                self?.note(.tuning, failed.map { .untuned(setting: "\($0)", wasTried: true) })
                 completion()
             }
         }
@@ -167,11 +168,7 @@ extension Agent {
         lingering[shard] = processIDs
         note(
             .processes,
-            lingering.sorted { $0.key < $1.key }.map { shard, processIDs in
-                "SIGKILL does not end \(Self.named(processIDs)) of \(shard), whose shim is gone. They hang "
-                    + "in the kernel (see `dmesg`), and no engine starts here before they have ended. If "
-                    + "they do not end, reboot this node"
-            })
+            lingering.sorted { $0.key < $1.key }.map { .unkillable($0, processIDs: $1) })
     }
 
     func logUnknown(_ shard: ShardID) {
@@ -199,9 +196,7 @@ extension Agent {
         note(
             .logs,
             logTroubles.keys.sorted().compactMap { shard in
-                logTroubles[shard].map {
-                    "the logs of \(shard) cannot be read, so its progress and its failures are unknown: \($0)"
-                }
+                logTroubles[shard].map { .unreadableLogs(shard, error: $0) }
             })
     }
 
@@ -209,7 +204,7 @@ extension Agent {
         _ name: String, lastLines: Int, from: UInt64?, completion: @escaping (PeerAnswer) -> Void
     ) {
         guard let shard = ShardID(directoryName: name) else {
-            completion(.refused(.notFound, "there is no shard \(name)", advice: Advice.groups))
+            completion(.refused(.neverStarted(shard: name)))
             return
         }
         let reader = LogReader(state: configuration.stateDirectory, shard: shard)
@@ -222,12 +217,9 @@ extension Agent {
                     // A reader that continues from an offset waits for the log to appear.
                     completion(.log(text: "", next: 0))
                 case .failure(let error) where error.code == -ENOENT:
-                    completion(
-                        .refused(
-                            .notFound, "\(name) has no log here: it was never started",
-                            advice: "`glm-agent status` shows what it waits for"))
+                    completion(.refused(.neverStarted(shard: name)))
                 case .failure(let error):
-                    completion(.refused(.notFound, "the log of \(name): \(error)"))
+                    completion(.refused(.unreadableLog(shard, error: "\(error)")))
                 }
             })
     }

@@ -13,7 +13,7 @@ import Node
 import Planning
 import WireProtocol
 
-/// The subject of a note. Each subject has one set of texts. They are shown in this order.
+/// The subject of a note. Each subject has one list of notes. They are shown in this order.
 enum NoteSubject: Int, CaseIterable {
     case environment, tuning, directory, socket, disk, memory, processes, abandoned, logs, webhooks
     case entries
@@ -74,21 +74,19 @@ extension Agent {
                 }
             self.note(
                 .abandoned,
-                found.abandoned.map {
-                    "\($0.shard) runs here without a record, probably because a state directory was emptied. "
-                        + "The agent cannot watch it, and cannot launch its rank while it runs. It may still "
-                        + "serve. To end it, so that its group restarts: \($0.command)"
-                })
+                found.abandoned.map { .abandoned(shard: $0.shard, command: $0.command) })
         }
     }
 
     /// Replaces the note on that subject. `logs` is false if the caller logs it itself.
-    func note(_ subject: NoteSubject, _ texts: [String], logs: Bool = true) {
-        guard notes[subject, default: []] != texts else { return }
-        notes[subject] = texts
-        if logs { for text in texts { log(.warning, text) } }
-        give(.noted(NoteSubject.allCases.flatMap { notes[$0] ?? [] }))
+    func note(_ subject: NoteSubject, _ new: [NodeNote], logs: Bool = true) {
+        guard notes[subject, default: []] != new else { return }
+        notes[subject] = new
+        if logs { for note in new { log(.warning, note.text(on: own.node)) } }
+        give(.noted(allNotes))
     }
+
+    var allNotes: [NodeNote] { NoteSubject.allCases.flatMap { notes[$0] ?? [] } }
 
     // MARK: - The environment of engines
 
@@ -120,14 +118,12 @@ extension Agent {
         }
     }
 
-    private static func notes(on made: Fact<EngineEnvironment>) -> [String] {
+    private static func notes(on made: Fact<EngineEnvironment>) -> [NodeNote] {
         switch made {
         case .known(let environment):
-            return environment.missing.map { "\($0) does not exist; engines start without it" }
-        case .unknown(let gap) where gap.kind == .notInstalled:
-            return ["\(gap); engines inherit the environment of the agent"]
+            return environment.missing.map { .missingScript(path: $0) }
         case .unknown(let gap):
-            return ["\(gap); each engine runs the scripts itself, in the environment of the agent"]
+            return [.unsourcedScripts(error: "\(gap)", areInstalled: gap.kind != .notInstalled)]
         }
     }
 

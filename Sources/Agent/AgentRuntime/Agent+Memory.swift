@@ -3,6 +3,7 @@
 import Base
 import EventLoop
 import Storage
+import WireProtocol
 
 extension Agent {
     static let keptMark = "consensus" + DurableStore.asideMark
@@ -12,12 +13,7 @@ extension Agent {
         let directory = configuration.stateDirectory
         let kept = ((try? Files.list(directory)) ?? []).map(\.name)
             .filter { $0.hasPrefix(Self.keptMark) }.sorted()
-        note(
-            .memory,
-            kept.map {
-                "the Raft log of this node belonged to another cluster, and is kept in \(directory)/\($0). Its "
-                    + "orders are no longer in force. Repeat those that you need, then remove this directory"
-            })
+        note(.memory, kept.map { .formerLog(directory: "\(directory)/\($0)") })
     }
 
     /// Renames the consensus directory of a stopped agent. The records of running shards stay.

@@ -67,7 +67,7 @@ extension AgentError {
     }
 }
 
-extension LedgerEvent {
+extension EventDocument {
     /// The event as a line of the agent's log. If the event is older than a few seconds, the line includes its time.
     func logLine(at now: WallTime) -> String {
         let subject = group.map { "\($0)\(generation.map { ".g\($0)" } ?? ""): " } ?? ""

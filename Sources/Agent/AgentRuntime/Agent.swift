@@ -108,9 +108,7 @@ public final class Agent: ControlSource {
     let environment: [String: String]
     var inventoryTimer: LoopTimer?
     var abandonedTimer: LoopTimer?
-    var notes: [NoteSubject: [String]] = [:]
-    /// Problems that prevent this agent from working. The doctor reports them too.
-    var troubles: [NoteSubject: AgentTrouble] = [:]
+    var notes: [NoteSubject: [NodeNote]] = [:]
     /// Shards from an earlier run whose state is still unknown. The agent joins the cluster only when it knows all of
     /// them.
     private var unexamined: Set<ShardID> = []
@@ -315,11 +313,12 @@ public final class Agent: ControlSource {
         case .connect(let contacts, let departed): connect(to: contacts, accepting: departed)
         case .persist(let request):
             store.persist(request) { [weak self] in self?.persisted($0) }
-        case .beginAnew(let reason):
+        case .beginAnew(let node):
             let kept = "\(configuration.stateDirectory)/\(Self.keptMark)TIME"
             fail(
                 AgentError(
-                    "\(reason). Its Raft log is kept in \(kept), and it joins that cluster. Its engines continue to run",
+                    "this node and \(node) have the state of different clusters; the cluster of \(node) continues. "
+                        + "The Raft log of this node is kept in \(kept), and it joins that cluster. Its engines continue to run",
                     kind: .beginsAnew))
         case .checkPorts(let shard, let endpoints): checkPorts(shard, endpoints)
         case .findSGLang(let shard, let spec): findSGLang(shard, spec)
@@ -353,18 +352,13 @@ public final class Agent: ControlSource {
         case .answer(let id, let answer): answers.removeValue(forKey: id)?(answer)
         case .log(let level, let text): log(level, text)
         case .ledger(let event, let isNews, let isOwn):
-            if isOwn { notifier?.post(Notice(event)) }
+            if isOwn { notifier?.post(Notice(EventDocument(event))) }
             for server in control { server.ledgerGrew() }
-            if isNews { log(.info, event.logLine(at: loop.wallTime)) }
-            if isNews, event.kind == .skipped { noteSkipped(event) }
+            if isNews { log(.info, EventDocument(event).logLine(at: loop.wallTime)) }
+            if isNews, case .skipped(let error, _) = event.content {
+                note(.entries, [.skippedEntry(error)])
+            }
         }
-    }
-
-    private func noteSkipped(_ event: LedgerEvent) {
-        let remedy =
-            "If this agent is older than the leader's, upgrade it and remove its directory `consensus`. "
-            + "Otherwise the leader that wrote the entry is faulty or was taken over"
-        note(.entries, ["\(event.text). \(remedy)"])
     }
 
     private func persisted(_ result: Result<PersistToken, StorageError>) {
@@ -444,36 +438,14 @@ public final class Agent: ControlSource {
     // MARK: - ControlSource
 
     public var status: ClusterStatus {
-        var status = machine.status(at: loop.now, wall: loop.wallTime)
-        status.page = configuration.pageURL(
-            ownAddress: status.members.first { $0.node == status.node }?.address)
-        for node in transport?.twins ?? [] {
-            status.notes.append(
-                "two agents run as \(node): the cluster uses the one that was started first. Stop "
-                    + "the other")
-        }
-        status.notes += distrust
-        // A node with a token was added already, so the advice to add it would be wrong.
-        let hasToken = configuration.secret.starts(with: JoinToken.prefix.utf8)
-        if transport?.connected.isEmpty == true, !status.ready, hasToken || !machine.isOutside {
-            status.reasons.insert(contentsOf: distrust.prefix(1), at: 0)
-        }
-        let refusing = transport?.refusing ?? []
-        guard !refusing.isEmpty else { return status }
-        if refusing.count == machine.contacts.count {
-            status.reasons.insert(
-                "all other agents reject the secret of this node: copy the secret of the cluster to this "
-                    + "node, or a new join token (or correct `cluster`), and restart this agent",
-                at: 0)
-            status.ready = false
-        } else {
-            // If these peers are needed, the status reports that separately.
-            let names = refusing.map(\.name).joined(separator: ", ")
-            status.notes.append(
-                "this node and \(names) have different secrets (or clusters): copy the right secret "
-                    + "to the node that differs from the others, and restart its agent")
-        }
-        return status
+        var facts = AgentFacts()
+        facts.page = configuration.pageURL(ownAddress: own.address)
+        facts.hasStream = transport?.connected.isEmpty == false
+        facts.hasJoinToken = configuration.secret.starts(with: JoinToken.prefix.utf8)
+        facts.twins = transport?.twins ?? []
+        facts.rejectingSecret = transport?.refusing ?? []
+        facts.distrust = distrust
+        return machine.status(at: loop.now, wall: loop.wallTime, agent: facts)
     }
 
     public var distrust: [String] { (transport?.distrust ?? []).map(\.printable) }
@@ -499,7 +471,7 @@ public final class Agent: ControlSource {
         completion: @escaping (PeerAnswer) -> Void
     ) {
         guard !isStopped else {
-            completion(.refused(.unavailable, "this agent is stopping"))
+            completion(.refused(.stopping))
             return
         }
         lastRequest += 1

@@ -70,9 +70,39 @@ public struct WhyAnswer: Codable, Sendable {
     }
 }
 
+/// An event of the ledger with its sentence.
+public struct EventDocument: JSONInlined, Hashable, Sendable {
+    public let sequence: UInt64
+    /// By the clock of the leader that proposed it.
+    public let time: WallTime
+    public let kind: LedgerEvent.Kind
+    public let node: NodeID?
+    public let group: GroupName?
+    public let generation: Generation?
+    public let text: String
+    /// The last lines in the log of the rank that failed. Empty for other events.
+    public var logTail: [String] = []
+    /// Nil if no operator has asked for the change.
+    public var askedBy: Requester?
+}
+
+extension EventDocument {
+    public init(_ event: LedgerEvent) {
+        self.init(
+            sequence: event.sequence, time: event.time, kind: event.kind, node: event.node,
+            group: event.group, generation: event.generation, text: event.text,
+            logTail: event.logTail, askedBy: event.askedBy)
+    }
+
+    /// The text, followed by who asked.
+    public var fullText: String {
+        text + (askedBy.map { " (asked by \($0.name) on \($0.node))" } ?? "")
+    }
+}
+
 /// One line of `GET /v1/events`. If the event says that a later generation serves, `restart` describes the restart.
 public struct EventLine: Codable, Sendable {
-    public let event: LedgerEvent
+    public let event: EventDocument
     public let restart: RestartRecord?
 }
 

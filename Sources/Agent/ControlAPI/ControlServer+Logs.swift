@@ -65,11 +65,12 @@ extension ControlServer {
             case .log(let text, let next):
                 var rank = [FollowedRank(name: shard, shard: newest ?? shard, next: next)]
                 tell(rank.merge([text], since: question.since), rank, question)
-            case .refused(.notFound, _, _) where follows && newest != nil:
+            case .refused(let refusal) where refusal.kind == .notFound && follows && newest != nil:
                 try neverStarted(question)
-            case .refused(.timedOut, let text, _):
+            case .refused(let refusal) where refusal.kind == .timedOut:
                 throw Rejection(
-                    .gatewayTimeout, text, "`glm-agent members` shows who is there; then try again")
+                    .gatewayTimeout, refusal.text,
+                    "`glm-agent members` shows who is there; then try again")
             default: throw Rejection(answer, isNameKnown: source.state.nodeOfShard(shard) != nil)
             }
         }
@@ -152,7 +153,7 @@ extension ControlServer {
                 case .log(let text, let next):
                     texts[index] = text
                     ranks[index].next = next
-                case .refused(_, let text, _): missing.append("\(name): \(text)")
+                case .refused(let refusal): missing.append("\(name): \(refusal.text)")
                 case .accepted, .document, .confirmed:
                     missing.append("\(name): the answer contains no log")
                 }

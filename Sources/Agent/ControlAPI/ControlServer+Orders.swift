@@ -20,7 +20,7 @@ extension ControlServer {
             order = body.deployment.map { .propose(.apply($0, atOnce: atOnce)) } ?? .apply
         case ("record", _, _):
             guard let text = body.text else { throw Rejection(.badRequest, "\"text\" is missing") }
-            order = .propose(.record(text))
+            order = .propose(.record(.external(text)))
         case ("stop", _, _): order = .propose(.stop(group))
         case ("start", _, _): order = .propose(.start(group))
         case ("restart", let group?, _): order = .propose(.restart(group))
@@ -59,7 +59,7 @@ extension ControlServer {
         case .promote: order = .promote(node)
         case .demote: order = .demote(node)
         case .lead:
-            return record("that \(node) leads", exchange) { [self] in
+            return record(.lead(node), exchange) { [self] in
                 give(.members(.lead(node)), group: nil, node: body.node, exchange)
             }
         }
@@ -84,17 +84,21 @@ extension ControlServer {
     {
         let generation = group.map { source.state.record(of: GroupName($0)).generation.value }
         operate(order, for: exchange) { answer in
-            guard case .accepted(let text) = answer else { throw Rejection(answer) }
+            guard case .accepted(let consequence) = answer else {
+                throw Rejection(answer)
+            }
             var accepted = OrderAnswer(
                 accepted: true, order: exchange.command, group: group, node: node,
-                generation: generation, text: text)
+                generation: generation, text: consequence.text)
             if case .members(.invite(_, let token)) = order { accepted.token = token.text }
             exchange.answer(accepted)
         }
     }
 
     /// Records an order as an event, then executes it. Only an order without a Raft command of its own needs this.
-    private func record(_ order: String, _ exchange: Exchange, then execute: @escaping () -> Void) {
+    private func record(
+        _ order: RecordedOrder, _ exchange: Exchange, then execute: @escaping () -> Void
+    ) {
         operate(.propose(.record(order)), for: exchange) { answer in
             guard case .accepted = answer else { throw Rejection(answer) }
             execute()
@@ -106,8 +110,8 @@ extension ControlServer {
         let body: OrderBody = try exchange.body(help: "plan")
         // Without a deployment in the body, the deployment in this node's file is compared, as for `apply`.
         operate(.compare(body.deployment ?? source.ownDeployment), for: exchange) { answer in
-            if case .refused(_, let text, let advice) = answer {
-                throw Rejection(.badRequest, text, advice)
+            if case .refused(let refusal) = answer {
+                throw Rejection(.badRequest, refusal.text, refusal.advice)
             }
             guard case .document(let document) = answer else { throw Rejection(answer) }
             exchange.answer(document.tree)
@@ -120,7 +124,7 @@ extension ControlServer {
     func drill(_ exchange: Exchange) throws {
         let body: DrillBody = try exchange.body()
         let (node, fault) = try body.what.isOfShard ? shardFault(body) : agentFault(body)
-        record("the drill \(body.what.rawValue) \(body.target)", exchange) { [self] in
+        record(.drill(body.what.rawValue, target: body.target), exchange) { [self] in
             inject(fault, on: node, body, exchange)
         }
     }

@@ -138,9 +138,9 @@ public final class ControlServer {
         guard exchange["confirmed"] == "true" else { return try question.value.answer(exchange) }
         try exchange.caller.require(.view)
         operate(.confirm, for: exchange) { answer in
-            if case .refused(_, let text, _) = answer {
+            if case .refused(let refusal) = answer {
                 throw Rejection(
-                    .serviceUnavailable, "nothing is confirmed: \(text)",
+                    .serviceUnavailable, "nothing is confirmed: \(refusal.text)",
                     "as this node knows it: the same without --confirmed")
             }
             guard case .confirmed = answer else { throw Rejection(answer) }
@@ -286,7 +286,7 @@ private struct EventFollower {
     mutating func send(_ state: ReplicatedState) {
         for event in state.ledger where event.sequence > after {
             after = event.sequence
-            stream.write(EventLine(event, in: state).json.compact + "\n")
+            stream.write(EventLine(event).json.compact + "\n")
         }
     }
 }

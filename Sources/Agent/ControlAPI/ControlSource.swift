@@ -90,12 +90,10 @@ extension ReplicatedState {
 }
 
 extension EventLine {
-    init(_ event: LedgerEvent, in state: ReplicatedState) {
-        var restart: RestartRecord?
-        if event.kind == .ready, let group = event.group, let generation = event.generation {
-            restart = state.restartLedger.record(of: group, launched: generation)
-        }
-        self.init(event: event, restart: restart)
+    init(_ event: LedgerEvent) {
+        let restart: RestartRecord? =
+            if case .ready(_, _, _, let restart, _) = event.content { restart } else { nil }
+        self.init(event: EventDocument(event), restart: restart)
     }
 }
 

@@ -2,6 +2,7 @@
 
 import Base
 import HTTP
+import Node
 import WireProtocol
 
 /// Why a request is not carried out.
@@ -21,17 +22,16 @@ struct Rejection: Error {
     /// The rejection for a node's refusal, or for an answer of the wrong kind. `isNameKnown` is true if
     /// `notFound` cannot mean that the request has a wrong name.
     init(_ answer: PeerAnswer, isNameKnown: Bool = false) {
-        guard case .refused(let refusal, let text, let advice) = answer else {
+        guard case .refused(let refusal) = answer else {
             self.init(.internalServerError, "the answer of the node does not match the request")
             return
         }
-        switch refusal {
+        let (text, advice) = (refusal.text, refusal.advice)
+        switch refusal.kind {
         case .notFound: self.init(.notFound, text, advice, isUnknownName: !isNameKnown)
         case .unavailable: self.init(.serviceUnavailable, text, advice)
         case .unsafe: self.init(.conflict, text, advice)
-        case .timedOut:
-            let check = "`glm-agent events` shows whether it was done; then try again"
-            self.init(.gatewayTimeout, text, advice ?? check)
+        case .timedOut: self.init(.gatewayTimeout, text, advice)
         }
     }
 }

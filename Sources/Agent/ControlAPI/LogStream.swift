@@ -81,12 +81,12 @@ final class LogStream {
             // The rest of the old log comes before the first line of the new one.
             if text.isEmpty, let successor { ranks[index].begin(successor) }
         // The node is unreachable and may return.
-        case .refused(.timedOut, _, _), .refused(.unavailable, _, _), .refused(.unsafe, _, _): break
-        case .refused(.notFound, let text, _):
+        case .refused(let refusal) where refusal.kind != .notFound: break
+        case .refused(let refusal):
             if let successor {
                 ranks[index].begin(successor)
             } else {
-                texts[index] = "glm-agent: the log ends here: \(text)\n"
+                texts[index] = "glm-agent: the log ends here: \(refusal.text)\n"
                 ranks[index].hasEnded = true
             }
         case .accepted, .document, .confirmed: ranks[index].hasEnded = true

@@ -18,8 +18,8 @@ extension WhyAnswer {
             lastRestart: group.lastRestart,
             ranks: ranks.map { Rank(rank: $0.rank, node: $0.node, state: $0.state, why: $0.why) },
             outage: Outage(
-                restart: state.outage(restarting: GroupName(name)),
-                stop: state.outage(stopping: GroupName(name))))
+                restart: state.outage(restarting: GroupName(name))?.text,
+                stop: state.outage(stopping: GroupName(name))?.text))
     }
 
     private static func waits(_ group: ClusterStatus.Group, isAllStopped: Bool) -> String? {

@@ -59,7 +59,7 @@ public struct Command: Hashable, Sendable {
         /// The operator sets a deployment, whatever the nodes' configuration files say.
         case apply(Deployment, atOnce: Bool)
         /// Records an order that changes no replicated state, such as a drill.
-        case record(String)
+        case record(RecordedOrder)
         /// These nodes have joined with these keys. Takes effect only for nodes whose key the roster awaits.
         case identify([KeyedNode])
         /// The operator lets a node join with a token. A node that is not in the roster is added.
@@ -79,6 +79,15 @@ public struct Command: Hashable, Sendable {
         self.time = time
         self.askedBy = askedBy
     }
+}
+
+/// An order that the ledger records, although it changes no replicated state.
+public enum RecordedOrder: Hashable, Sendable {
+    case lead(NodeID)
+    /// The fault and its target, by their names on the command line.
+    case drill(String, target: String)
+    /// A change outside the cluster, in the operator's own words.
+    case external(String)
 }
 
 /// Who asked for a change.

@@ -8,7 +8,7 @@ public import Planning
 /// The cordon of one node.
 public struct Cordon: Hashable, Sendable {
     /// Each kind includes the ones before it.
-    public enum Kind: String, Hashable, Sendable, CaseIterable {
+    public enum Kind: String, Codable, Hashable, Sendable, CaseIterable {
         /// The node gets no new rank.
         case cordon
         /// The node also gives its ranks to spares.
@@ -24,6 +24,17 @@ public struct Cordon: Hashable, Sendable {
     public var isDraining: Bool { kind != .cordon }
 }
 
+/// A rank that a node holds.
+public struct HeldRank: Codable, Hashable, Sendable {
+    public let group: GroupName
+    public let rank: NodeRank
+
+    public init(_ rank: NodeRank, of group: GroupName) {
+        self.group = group
+        self.rank = rank
+    }
+}
+
 extension ReplicatedState {
     public func cordon(of node: NodeID) -> Cordon? { cordons.first { $0.node == node } }
 
@@ -34,9 +45,9 @@ extension ReplicatedState {
     }
 
     /// The ranks that the plan assigns to a node, including the router's.
-    public func ranks(of node: NodeID) -> [(group: GroupName, rank: NodeRank)] {
+    public func ranks(of node: NodeID) -> [HeldRank] {
         (plan?.groups ?? []).compactMap { group in
-            group.rank(of: node).map { (group.name, $0) }
+            group.rank(of: node).map { HeldRank($0, of: group.name) }
         }
     }
 
@@ -72,14 +83,14 @@ extension ReplicatedState {
 
     /// Why the plan must be refused: it gives a cordoned node a new rank. The leader may have proposed the plan before
     /// the cordon was committed.
-    func newRankOnCordoned(in new: Plan) -> String? {
+    func newRankOnCordoned(in new: Plan) -> CommandRefusal? {
         for cordon in cordons {
             // The store must run at its fixed address.
             for group in new.groups where group.role != .store {
                 guard let rank = group.rank(of: cordon.node),
                     plan?.group(group.name)?.rank(of: cordon.node) != rank
                 else { continue }
-                return "\(cordon.node) is cordoned, and would get rank \(rank) of \(group.name)"
+                return .cordoned(cordon.node, HeldRank(rank, of: group.name))
             }
         }
         return nil
@@ -88,91 +99,23 @@ extension ReplicatedState {
     // MARK: - Commands
     // A command that changes nothing succeeds, so scripts may repeat it.
 
-    private func isCordoned(_ node: NodeID, asMuchAs kind: Cordon.Kind) -> Bool {
+    func isCordoned(_ node: NodeID, asMuchAs kind: Cordon.Kind) -> Bool {
         cordon(of: node).map { $0.kind >= kind } ?? false
     }
 
-    mutating func cordon(_ command: Command, _ node: NodeID, _ kind: Cordon.Kind) -> String? {
+    mutating func cordon(_ command: Command, _ node: NodeID, _ kind: Cordon.Kind) -> CommandRefusal?
+    {
         if isCordoned(node, asMuchAs: kind) { return nil }
         cordons.put(Cordon(node: node, kind: kind, since: command.time), sortedBy: \.node)
-        let how = kind == .force ? ", by force" : ""
-        note(
-            command, kind == .cordon ? .cordoned : .draining, node: node,
-            text: "the operator \(kind == .cordon ? "cordons" : "drains") \(node)\(how)")
+        note(command, .cordoned(node, kind))
         return nil
     }
 
-    mutating func uncordon(_ command: Command, _ node: NodeID) -> String? {
+    mutating func uncordon(_ command: Command, _ node: NodeID) -> CommandRefusal? {
         guard cordon(of: node) != nil else { return nil }
         cordons.removeAll { $0.node == node }
-        note(command, .uncordoned, node: node, text: "the operator uncordons \(node)")
+        note(command, .cordoned(node, nil))
         return nil
-    }
-
-    // MARK: - What follows
-
-    func cordonText(
-        _ node: NodeID, _ kind: Cordon.Kind, unmoved: [GroupName]?
-    ) -> String {
-        if let before = cordon(of: node), isCordoned(node, asMuchAs: kind) {
-            return "\(node) is \(before.kind.summary); nothing changes"
-        }
-        let held = heldText(node)
-        switch kind {
-        case .cordon:
-            return "\(node): cordon agreed; it gets no rank until: glm-agent uncordon \(node)"
-                + (held.isEmpty ? "" : "; it keeps \(held) as long as it serves")
-        case .drain, .force:
-            return
-                "\(node): drain agreed; \(drainText(node, kind, unmoved)), and \(node) gets no rank until: "
-                + "glm-agent uncordon \(node)"
-        }
-    }
-
-    /// What happens to each rank of a drained node.
-    private func drainText(
-        _ node: NodeID, _ kind: Cordon.Kind, _ unmoved: [GroupName]?
-    ) -> String {
-        let held = ranks(of: node).map(\.group)
-        guard !held.isEmpty else { return "it holds no rank" }
-        // Without force, a drain is refused if a rank cannot move.
-        guard kind == .drain || unmoved != nil else {
-            return
-                "\(heldText(node)) moves to a spare, and a group whose rank no spare can take ends"
-                + outageText(restarting: held)
-        }
-        let ending = held.filter { unmoved?.contains($0) == true }
-        let moving = held.filter { !ending.contains($0) }
-        var parts: [String] = []
-        if !moving.isEmpty {
-            parts.append(
-                "\(heldText(node, of: moving)) moves to a spare\(outageText(restarting: moving))")
-        }
-        if !ending.isEmpty {
-            let names = ending.map(\.name).joined(separator: ", ")
-            let isOne = ending.count == 1
-            parts.append(
-                "no spare can take \(heldText(node, of: ending)), so \(names) \(isOne ? "ends" : "end") and "
-                    + "\(isOne ? "starts" : "start") again once a spare can, or \(node) is uncordoned"
-            )
-            parts += [running.outage(stopping: ending)].compactMap { $0 }
-        }
-        return parts.joined(separator: "; ")
-    }
-
-    private func heldText(_ node: NodeID, of groups: [GroupName]? = nil) -> String {
-        ranks(of: node).filter { groups?.contains($0.group) != false }
-            .map { "\($0.group) rank \($0.rank)" }.joined(separator: ", ")
-    }
-
-    func uncordonText(_ node: NodeID) -> String {
-        guard cordon(of: node) != nil else { return "\(node) is not cordoned; nothing changes" }
-        var after = self
-        after.cordons.removeAll { $0.node == node }
-        after.plan = after.planWithoutVoidMoves { _ in true }
-        let held = after.heldText(node)
-        return "\(node): uncordon agreed; "
-            + (held.isEmpty ? "it is a spare" : "it keeps \(held)") + " while it is there"
     }
 }
 
@@ -180,12 +123,4 @@ extension Cordon.Kind: Comparable {
     public static func < (left: Self, right: Self) -> Bool { left.order < right.order }
 
     private var order: Int { Self.allCases.firstIndex(of: self) ?? 0 }
-
-    var summary: String {
-        switch self {
-        case .cordon: "cordoned already"
-        case .drain: "drained already, or being drained"
-        case .force: "drained by force already, or being drained"
-        }
-    }
 }

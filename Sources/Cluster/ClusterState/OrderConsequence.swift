@@ -1,136 +1,139 @@
 // The reply that an operator gets to an order: what was ordered and what happens next. It is computed from the state
-// before the order is applied.
+// before the order is applied. Views/OrderText.swift makes its sentence.
 
 public import Base
 import Planning
 import Profiles
 
+/// What follows from an accepted order.
+public enum OrderConsequence: Codable, Hashable, Sendable {
+    /// The fact that an order asks for, and that holds already.
+    public enum Fact: Codable, Hashable, Sendable {
+        case deployed(profile: String)
+        /// Nil if the node has no cordon.
+        case cordon(NodeID, Cordon.Kind?)
+        case member(ConfiguredNode)
+        case removed(NodeID)
+        case seat(NodeID, mayVote: Bool)
+        case leader(NodeID)
+    }
+
+    /// A group before an order about it.
+    public struct Group: Codable, Hashable, Sendable {
+        public let name: GroupName
+        /// The newest generation.
+        public let generation: Generation
+        public let runs: Bool
+        public let hasFailedForGood: Bool
+        public let isStoppedByOperator: Bool
+        public let isDeploymentWanted: Bool
+        /// The running groups that share its transfer store. They restart with it.
+        public let sharers: [GroupName]
+    }
+
+    /// There is nothing more to tell.
+    case done
+    case unchanged(Fact)
+    case restart(Group, Outage?)
+    case stop(Group, Outage?)
+    case start(Group)
+    case stopAll(running: [GroupName])
+    case startAll
+    case deploy(profile: String, atOnce: Bool, storeOwner: Group?, Outage?)
+    case cordon(NodeID, keeps: [HeldRank])
+    /// No spare can take the ranks in `ending`. It is nil if this is not known. `restarts` is the outage while the
+    /// other ranks move, and `stops` is the outage because of the groups that end.
+    case drain(NodeID, moving: [HeldRank], ending: [HeldRank]?, restarts: Outage?, stops: Outage?)
+    case uncordon(NodeID, keeps: [HeldRank])
+    case admit(NodeID)
+    case dismiss(NodeID)
+    case seat(NodeID, mayVote: Bool)
+    case invite(NodeID, expires: WallTime)
+    case revoke(NodeID)
+    case handedOver
+}
+
 extension ReplicatedState {
-    /// Describes the consequence of an order for the operator.
+    /// What follows if the state accepts this order, or finds it redundant.
     /// - Parameters:
     ///   - action: the order.
-    ///   - unmoved: for a drain, the groups whose ranks on that node no spare can take; nil if unknown.
-    /// - Returns: the text; nil for commands that no operator gives.
+    ///   - unmoved: for a forced drain, the groups whose ranks on that node no spare can take; nil if unknown.
+    /// - Returns: `done` for commands that no operator gives.
     public func consequence(
         of action: Command.Action, unmoved: [GroupName]? = nil
-    ) -> String? {
-        switch action {
-        case .restart(let group): "\(group): restart agreed; \(restartText(record(of: group)))"
-        case .stop(let group?): "\(group): stop agreed; \(stopText(record(of: group)))"
-        case .start(let group?): "\(group): start agreed; \(startText(record(of: group)))"
-        case .stop(nil):
-            "the deployment: stop agreed; what runs of it ends\(runningText), and nothing is "
-                + "launched until: glm-agent start"
-        case .start(nil):
-            "the deployment: start agreed; every group that does not run is launched. \(Self.watch)"
-        case .apply(let new, let atOnce) where new == deployment && !(atOnce && !rollout.isAtOnce):
-            "\(new.profile.name): agreed already; nothing changes"
-        case .deploy(let new), .apply(let new, atOnce: false):
-            "\(new.profile.name): agreed; the changed groups restart one at a time, each when "
-                + "the previous group serves\(storeText)\(outageText(restarting: running)). \(Self.watch)"
-        case .apply(let new, atOnce: true):
-            "\(new.profile.name): agreed; the changed groups restart all at "
-                + "once\(outageText(restarting: running)). \(Self.watch)"
-        case .cordon(let node, let kind): cordonText(node, kind, unmoved: unmoved)
-        case .uncordon(let node): uncordonText(node)
-        case .admit(let new):
-            "\(new.node): added. It gets the log as soon as its agent runs (with `join: true` in its "
-                + "file). Then it becomes a voter, if there are fewer than five. \(Self.watchMembers)"
-        case .dismiss(let node):
-            "\(node): removed; it loses its vote, stops its engines and is notified. "
-                + Self.watchMembers
-        case .seat(let node, mayVote: true):
-            "\(node): may vote; it does once it has the log. \(Self.watchMembers)"
-        case .seat(let node, mayVote: false):
-            "\(node): is a learner from now on. \(Self.watchMembers)"
-        case .invite(let node, let token):
-            "\(node.node): may join once with this token, until \(token.expires). Write the token into "
-                + "its secret file, and start its agent. A new node also needs `join: true` in its file"
-        case .revoke(let node):
-            "\(node): revoked and removed; its engines are not stopped. A group with a rank on it ends, and "
-                + "waits for a spare. See what it has ordered: glm-agent events"
+    ) -> OrderConsequence {
+        if let fact = holds(action) { return .unchanged(fact) }
+        return switch action {
+        case .restart(let name): .restart(group(name), outage(restarting: name))
+        case .stop(let name?): .stop(group(name), outage(stopping: name))
+        case .start(let name?): .start(group(name))
+        case .stop(nil): .stopAll(running: groups.filter { $0.phase == .running }.map(\.name))
+        case .start(nil): .startAll
+        case .deploy(let new): rollingOut(new, atOnce: false)
+        case .apply(let new, let atOnce): rollingOut(new, atOnce: atOnce)
+        case .cordon(let node, .cordon): .cordon(node, keeps: ranks(of: node))
+        case .cordon(let node, .drain): draining(node, unmoved: [])
+        case .cordon(let node, .force): draining(node, unmoved: unmoved)
+        case .uncordon(let node): .uncordon(node, keeps: ranksAfterUncordon(of: node))
+        case .admit(let new): .admit(new.node)
+        case .dismiss(let node): .dismiss(node)
+        case .seat(let node, let mayVote): .seat(node, mayVote: mayVote)
+        case .invite(let node, let token): .invite(node.node, expires: token.expires)
+        case .revoke(let node): .revoke(node)
         case .plan, .launch, .adopt, .end, .settle, .elected, .joined, .lost, .serves, .amend,
             .enrol, .recoverAlone, .record, .identify:
-            nil
+            .done
         }
     }
 
-    /// The reply to a roster order that was refused because it changes nothing; nil in all other cases.
-    public func repetition(of action: Command.Action) -> String? {
+    /// The fact that an order asks for, if it holds already.
+    public func holds(_ action: Command.Action) -> OrderConsequence.Fact? {
         switch action {
-        case .admit(let new) where roster.nodes.contains(new):
-            "\(new.node) is a node of the cluster already, at \(new.address); nothing changes"
+        case .deploy(let new) where new == deployment: .deployed(profile: new.profile.name)
+        case .apply(let new, let atOnce) where new == deployment && (!atOnce || rollout.isAtOnce):
+            .deployed(profile: new.profile.name)
+        case .cordon(let node, let kind) where isCordoned(node, asMuchAs: kind):
+            .cordon(node, cordon(of: node)?.kind)
+        case .uncordon(let node) where cordon(of: node) == nil: .cordon(node, nil)
+        case .admit(let new) where roster.nodes.contains(new): .member(new)
         case .dismiss(let node) where roster.departures.contains(where: { $0.node.node == node }):
-            "\(node) was removed already; nothing changes"
-        case .seat(let node, mayVote: true) where roster.entry(of: node)?.mayVote == true:
-            "\(node) may vote already; nothing changes. \(Self.watchMembers)"
-        case .seat(let node, mayVote: false) where roster.entry(of: node)?.mayVote == false:
-            "\(node) is a learner already; nothing changes"
+            .removed(node)
+        case .seat(let node, let mayVote) where roster.entry(of: node)?.mayVote == mayVote:
+            .seat(node, mayVote: mayVote)
         default: nil
         }
     }
 
-    private static let watch = "Watch: glm-agent status"
-    private static let watchMembers = "Watch: glm-agent members"
-
-    private var runningText: String {
-        let names = groups.filter { $0.phase == .running }.map(\.name.name)
-        return names.isEmpty ? "" : " (\(names.joined(separator: ", ")))"
+    private func group(_ name: GroupName) -> OrderConsequence.Group {
+        let record = record(of: name)
+        let hasFailed = if case .failed = record.phase { true } else { false }
+        return OrderConsequence.Group(
+            name: name, generation: record.generation, runs: record.phase == .running,
+            hasFailedForGood: hasFailed, isStoppedByOperator: record.isStoppedByOperator,
+            isDeploymentWanted: isWanted, sharers: sharers(ofStoreIn: name).filter(running.contains)
+        )
     }
 
-    private func restartText(_ record: GroupRecord) -> String {
-        let next = record.generation.next
-        let ends = record.phase == .running ? "generation \(record.generation) ends, " : ""
-        guard isWanted else {
-            return ends + "the whole deployment is stopped, so generation \(next) waits for: "
-                + "glm-agent start"
-        }
-        let outage = outage(restarting: record.name).map { "; \($0)" } ?? ""
-        return ends + "generation \(next) follows\(sharersText(record))\(outage). \(Self.watch)"
+    private func rollingOut(_ new: Deployment, atOnce: Bool) -> OrderConsequence {
+        .deploy(
+            profile: new.profile.name, atOnce: atOnce, storeOwner: plan?.storeOwner.map(group),
+            outage(restarting: running))
     }
 
-    /// The running groups that share the group's transfer store and must restart with it.
-    private func sharersText(_ record: GroupRecord, after lead: String = "; ") -> String {
-        let names = sharers(ofStoreIn: record.name)
-            .filter { self.record(of: $0).phase == .running }.map(\.name)
-        guard !names.isEmpty else { return "" }
-        return "\(lead)\(names.joined(separator: ", ")) restart\(names.count == 1 ? "s" : "") too: "
-            + "\(names.count == 1 ? "it shares" : "they share") its transfer store"
+    private func draining(_ node: NodeID, unmoved: [GroupName]?) -> OrderConsequence {
+        let held = ranks(of: node)
+        let moving = held.filter { unmoved?.contains($0.group) != true }
+        return .drain(
+            node, moving: moving,
+            ending: unmoved.map { unmoved in held.filter { unmoved.contains($0.group) } },
+            restarts: outage(restarting: moving.map(\.group)),
+            stops: running.outage(ending: unmoved ?? [], isStop: true))
     }
 
-    /// Groups that share a transfer store restart together with its owner and do not wait for their turn.
-    private var storeText: String {
-        guard let owner = plan?.storeOwner else { return "" }
-        return sharersText(record(of: owner), after: "; if \(owner) is among them, ")
-    }
-
-    /// The outage as an addition to another text; empty if users notice nothing.
-    func outageText(restarting names: [GroupName]) -> String {
-        outage(restarting: names).map { "; \($0)" } ?? ""
-    }
-
-    /// Connected engines keep working without the store. They restart only when the owner comes back with a new store.
-    private func stopText(_ record: GroupRecord) -> String {
-        let ends =
-            record.phase == .running
-            ? "generation \(record.generation) ends" : "no generation of it runs"
-        return "\(ends), and none is launched until: glm-agent start \(record.name)"
-            + (outage(stopping: record.name).map { "; \($0)" } ?? "")
-            + sharersText(record, after: "; then ")
-    }
-
-    private func startText(_ record: GroupRecord) -> String {
-        guard isWanted else {
-            return "the whole deployment is stopped, so it waits for: glm-agent start"
-        }
-        if case .failed = record.phase {
-            return "it had failed too often, and starts again. \(Self.watch)"
-        }
-        if record.phase == .running {
-            return record.isStoppedByOperator
-                ? "generation \(record.generation) goes on if it has not been ended. \(Self.watch)"
-                : "generation \(record.generation) runs and goes on"
-        }
-        return "generation \(record.generation.next) follows\(sharersText(record)). \(Self.watch)"
+    private func ranksAfterUncordon(of node: NodeID) -> [HeldRank] {
+        var after = self
+        after.cordons.removeAll { $0.node == node }
+        after.plan = after.planWithoutVoidMoves { _ in true }
+        return after.ranks(of: node)
     }
 }

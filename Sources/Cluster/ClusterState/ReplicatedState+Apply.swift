@@ -5,16 +5,15 @@ import Base
 import Diagnosis
 import Planning
 import Supervision
-import YAML
 
 extension ReplicatedState {
     /// Applies a committed command.
     /// - Returns: nil if the command took effect; otherwise the reason why it did not.
     @discardableResult
-    public mutating func apply(_ command: Command) -> String? {
-        if let flaw = command.action.flaw {
-            skip(because: flaw)
-            return flaw
+    public mutating func apply(_ command: Command) -> CommandRefusal? {
+        if let error = command.action.validationError {
+            skip(because: error)
+            return .invalid(error)
         }
         switch command.action {
         case .deploy(let deployment):
@@ -22,16 +21,17 @@ extension ReplicatedState {
         case .apply(let deployment, let atOnce):
             return deploy(command, deployment, isOrdered: true, atOnce: atOnce)
         case .plan(let plan):
-            guard plan.epoch == epoch.next else {
-                return "plan of epoch \(plan.epoch) after epoch \(epoch)"
-            }
+            guard plan.epoch == epoch.next else { return .wrongPlan(epoch) }
             if let stranger = plan.groups.lazy.compactMap(roster.stranger).first {
-                return "\(stranger) is not a node of the cluster any more"
+                return .notMember(stranger)
             }
             if let refusal = newRankOnCordoned(in: plan) { return refusal }
             epoch = plan.epoch
             self.plan = plan
-            note(command, .planned, text: "plan of epoch \(epoch): \(summary(of: plan))")
+            let groups = plan.groups.map {
+                LedgerEvent.GroupNodes(group: $0.name, nodes: $0.ranks.map(\.node))
+            }
+            note(command, .planned(epoch, groups))
             return nil
         case .launch(let group, let generation, let why, let stoppedAt):
             return launch(command, group, generation, why: why, stoppedAt: stoppedAt)
@@ -64,18 +64,9 @@ extension ReplicatedState {
         case .invite(let node, let token): return invite(command, node, token)
         case .revoke(let node): return revoke(command, node)
         case .record(let order):
-            note(command, .ordered, text: "the operator orders \(order)")
+            note(command, .ordered(order))
             return nil
         }
-    }
-
-    /// Records a committed entry that cannot be applied. The entry's time may be wrong too, so the event gets the time
-    /// of the previous event.
-    public mutating func skip(because flaw: String) {
-        let time = ledger.last?.time ?? WallTime(millisecondsSinceEpoch: 0)
-        note(
-            Command(.joined([]), at: time), .skipped, node: restartLedger.leader,
-            text: "an entry of the log was skipped: \(flaw)")
     }
 
     /// Allows failed groups to launch again, after a new deployment or an order by the operator.
@@ -83,35 +74,24 @@ extension ReplicatedState {
         for index in groups.indices { groups[index].revive() }
     }
 
-    private func summary(of plan: Plan) -> String {
-        plan.groups
-            .map { "\($0.name) on \($0.ranks.map(\.node.name).joined(separator: "+"))" }
-            .joined(separator: ", ")
-    }
-
     // MARK: - Groups
 
     private mutating func launch(
         _ command: Command, _ group: PlannedGroup, _ generation: Generation, why: String,
         stoppedAt: WallTime?
-    ) -> String? {
-        guard plan?.group(group.name) == group else {
-            return "\(group.name) is placed differently in the plan of epoch \(epoch)"
-        }
+    ) -> CommandRefusal? {
+        guard plan?.group(group.name) == group else { return .wrongPlan(epoch) }
         if let stranger = roster.stranger(in: group) {
-            return "\(stranger) is not a node of the cluster any more"
+            return .notMember(stranger)
         }
         let owner = group.store == nil ? nil : plan?.storeOwner
         let store = owner.map { $0 == group.name ? generation : self.record(of: $0).generation }
         var record = record(of: group.name)
-        guard generation == record.generation.next else {
-            return "generation \(generation) after generation \(record.generation)"
-        }
+        guard generation == record.generation.next else { return record.refusal }
         switch record.phase {
         case .idle: break
         case .ended(let cause): record.restarts += cause.kind == .byOperator ? 0 : 1
-        case .running: return "\(group.name) runs already"
-        case .failed: return "\(group.name) has failed for good; an operator must restart it"
+        case .running, .failed: return record.refusal
         }
         record.generation = generation
         record.phase = .running
@@ -124,7 +104,7 @@ extension ReplicatedState {
         forgetDeployments()
         restartLedger.launched(
             group.name, generation, epoch: epoch, stoppedAt: stoppedAt, at: command.time)
-        note(command, .launched, group: group.name, generation: generation, text: why)
+        note(command, .launched(group.name, generation, why: why))
         return nil
     }
 
@@ -141,15 +121,11 @@ extension ReplicatedState {
     private mutating func adopt(
         _ command: Command, _ group: GroupName, _ generation: Generation, _ launched: PlannedGroup?,
         of cluster: ClusterNumber?
-    ) -> String? {
-        guard launched == nil || plan?.group(group) == launched else {
-            return "\(group) is placed differently in the plan of epoch \(epoch)"
-        }
+    ) -> CommandRefusal? {
+        guard launched == nil || plan?.group(group) == launched else { return .wrongPlan(epoch) }
         let store = launched.flatMap { storeGeneration(of: $0, generation) }
         var record = record(of: group)
-        guard generation > record.generation else {
-            return "generation \(record.generation) of \(group) is known"
-        }
+        guard generation > record.generation else { return record.refusal }
         record.generation = generation
         record.formerCluster = cluster ?? record.formerCluster
         record.phase =
@@ -162,18 +138,14 @@ extension ReplicatedState {
         record.servesSince = nil
         record.storeGeneration = store
         groups.put(record, sortedBy: \.name)
-        note(
-            command, launched == nil ? .ended : .launched, group: group, generation: generation,
-            text: launched == nil
-                ? "it is ended, as its launch was lost when nodes lost their state"
-                : "runs already: taken over, as its launch was lost when nodes lost their state")
+        note(command, .adopted(group, generation, runs: launched != nil))
         return nil
     }
 
     private mutating func end(
         _ command: Command, _ group: GroupName, _ generation: Generation, _ cause: EndCause,
         isTerminal: Bool, failedAt: WallTime?
-    ) -> String? {
+    ) -> CommandRefusal? {
         var record = record(of: group)
         if let refusal = record.refusal(unlessRunning: generation) { return refusal }
         record.failures += cause.isFailure ? 1 : 0
@@ -184,10 +156,10 @@ extension ReplicatedState {
         record.phase = isTerminal ? .failed(cause) : .ended(cause)
         groups.put(record, sortedBy: \.name)
         noteEnd(command, of: group, generation, cause, failedAt: failedAt)
-        note(
-            command, isTerminal ? .failed : .ended, node: cause.node, group: group,
-            generation: generation,
-            text: cause.summary, logTail: cause.quotedLog)
+        // The ledger has many events, so each keeps only a few lines of the log.
+        var short = cause
+        short.logTail = cause.quotedLog
+        note(command, .ended(group, generation, short, isTerminal: isTerminal))
         return nil
     }
 
@@ -195,18 +167,16 @@ extension ReplicatedState {
     private mutating func amend(
         _ command: Command, _ group: GroupName, _ generation: Generation,
         _ diagnosis: FailureDiagnosis
-    ) -> String? {
+    ) -> CommandRefusal? {
         var record = record(of: group)
         guard let failure = record.lastFailure, failure.generation == generation,
             record.generation == generation
-        else { return "generation \(generation) of \(group) is not the last that failed" }
-        guard failure.cause.diagnosis != diagnosis else { return "this is known" }
+        else { return record.refusal }
+        guard failure.cause.diagnosis != diagnosis else { return .redundant }
         record.lastFailure?.cause.diagnosis = diagnosis
         groups.put(record, sortedBy: \.name)
         restartLedger.diagnosed(group, generation, diagnosis)
-        note(
-            command, .diagnosed, node: diagnosis.node, group: group, generation: generation,
-            text: diagnosis.summary.isEmpty ? "\(diagnosis.place) ended first" : diagnosis.summary)
+        note(command, .diagnosed(group, generation, diagnosis))
         return nil
     }
 
@@ -229,43 +199,29 @@ extension ReplicatedState {
         restartLedger.ended(restart, hasServed: record(of: group).servesSince != nil)
     }
 
-    /// How long the restart took that led to this generation.
-    private func restartText(of group: GroupName, _ generation: Generation) -> String {
-        guard let record = restartLedger.record(of: group, launched: generation) else { return "" }
-        let times = record.timesText
-        return "; restart of generation \(record.ended) (\(record.kind.rawValue))"
-            + (times.isEmpty ? "" : ": \(times)")
-    }
-
     private mutating func settle(
         _ command: Command, _ group: GroupName, _ generation: Generation
-    ) -> String? {
+    ) -> CommandRefusal? {
         var record = record(of: group)
         if let refusal = record.refusal(unlessRunning: generation) { return refusal }
         record.failures = 0
         groups.put(record, sortedBy: \.name)
-        note(
-            command, .settled, group: group, generation: generation,
-            text: "\(group) serves steadily; its failure count is reset")
+        note(command, .settled(group, generation))
         return nil
     }
 
     private mutating func serves(
         _ command: Command, _ group: GroupName, _ generation: Generation, _ remark: String?
-    ) -> String? {
+    ) -> CommandRefusal? {
         var record = record(of: group)
         if let refusal = record.refusal(unlessRunning: generation) { return refusal }
-        guard record.servesSince == nil else {
-            return "generation \(generation) of \(group) is known to serve"
-        }
+        guard record.servesSince == nil else { return .redundant }
         record.servesSince = command.time
         groups.put(record, sortedBy: \.name)
         restartLedger.serves(group, generation, at: command.time)
-        let took = RestartRecord.time(from: record.launchedAt, to: command.time)?.secondsText
-        note(
-            command, .ready, group: group, generation: generation,
-            text: "\(group) serves" + (took.map { ", \($0) after its launch" } ?? "")
-                + restartText(of: group, generation) + (remark.map { "; \($0)" } ?? ""))
+        let load = RestartRecord.time(from: record.launchedAt, to: command.time)
+        let restart = restartLedger.record(of: group, launched: generation)
+        note(command, .ready(group, generation, load: load, restart: restart, note: remark))
         return nil
     }
 
@@ -273,53 +229,37 @@ extension ReplicatedState {
 
     private mutating func elected(
         _ command: Command, _ node: NodeID, term: UInt64, unasked: [NodeID]
-    ) -> String? {
-        guard term > electedTerm else {
-            return "the leader of term \(electedTerm) is known, and this is of term \(term)"
-        }
+    ) -> CommandRefusal? {
+        guard term > electedTerm else { return .redundant }
         electedTerm = term
         restartLedger.leader = node
         if !unasked.isEmpty { self.unasked = unasked.sorted() }
-        let names = unasked.map(\.name).joined(separator: ", ")
-        note(
-            command, .elected, node: node,
-            text: "\(node) leads in term \(term)"
-                + (unasked.isEmpty ? "" : "; it could not ask \(names) for an earlier state"))
+        note(command, .elected(node, term: term, unasked: unasked))
         return nil
     }
 
-    private mutating func joined(_ command: Command, _ nodes: [NodeID]) -> String? {
+    private mutating func joined(_ command: Command, _ nodes: [NodeID]) -> CommandRefusal? {
         let new = Set(nodes).subtracting(present).sorted()
-        guard !new.isEmpty else { return "these nodes are known to be there" }
+        guard !new.isEmpty else { return .redundant }
         present = (present + new).sorted()
         unasked.removeAll(where: new.contains)
-        noteNodes(command, .joined, new, text: "in contact with")
+        note(command, .joined(new))
         return nil
     }
 
-    private mutating func lost(_ command: Command, _ nodes: [NodeID]) -> String? {
+    private mutating func lost(_ command: Command, _ nodes: [NodeID]) -> CommandRefusal? {
         let gone = Set(present).intersection(nodes)
-        guard !gone.isEmpty else { return "these nodes are known to be gone" }
+        guard !gone.isEmpty else { return .redundant }
         present.removeAll { gone.contains($0) }
-        noteNodes(command, .lost, gone.sorted(), text: "no contact with")
+        note(command, .lost(gone.sorted()))
         return nil
-    }
-
-    private mutating func noteNodes(
-        _ command: Command, _ kind: LedgerEvent.Kind, _ nodes: [NodeID], text: String
-    ) {
-        let names = nodes.map(\.name).joined(separator: ", ")
-        note(
-            command, kind, node: nodes.count == 1 ? nodes[0] : nil,
-            text: "\(text) the agent\(nodes.count == 1 ? "" : "s") of \(names)")
     }
 
     // MARK: - The operator
 
     private mutating func setWanted(
         _ command: Command, _ group: GroupName?, _ isWanted: Bool
-    ) -> String? {
-        let kind = isWanted ? LedgerEvent.Kind.started : .stopped
+    ) -> CommandRefusal? {
         guard let group else {
             // A start of the whole deployment also cancels the stops of single groups.
             self.isWanted = isWanted
@@ -328,21 +268,21 @@ extension ReplicatedState {
                 for index in groups.indices { groups[index].isStoppedByOperator = false }
                 reviveFailed()
             }
-            note(command, kind, text: "the operator \(kind.rawValue) the deployment")
+            note(command, .wanted(nil, isWanted))
             return nil
         }
-        guard plan?.group(group) != nil else { return unknown(group) }
+        guard plan?.group(group) != nil else { return .unknownGroup(group) }
         restartLedger.ordered(group)
         var record = record(of: group)
         record.isStoppedByOperator = !isWanted
         if isWanted { record.revive() }
         groups.put(record, sortedBy: \.name)
-        note(command, kind, group: group, text: "the operator \(kind.rawValue) \(group)")
+        note(command, .wanted(group, isWanted))
         return nil
     }
 
-    private mutating func restart(_ command: Command, _ group: GroupName) -> String? {
-        guard plan?.group(group) != nil else { return unknown(group) }
+    private mutating func restart(_ command: Command, _ group: GroupName) -> CommandRefusal? {
+        guard plan?.group(group) != nil else { return .unknownGroup(group) }
         let cause = EndCause(.byOperator, why: "restarted by the operator")
         var record = record(of: group)
         if record.phase == .running {
@@ -355,38 +295,17 @@ extension ReplicatedState {
             record.phase = .ended(cause)
         }
         groups.put(record, sortedBy: \.name)
-        note(command, .restarted, group: group, text: "the operator restarted \(group)")
+        note(command, .restarted(group))
         return nil
-    }
-
-    private func unknown(_ group: GroupName) -> String {
-        YAML.unknown("group", group.name, known: (plan?.groups ?? []).map(\.name.name))
-    }
-
-    // MARK: - Events
-
-    mutating func note(
-        _ command: Command, _ kind: LedgerEvent.Kind, node: NodeID? = nil,
-        group: GroupName? = nil, generation: Generation? = nil, text: String, logTail: [String] = []
-    ) {
-        ledger.append(
-            LedgerEvent(
-                sequence: nextSequence, time: command.time, kind: kind, node: node, group: group,
-                generation: generation, text: text, logTail: logTail, askedBy: command.askedBy))
-        nextSequence += 1
-        if kind.isChatter, ledger.count(where: { $0.kind == kind }) > Self.chatterLimit,
-            let oldest = ledger.firstIndex(where: { $0.kind == kind })
-        {
-            ledger.remove(at: oldest)
-        }
-        if ledger.count > Self.ledgerLimit { ledger.removeFirst(ledger.count - Self.ledgerLimit) }
     }
 }
 
 extension GroupRecord {
-    fileprivate func refusal(unlessRunning expected: Generation) -> String? {
+    fileprivate var refusal: CommandRefusal { .wrongGeneration(name, generation) }
+
+    fileprivate func refusal(unlessRunning expected: Generation) -> CommandRefusal? {
         generation == expected && phase == .running
-            ? nil : "generation \(expected) of \(name) does not run"
+            ? nil : refusal
     }
 
     /// Resets the failure count. A group that was given up may launch again.

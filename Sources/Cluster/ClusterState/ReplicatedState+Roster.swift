@@ -5,17 +5,17 @@ import Base
 
 extension ReplicatedState {
     /// The nodes of the leader's configuration file become the nodes of the cluster.
-    mutating func enrol(_ nodes: [ConfiguredNode]) -> String? {
-        guard !roster.isAgreed else { return "the nodes of the cluster are agreed on already" }
+    mutating func enrol(_ nodes: [ConfiguredNode]) -> CommandRefusal? {
+        guard !roster.isAgreed else { return .redundant }
         guard !nodes.isEmpty, Set(nodes.map(\.node)).count == nodes.count else {
-            return "a cluster begins with nodes of different names"
+            return .invalidRoster
         }
         roster = Roster(serial: 1, entries: nodes.map { Roster.Entry($0) }, departures: [])
         return nil
     }
 
     mutating func admit(_ command: Command, _ new: ConfiguredNode, hasToken: Bool = false)
-        -> String?
+        -> CommandRefusal?
     {
         if let refusal = reasonNotToAdmit(new, hasToken: hasToken) { return refusal }
         var entry = Roster.Entry(new)
@@ -26,64 +26,47 @@ extension ReplicatedState {
         roster.serial += 1
         roster.entries.append(entry)
         roster.departures.removeAll { $0.node.node == new.node }
-        note(
-            command, .added, node: new.node,
-            text: "the operator added \(new.node) (\(new.address))")
+        note(command, .added(new))
         return nil
     }
 
     /// Why a node cannot be added; nil if it can.
-    public func reasonNotToAdmit(_ new: ConfiguredNode, hasToken: Bool = false) -> String? {
-        guard roster.isAgreed else { return Self.noRoster }
-        if hasToken, roster.nodes.contains(new) { return nil }
-        if !hasToken, roster.credentials[new.node]?.isRevoked == true {
-            return "\(new.node) is revoked. It can come back only with a new key and a token: "
-                + "glm-agent members join-token \(new.node)"
-        }
-        if let known = roster.entry(of: new.node)?.node {
-            let pod =
-                known.superPod == new.superPod
-                ? "" : known.superPod.map { " in super pod \($0)" } ?? " without a super pod"
-            return "\(new.node) is a node of the cluster already, at \(known.address)\(pod); to "
-                + "change this, remove it first: glm-agent members remove \(new.node)"
-        }
-        if let other = roster.nodes.first(where: { $0.address == new.address }) {
-            return "\(new.address) is the address of \(other.node), a node of the cluster; "
-                + "if \(new.node) replaces it, first run: glm-agent members remove \(other.node)"
-        }
-        return nil
+    public func reasonNotToAdmit(_ new: ConfiguredNode, hasToken: Bool = false) -> CommandRefusal? {
+        guard roster.isAgreed else { return .noRoster }
+        if roster.nodes.contains(new) { return hasToken ? nil : .redundant }
+        if !hasToken, roster.credentials[new.node]?.isRevoked == true { return .revoked(new.node) }
+        let member =
+            roster.entry(of: new.node)?.node ?? roster.nodes.first { $0.address == new.address }
+        return member.map { .conflict(new: new, member: $0) }
     }
 
-    mutating func dismiss(_ command: Command, _ node: NodeID) -> String? {
-        guard let entry = roster.entry(of: node) else { return notInRoster(node) }
-        guard roster.entries.count > 1 else { return "\(node) is the last node of the cluster" }
+    mutating func dismiss(_ command: Command, _ node: NodeID) -> CommandRefusal? {
+        guard let entry = roster.entry(of: node) else {
+            return roster.knownNode(node) == nil ? notInRoster(node) : .redundant
+        }
+        guard roster.entries.count > 1 else { return .lastNode(node) }
         roster.serial += 1
         depart(entry.node)
-        note(command, .removed, node: node, text: "the operator removed \(node)")
+        note(command, .removed(node))
         return nil
     }
 
-    mutating func seat(_ command: Command, _ node: NodeID, mayVote: Bool) -> String? {
+    mutating func seat(_ command: Command, _ node: NodeID, mayVote: Bool) -> CommandRefusal? {
         guard let index = roster.entries.firstIndex(where: { $0.node.node == node }) else {
             return notInRoster(node)
         }
-        guard roster.entries[index].mayVote != mayVote else {
-            return mayVote ? "\(node) may vote already" : "\(node) is a learner already"
-        }
+        guard roster.entries[index].mayVote != mayVote else { return .redundant }
         guard mayVote || roster.entries.contains(where: { $0.mayVote && $0.node.node != node })
-        else { return "\(node) is the last node that may vote" }
+        else { return .lastVoter(node) }
         roster.serial += 1
         roster.entries[index].mayVote = mayVote
-        note(
-            command, mayVote ? .promoted : .demoted, node: node,
-            text: mayVote
-                ? "the operator lets \(node) vote" : "the operator lets \(node) learn only")
+        note(command, .seated(node, mayVote: mayVote))
         return nil
     }
 
     // MARK: - Keys
 
-    mutating func identify(_ command: Command, _ nodes: [KeyedNode]) -> String? {
+    mutating func identify(_ command: Command, _ nodes: [KeyedNode]) -> CommandRefusal? {
         let keys = Dictionary(nodes.map { ($0.node, $0.key) }) { first, _ in first }
         let before = roster.entries
         for (index, entry) in before.enumerated() {
@@ -93,16 +76,15 @@ extension ReplicatedState {
             token?.isUsed = true
             roster.entries[index].credential = Credential(key: key, token: token)
             guard token != nil else { continue }
-            note(
-                command, .identified, node: node, text: "\(node) joined with a token and key \(key)"
-            )
+            note(command, .identified(KeyedNode(node, key: key)))
         }
-        guard roster.entries != before else { return "these keys are known" }
+        guard roster.entries != before else { return .redundant }
         roster.serial += 1
         return nil
     }
 
-    mutating func invite(_ command: Command, _ node: ConfiguredNode, _ token: JoinToken) -> String?
+    mutating func invite(_ command: Command, _ node: ConfiguredNode, _ token: JoinToken)
+        -> CommandRefusal?
     {
         if !roster.nodes.contains(node), let refusal = admit(command, node, hasToken: true) {
             return refusal
@@ -111,11 +93,11 @@ extension ReplicatedState {
             roster.entries[index].credential.token = token
         }
         roster.serial += 1
-        note(command, .invited, node: node.node, text: "the operator gave \(node.node) \(token)")
+        note(command, .invited(node.node, expires: token.expires))
         return nil
     }
 
-    mutating func revoke(_ command: Command, _ node: NodeID) -> String? {
+    mutating func revoke(_ command: Command, _ node: NodeID) -> CommandRefusal? {
         if roster.contains(node), let refusal = dismiss(command, node) { return refusal }
         guard let index = roster.departures.firstIndex(where: { $0.node.node == node }) else {
             return notInRoster(node)
@@ -125,7 +107,7 @@ extension ReplicatedState {
         // The revoked node knows the tokens of all other nodes, so the unused tokens expire now.
         for index in roster.entries.indices { roster.entries[index].credential.token?.expire() }
         roster.serial += 1
-        note(command, .revoked, node: node, text: "the operator revoked the key of \(node)")
+        note(command, .revoked(node))
         return nil
     }
 
@@ -135,17 +117,14 @@ extension ReplicatedState {
     private static let skippedChanges: UInt64 = 1 << 20
 
     /// This node continues alone. All other nodes are removed, as their logs may contradict its own.
-    mutating func recoverAlone(_ command: Command, _ own: ConfiguredNode) -> String? {
+    mutating func recoverAlone(_ command: Command, _ own: ConfiguredNode) -> CommandRefusal? {
         roster.serial += Self.skippedChanges
         for other in roster.nodes where other.node != own.node { depart(other) }
         var entry = Roster.Entry(own)
         entry.credential = roster.credentials[own.node] ?? Credential()
         roster.entries = [entry]
         roster.departures.removeAll { $0.node.node == own.node }
-        note(
-            command, .recovered, node: own.node,
-            text: "the operator made \(own.node) the only voter; what it lacked is lost, and every "
-                + "other node is removed")
+        note(command, .recovered(own.node))
         return nil
     }
 
@@ -164,9 +143,7 @@ extension ReplicatedState {
         cordons.removeAll { $0.node == node.node }
     }
 
-    private func notInRoster(_ node: NodeID) -> String {
-        roster.isAgreed ? "\(node) is not a node of the cluster" : Self.noRoster
+    private func notInRoster(_ node: NodeID) -> CommandRefusal? {
+        roster.isAgreed ? .notMember(node) : .noRoster
     }
-
-    private static let noRoster = "the nodes of the cluster are not agreed on yet"
 }

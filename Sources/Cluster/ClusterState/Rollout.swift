@@ -42,15 +42,13 @@ extension ReplicatedState {
 
     mutating func deploy(
         _ command: Command, _ new: Deployment, isOrdered: Bool, atOnce: Bool
-    ) -> String? {
+    ) -> CommandRefusal? {
         if new == deployment {
             // An operator who does not want to wait may change the remaining groups at once.
-            guard isOrdered else { return "this deployment is wanted already" }
+            guard isOrdered else { return .redundant }
             guard atOnce, !rollout.isAtOnce else { return nil }
             rollout.isAtOnce = true
-            note(
-                command, .deployed,
-                text: "deployment \(new.profile.name): all remaining groups change at once")
+            note(command, .hastened(profile: new.profile.name))
             return nil
         }
         if !isOrdered { rollout.setAside = [] }
@@ -63,10 +61,7 @@ extension ReplicatedState {
         rollout.isAtOnce = atOnce
         forgetDeployments()
         reviveFailed()
-        note(
-            command, .deployed,
-            text: "deployment \(new.profile.name)"
-                + (isOrdered ? ", by the operator" : "") + (atOnce ? ", all groups at once" : ""))
+        note(command, .deployed(profile: new.profile.name, isOrdered: isOrdered, atOnce: atOnce))
         return nil
     }
 

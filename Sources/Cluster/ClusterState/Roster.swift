@@ -6,7 +6,7 @@ public import Base
 public import Planning
 
 /// A node of the operator's list.
-public struct ConfiguredNode: Hashable, Sendable {
+public struct ConfiguredNode: Codable, Hashable, Sendable {
     public let node: NodeID
     public let address: String
     /// The node's super pod; nil if the operator gives none.

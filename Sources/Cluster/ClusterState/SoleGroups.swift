@@ -5,53 +5,42 @@
 public import Base
 import Planning
 
+/// No request is answered, because groups end that are the only running ones of their roles.
+public struct Outage: Codable, Hashable, Sendable {
+    public let groups: [GroupName]
+    /// Whether the groups stop and start again later. Otherwise they restart.
+    public let isStop: Bool
+}
+
 extension [GroupName] {
-    /// A warning about the outage if these groups restart; nil if every role keeps another running group.
-    public func outage(restarting: [GroupName]) -> String? {
-        outage(
-            ending: restarting, one: "while it restarts and loads",
-            several: "while one restarts and loads")
-    }
-
-    /// A warning about the outage if these groups stop and start again later.
-    func outage(stopping: [GroupName]) -> String? {
-        outage(
-            ending: stopping, one: "until it serves again", several: "until they serve again")
-    }
-
-    private func outage(ending: [GroupName], one: String, several: String) -> String? {
+    /// The outage if these groups end; nil if every role keeps another running group.
+    public func outage(ending: [GroupName], isStop: Bool = false) -> Outage? {
         let sole = filter { group in
             guard let role = group.engineRole, ending.contains(group) else { return false }
             return !self.contains { $0 != group && $0.engineRole == role }
         }
-        guard let first = sole.first, let role = first.engineRole else { return nil }
-        let outage = "no request is answered"
-        guard sole.count > 1 else {
-            return "\(first) is the only \(role.rawValue) group that runs: \(outage) \(one)"
-        }
-        let names = sole.map(\.name).joined(separator: " and ")
-        return "\(names) are the only groups of their roles that run: \(outage) \(several)"
+        return sole.isEmpty ? nil : Outage(groups: sole, isStop: isStop)
     }
 }
 
 extension ReplicatedState {
     /// What users notice if an operator restarts this group; nil if other groups answer or the group does not run.
-    public func outage(restarting name: GroupName) -> String? {
+    public func outage(restarting name: GroupName) -> Outage? {
         guard record(of: name).phase == .running else { return nil }
-        if name.isRouter { return "no request is answered while the router restarts" }
+        if name.isRouter { return Outage(groups: [name], isStop: false) }
         return outage(restarting: [name])
     }
 
     /// What users notice if an operator stops this group; nil if other groups answer or the group does not run.
-    public func outage(stopping name: GroupName) -> String? {
+    public func outage(stopping name: GroupName) -> Outage? {
         guard record(of: name).phase == .running else { return nil }
         return name.isRouter
-            ? "no request is answered without the router" : running.outage(stopping: [name])
+            ? Outage(groups: [name], isStop: true) : running.outage(ending: [name], isStop: true)
     }
 
     /// What users notice if these groups and all groups that share their stores restart.
-    func outage(restarting names: [GroupName]) -> String? {
-        running.outage(restarting: names + names.flatMap { sharers(ofStoreIn: $0) })
+    func outage(restarting names: [GroupName]) -> Outage? {
+        running.outage(ending: names + names.flatMap { sharers(ofStoreIn: $0) })
     }
 
     /// The planned groups that run.
@@ -62,7 +51,7 @@ extension ReplicatedState {
 
 extension GroupName {
     /// The role at the beginning of the name; nil if the group runs no engine.
-    fileprivate var engineRole: Role? {
+    var engineRole: Role? {
         guard let role = Role(rawValue: String(name.prefix { $0 != "-" })), role.isEngine else {
             return nil
         }

@@ -19,7 +19,7 @@ public struct Term: Hashable, Comparable, Sendable, CustomStringConvertible {
 }
 
 /// An index in the replicated log. The first entry has index 1.
-public struct LogIndex: Hashable, Comparable, Sendable, CustomStringConvertible {
+public struct LogIndex: Codable, Hashable, Comparable, Sendable, CustomStringConvertible {
     public let value: UInt64
 
     public init(_ value: UInt64) {

@@ -3,7 +3,7 @@
 public import Base
 
 /// Why a request was refused or given up. The request had no effect.
-public enum RaftRefusal: Error, Hashable, Sendable {
+public enum RaftRefusal: Error, Codable, Hashable, Sendable {
     /// Only the leader can do this. Its name is given if it is known.
     case notLeader(NodeID?)
     /// Too many entries or reads wait for a majority. Try again later.

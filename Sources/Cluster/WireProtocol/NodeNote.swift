@@ -1,12 +1,13 @@
 // A note of a node for operators about something that does not prevent a launch. The receiver uses the kind of the note
 // and makes the sentence for people.
 
-import ClusterState
 public import Base
-public import CBOR
+import CBOR
+public import ClusterState
+public import Doctor
 
 /// A note of one node.
-public enum NodeNote: Hashable, Sendable {
+public enum NodeNote: WireDocument, Hashable, Sendable {
     /// This node is the leader and cannot make a plan, or a new plan, for this reason.
     case planFailure(String)
     /// The node's file has another deployment than the committed one. The text lists the differences.
@@ -17,31 +18,37 @@ public enum NodeNote: Hashable, Sendable {
     case settingsDifference(String, from: NodeID)
     /// The node runs the built-in router, because sglang_router is not installed.
     case builtInRouter
-    /// A text for people only.
-    case text(String)
-}
+    /// This node leads, and these nodes reach other nodes but not this one.
+    case unreachable([NodeID])
+    /// The node's file does not allow the agreed deployment.
+    case notAllowed(String)
+    case router(String)
+    /// Another cluster launched this shard, and the present one has a group of the same name.
+    case ofFormerCluster(ShardID)
+    /// Only some schedulers of a serving group were found.
+    case unwatchedSchedulers(GroupName, seen: Int, expected: Int)
 
-extension NodeNote: CBORRecord {
-    public func write(to output: inout CBORWriter) {
-        switch self {
-        case .planFailure(let why): output.record(1, why)
-        case .deploymentDifference(let text): output.record(2, text)
-        case .nodesDifference(let text): output.record(3, text)
-        case .settingsDifference(let text, let leader): output.record(4, text, leader)
-        case .builtInRouter: output.record(5)
-        case .text(let text): output.record(6, text)
-        }
-    }
+    // What the agent finds on its host. An `error` is the text of the system or of a program.
 
-    public init(fields: inout CBORReader) throws(CBORError) {
-        switch try fields.choice() {
-        case 1: self = try .planFailure(fields.next())
-        case 2: self = try .deploymentDifference(fields.next())
-        case 3: self = try .nodesDifference(fields.next())
-        case 4: self = try .settingsDifference(fields.next(), from: fields.next())
-        case 5: self = .builtInRouter
-        case 6: self = try .text(fields.next())
-        default: throw fields.invalid(Self.self)
-        }
-    }
+    /// A script for the environment of engines does not exist.
+    case missingScript(path: String)
+    /// The agent could not source the scripts. If they are installed, each engine sources them itself.
+    case unsourcedScripts(error: String, areInstalled: Bool)
+    /// A host setting differs from the profile, or could not be changed.
+    case untuned(setting: String, wasTried: Bool)
+    /// A finding of the doctor about the agent itself.
+    case trouble(AgentTrouble)
+    case hangingWrite(directory: String, since: WallTime)
+    case slowWrite(directory: String, milliseconds: Int)
+    /// The directory was removed or replaced, and the agent has written it again.
+    case restored(directory: String)
+    /// The Raft log of another cluster is kept there.
+    case formerLog(directory: String)
+    /// SIGKILL does not end these processes.
+    case unkillable(ShardID, processIDs: [Int32])
+    /// A shard runs without a record. The shell command ends it.
+    case abandoned(shard: String, command: String)
+    case unreadableLogs(ShardID, error: String)
+    case failingWebhook(name: String, error: String)
+    case skippedEntry(ValidationError)
 }

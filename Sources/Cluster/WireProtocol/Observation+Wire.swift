@@ -16,7 +16,7 @@ extension LoadingProgress.Phase: CBORWrapper {}
 extension GroupCondition: CBORWrapper {}
 extension GateFinding.Standing: CBORWrapper {}
 extension Check: CBORWrapper {}
-extension Refusal: CBORWrapper {}
+extension OrderConsequence: WireDocument {}
 
 extension EndTime: CBORWrapper {
     public var wrapped: Int64 { microsecondsSinceEpoch }
@@ -237,8 +237,8 @@ extension PingTarget: CBORRecord {
 extension PeerAnswer: CBORRecord {
     public func write(to output: inout CBORWriter) {
         switch self {
-        case .accepted(let text): output.record(1, text)
-        case .refused(let kind, let text, let advice): output.record(2, kind, text, advice)
+        case .accepted(let consequence): output.record(1, consequence)
+        case .refused(let refusal): output.record(2, refusal)
         case .log(let text, let next): output.record(3, text, Bits(next))
         case .document(let document): output.record(4, document)
         case .confirmed(let index): output.record(5, index)
@@ -248,7 +248,7 @@ extension PeerAnswer: CBORRecord {
     public init(fields: inout CBORReader) throws(CBORError) {
         switch try fields.choice() {
         case 1: self = try .accepted(fields.next())
-        case 2: self = try .refused(fields.next(), fields.next(), advice: fields.next())
+        case 2: self = try .refused(fields.next())
         case 3: self = try .log(text: fields.next(), next: fields.bits())
         case 4: self = try .document(fields.next())
         case 5: self = try .confirmed(fields.next())

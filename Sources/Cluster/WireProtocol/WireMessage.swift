@@ -247,27 +247,14 @@ public struct PingTarget: Hashable, Sendable {
 
 /// The answer to a request.
 public enum PeerAnswer: Hashable, Sendable {
-    case accepted(String)
-    /// The reason of a refusal. `advice` is given if the reason alone does not show what to do.
-    case refused(Refusal, String, advice: String? = nil)
+    case accepted(OrderConsequence)
+    case refused(Refusal)
     /// A piece of a log, and the offset of the next piece.
     case log(text: String, next: UInt64)
     /// The result of a question.
     case document(Document)
     /// A node that has applied the log up to this index knows everything that was committed when the request arrived.
     case confirmed(LogIndex)
-}
-
-/// The kind of a refusal.
-public enum Refusal: String, Hashable, Sendable, CaseIterable {
-    /// There is no such node, group or shard.
-    case notFound
-    /// There is no leader or no quorum, or a node is out of reach. A later attempt may succeed.
-    case unavailable
-    /// The order may still be carried out. The events show whether it was.
-    case timedOut
-    /// The order would do harm in the current state.
-    case unsafe
 }
 
 // MARK: - Frames

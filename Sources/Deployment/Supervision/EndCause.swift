@@ -26,7 +26,7 @@ public struct EndCause: Hashable, Sendable {
     public let node: NodeID?
     public let rank: NodeRank?
     /// The last lines in the log of that rank.
-    public let logTail: [String]
+    public var logTail: [String]
     /// The diagnosis from the logs of all ranks. Nil if the logs show nothing.
     public var diagnosis: FailureDiagnosis?
     /// For `dependency`: the group whose end caused this end.

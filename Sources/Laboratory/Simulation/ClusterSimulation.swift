@@ -244,8 +244,8 @@ public struct ClusterSimulation {
             send(bytes, from: index, to: node)
         case .connect(let contacts, let departed):
             connect(index, to: contacts, accepting: departed)
-        case .beginAnew(let reason):
-            note("\(nodes[index].node) begins anew: \(reason)")
+        case .beginAnew(let node):
+            note("\(nodes[index].node) begins anew in the cluster of \(node)")
             after(.zero, on: index) {
                 $0.crashAgent(index)
                 $0.loseDisk(index)

@@ -61,15 +61,15 @@ extension Invariants {
             let group = shard.prefix { $0 != "/" }
             guard !text.hasPrefix("log of \(group)") else { return }
             broken("request \(id.value) for the log of \(shard) is answered with another: \(text)")
-        case (.propose(let action), .accepted(let text)):
+        case (.propose(let action), .accepted):
             if case .restart(let group) = action,
                 !plans.values.contains(where: { $0.group(group) != nil })
             {
-                broken("request \(id.value) to restart \(group) is answered as accepted (\(text))")
+                broken("request \(id.value) to restart \(group) is answered as accepted")
             }
-            checkCommitted(action, id, question, answer: text)
-        case (.members(let order), .accepted(let text)):
-            if let action = order.action { checkCommitted(action, id, question, answer: text) }
+            checkCommitted(action, id, question)
+        case (.members(let order), .accepted):
+            if let action = order.action { checkCommitted(action, id, question) }
         case (.apply, .accepted), (.examine, .document), (.inventory, .document),
             (.compare, .document), (.refresh, .accepted):
             break
@@ -86,10 +86,10 @@ extension Invariants {
 
     /// An accepted order must have been committed after it was given.
     private mutating func checkCommitted(
-        _ action: Command.Action, _ id: RequestID, _ question: Question, answer: String
+        _ action: Command.Action, _ id: RequestID, _ question: Question
     ) {
         if !committed.values.contains(where: { $0.index > question.after && $0.action == action }) {
-            broken("request \(id.value) is answered as accepted (\(answer)), but is not committed")
+            broken("request \(id.value) is answered as accepted, but is not committed")
         }
     }
 

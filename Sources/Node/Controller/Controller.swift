@@ -227,7 +227,7 @@ struct Controller: NodePart, Sendable {
     // MARK: - Steps
 
     mutating func propose(_ action: Command.Action, about subject: ProposalSubject) {
-        guard !underway.contains(subject), action.flaw == nil else { return }
+        guard !underway.contains(subject), action.validationError == nil else { return }
         underway.insert(subject)
         steps.append(.propose(action, about: subject))
     }
@@ -245,7 +245,10 @@ struct Controller: NodePart, Sendable {
 
     /// The leader's notes for operators.
     var notes: [NodeNote] {
-        [planFailure.map { .planFailure($0) }, unreachableNote.map { .text($0) }].compactMap { $0 }
+        [
+            planFailure.map { .planFailure($0) },
+            unreachable.isEmpty ? nil : .unreachable(unreachable),
+        ].compactMap { $0 }
     }
 
     /// Proposes to record that this node leads, and which nodes joined or were lost. Each fact is proposed only if the

@@ -42,9 +42,9 @@ extension Controller {
     func preview(of new: Deployment) -> PeerAnswer {
         do {
             let difference = try difference(to: new)
-            return notAllowed(new) ?? .document(Document(difference))
+            return notAllowed(new).map { .refused($0) } ?? .document(Document(difference))
         } catch {
-            return .refused(.unavailable, "\(new.profile.name): \(error)")
+            return .refused(.noPreview(profile: new.profile.name, error: "\(error)"))
         }
     }
 

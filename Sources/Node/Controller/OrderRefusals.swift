@@ -1,5 +1,4 @@
-// Refusals of an operator's order. The code that refuses knows the reason, so it also gives the remedy.
-// The kind of a refusal alone would not be enough.
+// Why the leader refuses an operator's order before it proposes it.
 
 public import Base
 import CBOR
@@ -8,14 +7,13 @@ import Membership
 import Planning
 import Profiles
 import WireProtocol
-import YAML
 
 extension Controller {
     // MARK: - Before an order is proposed
 
     /// Why this leader cannot propose an order. Nil if it can.
-    func refusal(of action: Command.Action) -> PeerAnswer? {
-        if let flaw = action.flaw { return .refused(.unsafe, flaw) }
+    func refusal(of action: Command.Action) -> Refusal? {
+        if let error = action.validationError { return .state(.invalid(error)) }
         return switch action {
         case .cordon(let node, let kind):
             unknown(node, among: members) ?? (kind == .drain ? noSpare(for: node) : nil)
@@ -29,36 +27,24 @@ extension Controller {
     }
 
     /// Limits the size of an order, because every node keeps the last orders in its memory and in its snapshot.
-    private func tooLarge(_ action: Command.Action, limitBytes: Int) -> PeerAnswer? {
+    private func tooLarge(_ action: Command.Action, limitBytes: Int) -> Refusal? {
         let bytes = action.encoded.count
-        guard bytes > limitBytes else { return nil }
-        return .refused(
-            .unsafe, "the order has \(bytes) bytes, and the limit is \(limitBytes)",
-            advice: "shorten its names and texts, or the profile")
+        return bytes > limitBytes ? .tooLarge(bytes: bytes, limit: limitBytes) : nil
     }
 
-    func notAllowed(_ deployment: Deployment) -> PeerAnswer? {
-        configuration.allowance.objection(to: deployment, on: local).map {
-            .refused(
-                .unsafe, $0,
-                advice: "push the present file with this entry, and then repeat this command")
-        }
+    func notAllowed(_ deployment: Deployment) -> Refusal? {
+        configuration.allowance.objection(to: deployment, on: local).map { .notAllowed($0) }
     }
 
-    func unknown(_ node: NodeID, among nodes: [ConfiguredNode]) -> PeerAnswer? {
+    func unknown(_ node: NodeID, among nodes: [ConfiguredNode]) -> Refusal? {
         let known = nodes.map(\.node.name)
-        guard !known.contains(node.name) else { return nil }
-        return .refused(
-            .notFound, YAML.unknown("node", node.name, known: known),
-            advice: Advice.nodes)
+        return known.contains(node.name) ? nil : .unknownName(.node, node.name, known: known)
     }
 
-    private func unknown(_ group: GroupName) -> PeerAnswer? {
+    private func unknown(_ group: GroupName) -> Refusal? {
         guard state.plan?.group(group) == nil else { return nil }
         let known = (state.plan?.groups ?? []).map(\.name.name)
-        return .refused(
-            .notFound, YAML.unknown("group", group.name, known: known),
-            advice: Advice.groups)
+        return .unknownName(.group, group.name, known: known)
     }
 
     /// The members that are not known to be gone, including those that only other nodes can reach.
@@ -89,31 +75,21 @@ extension Controller {
     }
 
     /// Refuses a drain before anything moves if no other node can take a rank.
-    private func noSpare(for node: NodeID) -> PeerAnswer? {
+    private func noSpare(for node: NodeID) -> Refusal? {
         guard let next = planWithUnmoved(from: node) else { return nil }
         let left = next.groups.compactMap { group in
-            group.rank(of: node).map { "\(group.name) rank \($0)" }
+            group.rank(of: node).map { HeldRank($0, of: group.name) }
         }
-        let groups = Set(next.groups.filter { $0.rank(of: node) != nil }.map(\.name)).sorted()
-        let names = groups.map(\.name).joined(separator: ", ")
-        return .refused(
-            .unavailable,
-            "no spare can take \(left.joined(separator: ", ")) of \(node)"
-                + ": \(whyNoOther(than: node, in: next)); nothing is changed. To stop \(names) "
-                + "and drain it all the same: "
-                + "glm-agent drain \(node) --force")
+        return .noSpare(node, left, why: whyNoOther(than: node, in: next))
     }
 
     // MARK: - Inventories
 
     /// The last inventory that a node sent to the leader, even if the node is gone now.
     func sentInventory(of node: NodeID) -> PeerAnswer {
-        if let refusal = unknown(node, among: view.contacts.everyone) { return refusal }
+        if let refusal = unknown(node, among: view.contacts.everyone) { return .refused(refusal) }
         guard let reported = inventories[node] else {
-            return .refused(
-                .unavailable,
-                "\(node) has not sent its inventory to the leader \(local)",
-                advice: Advice.missing)
+            return .refused(.noInventory(node, leader: local))
         }
         let answer = InventoryAnswer(
             node: node, reportedAt: reported.time, inventory: reported.document.tree)

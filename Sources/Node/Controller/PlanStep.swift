@@ -80,7 +80,7 @@ extension Controller {
             guard plan.groups != state.plan?.groups else { return }
             // The planner may return `kept` unchanged, with its old epoch.
             let next = Plan(epoch: state.epoch.next, groups: plan.groups, spares: plan.spares)
-            planFailure = Command.Action.plan(next).flaw.map {
+            planFailure = Command.Action.plan(next).validationError.map(\.text).map {
                 "the plan cannot be used: \($0). Check that `router.host` is an IP address"
             }
             propose(.plan(next), about: .plan)

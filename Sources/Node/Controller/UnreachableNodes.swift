@@ -4,6 +4,7 @@
 // because another node may reach all of them.
 
 import Base
+import ClusterState
 import Consensus
 import Membership
 
@@ -12,7 +13,7 @@ extension Controller {
     static let handoverInterval = Duration.seconds(600)
 
     /// The nodes that this leader cannot reach, sorted by name.
-    private var unreachable: [NodeID] {
+    var unreachable: [NodeID] {
         view.contacts.names.filter {
             $0 != local && view.isLive($0) && view.unreachableSince($0) != nil
         }.sorted()
@@ -43,14 +44,5 @@ extension Controller {
         let last = handsOverTo ?? local
         let turn = voters.filter { $0 > last } + voters.filter { $0 <= last }
         return turn.first { $0 != local && absentSince($0) == nil }
-    }
-
-    /// A text for people in this node's report.
-    var unreachableNote: String? {
-        let unreachable = unreachable
-        guard !unreachable.isEmpty else { return nil }
-        return
-            "\(unreachable.names) \(unreachable.count == 1 ? "does" : "do") not reach \(local), which "
-            + "leads, though other nodes hear them: look at the network between them and the leader"
     }
 }

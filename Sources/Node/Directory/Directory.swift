@@ -75,8 +75,8 @@ struct Directory: NodePart, Sendable {
     var supersededSince: Instant?
     /// How this node's memory compares with the others. Raft uses this rank in elections.
     var memoryRank = MemoryRank.undecided
-    /// Why this node must set its memory aside and start without one.
-    var reasonToBeginAnew: String?
+    /// The node whose cluster continues. This node must set its memory aside and start without one.
+    var supersededBy: NodeID?
 
     /// Creates a directory from the configuration file and the disk.
     init(

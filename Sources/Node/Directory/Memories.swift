@@ -68,8 +68,7 @@ extension Directory {
         let since = supersededSince ?? now
         supersededSince = since
         guard now - since >= patience else { return }
-        reasonToBeginAnew =
-            "this node and \(node) have the state of different clusters; the cluster of \(node) continues"
+        supersededBy = node
     }
 
     /// The node of another cluster to which this node must give way first. A removed node does not count.

@@ -43,19 +43,13 @@ extension Directory {
 
 extension NodeView {
     /// Why the revocation of a node cannot be agreed now. Nil if it can.
-    func refusal(toRevoke node: NodeID) -> PeerAnswer? {
-        guard node != configuration.local else {
-            return .refused(.unsafe, "a node cannot revoke itself. Run this on another node")
-        }
+    func refusal(toRevoke node: NodeID) -> Refusal? {
+        guard node != configuration.local else { return .revokesItself }
         let voters = participants.quorum
         let others = voters.voters.count { $0 != node && (isLive($0) || $0 == configuration.local) }
         guard others < voters.size else {
-            return node == leader?.node ? .refused(.unavailable, "no other node leads yet") : nil
+            return node == leader?.node ? .revokesLeader : nil
         }
-        return .refused(
-            .unavailable,
-            "without \(node), \(others) of the voters answer, and \(voters.size) are needed. "
-                + "\(node) is shut out for \(ShutOut.duration.wholeSeconds) only",
-            advice: "bring the missing voters back, or see `glm-agent recover --help`")
+        return .votesNeeded(of: node, answering: others, need: voters.size, isShutOut: true)
     }
 }

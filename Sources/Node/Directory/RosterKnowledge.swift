@@ -202,21 +202,14 @@ extension Directory {
         state.roster.isAgreed || nodes.roster.onDisk?.isAgreed == true || view.agreed.index > .zero
     }
 
-    /// Why this node does not belong to the cluster, and the remedy. Nil if it belongs to it.
-    var outsideText: String? {
-        let add =
-            "on a node of the cluster: glm-agent members add \(local) "
-            + (configuration.nodes.first { $0.node == local }?.address ?? "ADDRESS")
+    /// Nil if this node belongs to the cluster.
+    var outside: OutsideCluster? {
         let isRemoved =
             nodes.isDismissed
             || view.agreed.isCaughtUp && state.roster.isAgreed && !state.roster.contains(local)
-        if isRemoved, hasTakenPart {
-            return "this node was removed from the cluster: stop its agent for good "
-                + "(systemctl disable --now glm-agent), or take it in again, \(add)"
-        }
-        if isRemoved || configuration.joins && view.participants.all.isEmpty {
-            return "this node waits to be added to the cluster; \(add)"
-        }
-        return nil
+        guard isRemoved || configuration.joins && view.participants.all.isEmpty else { return nil }
+        return OutsideCluster(
+            local, address: configuration.nodes.first { $0.node == local }?.address,
+            wasRemoved: isRemoved && hasTakenPart)
     }
 }

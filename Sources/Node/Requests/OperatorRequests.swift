@@ -7,7 +7,6 @@ import Membership
 import Planning
 import Profiles
 import WireProtocol
-import YAML
 
 extension Requests {
     mutating func operate(
@@ -18,13 +17,17 @@ extension Requests {
         case .apply:
             let wanted = view.configuration.deployment
             guard view.agreed.state.deployment != wanted else {
-                let text = "\(wanted.profile.name): agreed already; nothing changes"
-                return [.act(.answer(id, .accepted(text)))]
+                return [
+                    .act(
+                        .answer(id, .accepted(.unchanged(.deployed(profile: wanted.profile.name)))))
+                ]
             }
             forLeader = .propose(Command(.deploy(wanted), at: view.wall))
         case .propose(let action): forLeader = .propose(Command(action, at: view.wall))
         case .members(.revoke(let node)):
-            if let refusal = view.refusal(toRevoke: node) { return [.act(.answer(id, refusal))] }
+            if let refusal = view.refusal(toRevoke: node) {
+                return [.act(.answer(id, .refused(refusal)))]
+            }
             forLeader = .members(.revoke(node))
         case .members(let order): forLeader = .members(order)
         case .confirm: forLeader = .confirm
@@ -49,10 +52,8 @@ extension Requests {
         }
         let request = PeerRequest.examine(question)
         guard view.absentSince(node) == nil else {
-            let how =
-                view.nodes.memberships[node]?.state == .left ? "was stopped" : "does not answer"
-            let text = "\(request.isDoctors ? "" : "\(node): ")its agent \(how)"
-            return [.act(.answer(id, .refused(.unavailable, text, advice: Advice.missing)))]
+            let hasLeft = view.nodes.memberships[node]?.state == .left
+            return [.act(.answer(id, .refused(.silent(node, hasLeft ? .stopped : .unreachable))))]
         }
         // The preflight imports SGLang, which takes long.
         let factor = if case .preflight = question { 3 } else { 1 }
@@ -67,8 +68,7 @@ extension Requests {
     mutating func work(_ action: NodeAction, for asker: Recipient) -> NodeAction {
         guard case .peer(let node, _) = asker else { return action }
         guard working[node, default: 0] < Self.workLimit else {
-            let text = "too many questions of \(node) are open"
-            return asker.receive(.refused(.unavailable, text, advice: Advice.again))
+            return asker.receive(.refused(.tooManyQuestions(of: node)))
         }
         working[node, default: 0] += 1
         return action
@@ -86,8 +86,9 @@ extension Requests {
     ) -> [Output] {
         let state = view.agreed.state
         guard let node = state.nodeOfShard(name)?.node else {
-            let text = unknown("shard", name, known: state.shardNames)
-            return [.act(.answer(id, .refused(.notFound, text, advice: Advice.groups)))]
+            return [
+                .act(.answer(id, .refused(.unknownName(.shard, name, known: state.shardNames))))
+            ]
         }
         let shard = state.newestShard(name)?.description ?? name
         return node == view.configuration.local
@@ -114,9 +115,6 @@ extension PeerRequest {
         case .log, .examine, .inventory, .confirm: false
         }
     }
-
-    /// Whether this is a question of the doctor. The doctor prints the node's name, so a refusal leaves it out.
-    var isDoctors: Bool { if case .examine = self { !isOrder } else { false } }
 }
 
 extension NodeQuestion {

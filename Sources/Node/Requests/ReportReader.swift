@@ -85,6 +85,6 @@ extension Requests {
     }
 
     mutating func answerReaders(at now: Instant) -> [Output] {
-        reader.settled(at: now).map { .act(.answer($0, .accepted("the reports are known"))) }
+        reader.settled(at: now).map { .act(.answer($0, .accepted(.done))) }
     }
 }

@@ -2,6 +2,7 @@
 // time runs out, the answer is a refusal.
 
 import Base
+import ClusterState
 import Consensus
 import Planning
 import WireProtocol
@@ -117,10 +118,7 @@ struct Requests: Sendable {
     mutating func lost(_ node: NodeID) -> [Output] {
         close {
             guard case .forPeer(node, _) = $0.wait, case .examine = $0.request else { return nil }
-            let name = $0.request.isDoctors ? "" : "\(node): "
-            return .refused(
-                .unavailable, "\(name)its agent went away before it answered",
-                advice: Advice.missing)
+            return .refused(.silent(node, .lost))
         }
     }
 
@@ -128,17 +126,11 @@ struct Requests: Sendable {
     mutating func expire(seeing view: NodeView) -> [Output] {
         let refusals = close { late in
             guard late.deadline <= view.now else { return nil }
-            // If the operator repeats an order, it may be executed twice.
-            let warning = late.request.isOrder ? "; it may still be done" : ""
-            if case .forPeer(let node, _) = late.wait {
-                let name = late.request.isDoctors ? "" : "\(node) "
-                return .refused(.timedOut, "\(name)did not answer in time\(warning)")
+            let isOrder = late.request.isOrder
+            guard case .forPeer(let node, _) = late.wait else {
+                return .refused(.noMajority(missing: view.missingVoters, isOrder: isOrder))
             }
-            let missing = view.missingVoters
-            let why =
-                missing.isEmpty ? "the voters are slow to answer" : "\(missing.names) do not answer"
-            let step = late.request.isOrder ? "committed" : "confirmed"
-            return .refused(.timedOut, "not \(step) in time: \(why)\(warning)")
+            return .refused(.noAnswer(node, isOrder: isOrder))
         }
         return refusals + answerReaders(at: view.now)
     }
@@ -178,13 +170,12 @@ struct Requests: Sendable {
             proposals[place].term = term
             return []
         case .refused(let id, let refusal):
-            return settle { $0.id == id ? .refused(.unavailable, "\(refusal)") : nil }
+            return settle { $0.id == id ? .refused(.raft(refusal)) : nil }
         case .transferred(let id):
-            let text = "leadership was handed over. Watch: glm-agent members"
-            return settle { $0.id == id ? .accepted(text) : nil }
+            return settle { $0.id == id ? .accepted(.handedOver) : nil }
         case .readable(let read): return settle(read, .confirmed(applied))
         case .unreadable(let read, let refusal):
-            return settle(read, .refused(.unavailable, "\(refusal)"))
+            return settle(read, .refused(.raft(refusal)))
         default: return []
         }
     }
@@ -199,7 +190,7 @@ struct Requests: Sendable {
         settle { proposal in
             guard proposal.index == entry.index else { return nil }
             guard proposal.term != entry.term else { return result }
-            return .refused(.unavailable, "another leader took over", advice: Advice.again)
+            return .refused(.deposed(mayBeAgreed: false))
         }
     }
 
@@ -207,7 +198,7 @@ struct Requests: Sendable {
     mutating func overtaken(upTo last: LogIndex) -> [Output] {
         settle { proposal in
             guard let index = proposal.index, index <= last else { return nil }
-            return .refused(.timedOut, "another leader took over; it may be agreed")
+            return .refused(.deposed(mayBeAgreed: true))
         }
     }
 

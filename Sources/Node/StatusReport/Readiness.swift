@@ -15,7 +15,7 @@ extension StatusReport {
         _ quorum: ClusterStatus.Quorum
     ) -> [String] {
         var reasons: [String] = []
-        if let outsideText { return [outsideText] }
+        if let outside { return [outside.text] }
         if !quorum.ok {
             let isEnough = quorum.have >= quorum.need
             reasons.append(
@@ -80,66 +80,34 @@ extension StatusReport {
         return ClusterStatus.Quorum(
             have: follows ? leaderView.voters : here.count, need: consensus.quorum.size,
             voters: consensus.quorum.voters.count, missing: view.missingVoters.map(\.name),
-            ok: consensus.hasQuorum, why: whyNoLeader)
+            ok: consensus.hasQuorum, why: whyNoLeader?.text)
     }
 
     /// The answer to a request that needs a leader.
-    var refusalWithoutLeader: PeerAnswer {
-        if let outsideText { return .refused(.unavailable, outsideText) }
-        let text = "no leader is known: \(whyNoLeader ?? "it has just gone")"
-        return .refused(.unavailable, text, advice: Advice.missing)
+    var refusalWithoutLeader: Refusal { outside.map { .outside($0) } ?? .noLeader(whyNoLeader) }
+
+    /// Nil if there is a leader.
+    var whyNoLeader: NoLeader? {
+        consensus.hasQuorum
+            ? nil : NoLeader(obstacleToElection, here: view.votersHere, missing: view.missingVoters)
     }
 
-    /// Why there is no leader, as far as this node can tell. Nil if there is one.
-    var whyNoLeader: String? {
-        guard !consensus.hasQuorum else { return nil }
+    private var obstacleToElection: NoLeader.Cause {
         let quorum = consensus.quorum
         let here = view.votersHere
-        let missing = view.missingVoters
-        let count = "\(here.count) of \(quorum.voters.count) voters are here"
-        guard here.count >= quorum.size else {
-            return "\(count), \(quorum.size) are needed" + missing.names(after: ", missing: ")
-        }
-        if let wait = waitForMemories { return "\(count), and \(wait)" }
-        if consensus.memoryRank == .behind {
-            let remembering = memories.reported.filter { $0.value.cluster != nil }.map(\.key)
-                .sorted()
-            return
-                "\(count). \(local) remembers less of the cluster than others, and waits until one of them "
-                + "leads" + remembering.names(after: ": ")
-        }
-        let doubted = here.filter(consensus.onProbation.contains)
-        let remembering = here.count - doubted.count
-        guard remembering >= quorum.rememberingSize else {
-            let absent = missing.filter { !consensus.onProbation.contains($0) }
-            let isOne = doubted.count == 1
-            return
-                "\(count), but \(doubted.names) \(isOne ? "is" : "are") on probation: the state directory is new "
-                + "or a copy, so \(isOne ? "this vote does" : "these votes do") not count in full. "
-                + "\(quorum.rememberingSize) voters that know what was agreed are needed, and \(remembering) "
-                + "\(remembering == 1 ? "is" : "are") here" + absent.names(after: "; missing: ")
-        }
-        let refusing = consensus.refusingVoters.filter(here.contains)
-        guard refusing.isEmpty else {
-            return
-                "\(count), but \(refusing.names) \(refusing.count == 1 ? "does" : "do") not elect this "
-                + "node: a leader is known there, or the Raft log there is newer"
-        }
-        return "\(count); they are electing a leader, which takes a few seconds"
-    }
-
-    /// The nodes whose memories this node waits for before the cluster starts or continues. Nil if it waits for none.
-    private var waitForMemories: String? {
-        guard consensus.memoryRank == .undecided, !unasked.isEmpty,
+        guard here.count >= quorum.size else { return .noQuorum(need: quorum.size) }
+        if consensus.memoryRank == .undecided, !unasked.isEmpty,
             let deadline = memories.deadline(for: consensus.memory), deadline > now
-        else { return nil }
-        return
-            "they wait for \(unasked.names) until \(wall.text(of: deadline, at: now)), as "
-            + "\(unasked.count == 1 ? "it" : "they") may know newer orders"
+        {
+            return .waits(for: unasked, until: wall.second(of: deadline, at: now))
+        }
+        if consensus.memoryRank == .behind {
+            let others = memories.reported.filter { $0.value.cluster != nil }.map(\.key)
+            return .behind(local, others: others.sorted())
+        }
+        guard here.count(where: { !consensus.onProbation.contains($0) }) >= quorum.rememberingSize
+        else { return .onProbation(consensus.onProbation, need: quorum.rememberingSize) }
+        let refusing = consensus.refusingVoters.filter(here.contains)
+        return refusing.isEmpty ? .electing : .notElected(by: refusing)
     }
-}
-
-extension [NodeID] {
-    /// The introduction and the names. Empty if there are no names.
-    func names(after introduction: String) -> String { isEmpty ? "" : introduction + names }
 }

@@ -21,8 +21,9 @@ struct StatusReport: NodePart {
     var ownReport: NodeReport
     /// The log findings of this node and, on a leader, of all others.
     var findings: [NodeID: NodeLogFindings] = [:]
-    /// Why this node does not belong to the cluster. Nil if it belongs to it.
-    var outsideText: String?
+    /// Nil if this node belongs to the cluster.
+    var outside: OutsideCluster?
+    var agent = AgentFacts()
     var clocks = ClockComparison()
     /// The memories of the other nodes, and the nodes that have not sent theirs.
     var memories = MemorySurvey()
@@ -37,10 +38,10 @@ struct StatusReport: NodePart {
         let engines = groups.filter { $0.role != .router }.map { status(of: $0) }
         let router = groups.first { $0.role == .router }.map { routerStatus($0) }
         let quorum = quorumStatus
-        let reasons = reasons(engines, router, quorum)
+        let reasons = blockingConnectionProblems.map(\.text) + reasons(engines, router, quorum)
         return ClusterStatus(
             node: local.name, cluster: configuration.cluster,
-            version: configuration.version, term: consensus.term.value,
+            version: configuration.version, page: agent.page, term: consensus.term.value,
             leader: consensus.leader?.name, quorum: quorum,
             ageSeconds: view.leaderViewAt.map { (now - $0).inSeconds }, epoch: state.epoch.value,
             profile: state.deployment?.profile.name,
@@ -48,7 +49,8 @@ struct StatusReport: NodePart {
             members: memberStatus, groups: engines, router: router,
             ready: reasons.isEmpty, serving: serving(engines, router), reasons: reasons,
             notes: [unagreedFile, pendingDeployment, rolloutNote].compactMap { $0 }
-                + unaskedNotes + probationNotes + nodeNotes + gateNotes + clockNotes,
+                + unaskedNotes + probationNotes + nodeNotes + gateNotes + clockNotes
+                + connectionProblems.map(\.text),
             rollout: rolloutStatus, traffic: traffic)
     }
 
@@ -73,7 +75,7 @@ struct StatusReport: NodePart {
     }
 
     var whyUnplanned: String {
-        if let why = whyNoLeader { return "only a leader can plan, and there is none: \(why)" }
+        if let why = whyNoLeader { return "only a leader can plan, and there is none: \(why.text)" }
         guard view.agreed.isCaughtUp else {
             return "\(local) has not heard yet from the leader what is agreed"
         }

@@ -124,11 +124,11 @@ extension Worker {
 
     /// The notes about this node for operators.
     var notes: [NodeNote] {
-        var notes = (agentNotes + unwatchedNotes + formerClusterNotes).map { NodeNote.text($0) }
+        var notes = agentNotes + unwatchedNotes + formerClusterNotes
         if let objection = checked?.objection {
-            notes.append(.text("no engine can start: \(objection)"))
+            notes.append(.notAllowed(objection))
         }
-        notes += (router?.notes ?? []).map { .text($0) }
+        notes += (router?.notes ?? []).map { .router($0) }
         if let shard = builtInRouter, shards[shard]?.isGone == false,
             state.deployment?.engine.isSGLang == true,
             state.record(of: shard.group).launchedSerial == state.deploymentSerial
@@ -138,17 +138,13 @@ extension Worker {
         return notes
     }
 
-    private var formerClusterNotes: [String] {
+    private var formerClusterNotes: [NodeNote] {
         shards.keys.sorted().filter { shard in
             let record = state.record(of: shard.group)
             return view.agreed.isCaughtUp && shards[shard]?.isGone == false
                 && formerCluster(of: shard) != nil
                 && (record.phase == .running || record.generation >= shard.generation)
-        }.map { shard in
-            "\(shard) was launched by another cluster, which this node was in before. This cluster has a \(shard.group) of "
-                + "its own. The engine keeps running, and no other engine starts on \(local). To end it: glm-agent drain \(local), then "
-                + "glm-agent uncordon \(local)"
-        }
+        }.map { .ofFormerCluster($0) }
     }
 
     // MARK: - Unwatched schedulers
@@ -177,15 +173,12 @@ extension Worker {
             && state.record(of: shard.group).generation == shard.generation
     }
 
-    private var unwatchedNotes: [String] {
+    private var unwatchedNotes: [NodeNote] {
         unwatchedSince.keys.sorted().compactMap { shard in
             guard let since = unwatchedSince[shard], since + Self.watchDelay <= now,
                 let seen = shards[shard]?.schedulers
             else { return nil }
-            return "\(seen.running) of \(seen.expected) schedulers of \(shard.group) are seen, so "
-                + "the loss of one of the others goes unnoticed until requests hang; the engine's "
-                + "Python needs setproctitle, and its processes must run below the command that is "
-                + "launched"
+            return .unwatchedSchedulers(shard.group, seen: seen.running, expected: seen.expected)
         }
     }
 }

@@ -38,7 +38,7 @@ struct Worker: NodePart, Sendable {
     /// Since when each group serves although not all its schedulers on this node were found.
     var unwatchedSince: [ShardID: Instant] = [:]
     /// The agent's notes about this node for operators.
-    var agentNotes: [String] = []
+    var agentNotes: [NodeNote] = []
     /// The metrics of the shards. A change causes no message, because the next periodic report contains it.
     var metrics: [ShardMetrics] = []
     /// The digest and the document of this node's inventory.
@@ -144,7 +144,7 @@ struct Worker: NodePart, Sendable {
         let leader: LeaderContact?
         let shards: [ShardID: ShardMachine]
         let findings: [ShardID: ShardFindings]
-        let notes: [String]
+        let notes: [NodeNote]
         let builtInRouter: ShardID?
         let routerNotes: [String]?
         let inventory: SentInventory?

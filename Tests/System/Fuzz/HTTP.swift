@@ -145,7 +145,8 @@ private final class SimulatedAgent: ControlSource {
         for _ in 0..<10 where cluster.simulation.answers[id] == nil {
             cluster.pass(.milliseconds(100))
         }
-        completion(cluster.simulation.answers[id] ?? .refused(.timedOut, "no answer"))
+        completion(
+            cluster.simulation.answers[id] ?? .refused(.noMajority(missing: [], isOrder: true)))
     }
 
     func clockAhead(of node: NodeID) -> Duration? { machine.clockAhead(of: node, at: machine.now) }

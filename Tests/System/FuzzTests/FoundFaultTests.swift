@@ -147,7 +147,7 @@ private func repeated(_ text: String, _ count: Int) -> String {
     @Test func `a report is read only up to its limits`() throws {
         let report = NodeReport(
             node: NodeID("a"), applied: .zero, deploymentDigest: 0, shards: [],
-            notes: (0..<5000).map { .text("\($0)") })
+            notes: (0..<5000).map { .missingScript(path: "\($0)") })
         #expect(try NodeReport(decoding: report.encoded).notes.count == 256)
     }
 

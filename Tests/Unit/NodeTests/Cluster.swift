@@ -195,8 +195,17 @@ extension PeerAnswer {
         if case .accepted = self { true } else { false }
     }
 
-    var refusal: Refusal? {
-        if case .refused(let refusal, _, _) = self { refusal } else { nil }
+    var refusal: Refusal.Kind? {
+        if case .refused(let refusal) = self { refusal.kind } else { nil }
+    }
+
+    /// The sentence that the operator reads.
+    var text: String {
+        switch self {
+        case .accepted(let consequence): consequence.text
+        case .refused(let refusal): refusal.text
+        case .log, .document, .confirmed: "\(self)"
+        }
     }
 }
 

@@ -133,6 +133,6 @@ import WireProtocol
         _ = controller.step(.tick, seeing: view)
         #expect(view.absentSince(NodeID("node-4")) != nil)
         #expect(view.absentSince(NodeID("node-3")) == nil)
-        #expect(controller.unreachableNote?.hasPrefix("node-4 does not reach node-1") == true)
+        #expect(controller.notes.contains(.unreachable([NodeID("node-4")])))
     }
 }

@@ -65,12 +65,11 @@ import WireProtocol
         cluster.settle()
         let answer = try cluster.ask(3, .propose(.restart(GroupName("prefill-0"))))
         #expect(
-            answer
-                == .accepted(
-                    "prefill-0: restart agreed; generation 1 ends, generation 2 follows; prefill-1, "
-                        + "decode-0 restart too: they share its transfer store; decode-0 is the only "
-                        + "decode group that runs: no request is answered while it restarts and loads. "
-                        + "Watch: glm-agent status"))
+            answer.text
+                == "prefill-0: restart agreed; generation 1 ends, generation 2 follows; prefill-1, "
+                + "decode-0 restart too: they share its transfer store; decode-0 is the only "
+                + "decode group that runs: no request is answered while it restarts and loads. "
+                + "Watch: glm-agent status")
         for name in ["prefill-0", "prefill-1", "decode-0"] {
             cluster.wait(.seconds(60)) { (try? $0.group(name, by: 0).generation) == 2 }
         }

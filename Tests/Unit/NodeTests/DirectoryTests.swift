@@ -63,7 +63,7 @@ import WireProtocol
     @Test mutating func `a node that is missing in a newer roster leaves the cluster`() {
         _ = dials(after: roster(["node-2", "node-3"], serial: 5))
         #expect(directory.nodes.isDismissed)
-        #expect(directory.outsideText?.hasPrefix("this node was removed") == true)
+        #expect(directory.outside?.wasRemoved == true)
     }
 
     @Test mutating func `an agent gone report of a host is valid only for a short time`() {

@@ -104,14 +104,15 @@ import WireProtocol
         let node = NodeID(cluster.name(spare))
         #expect(
             try cluster.ask(asked, .propose(.uncordon(node)))
-                == .accepted("\(node) is not cordoned; nothing changes"))
+                == .accepted(.unchanged(.cordon(node, nil))))
         #expect(try order(&cluster, spare, .cordon, of: asked).isAccepted)
         #expect(
             try order(&cluster, spare, .cordon, of: asked)
-                == .accepted("\(node) is cordoned already; nothing changes"))
+                == .accepted(.unchanged(.cordon(node, .cordon))))
         let stranger = OperatorRequest.propose(.cordon(NodeID("nobody"), .cordon))
-        guard case .refused(.notFound, _, Advice.nodes) = try cluster.ask(asked, stranger) else {
-            Issue.record("an unknown node is not refused with the way to the nodes")
+        guard case .refused(.unknownName(.node, "nobody", _)) = try cluster.ask(asked, stranger)
+        else {
+            Issue.record("an unknown node is not refused as unknown")
             return
         }
     }
@@ -124,10 +125,8 @@ import WireProtocol
         let running = cluster.processes
         #expect(try order(&cluster, spare, .cordon, of: 0).isAccepted)
         let answer = try order(&cluster, drained, .drain, of: 1)
-        guard case .refused(.unavailable, let text, nil) = answer else {
-            Issue.record("\(answer)")
-            return
-        }
+        #expect(answer.refusal == .unavailable)
+        let text = answer.text
         #expect(text.contains("no spare can take decode-0 rank 1"), "\(text)")
         #expect(text.contains("\(cluster.name(spare)) is cordoned"), "\(text)")
         #expect(text.contains("--force"), "\(text)")
@@ -141,10 +140,8 @@ import WireProtocol
         let drained = try cluster.nodes(of: "decode-0")[1]
         let prefill = cluster.processes(of: "prefill-0")
         let answer = try order(&cluster, drained, .force, of: 0)
-        guard case .accepted(let told) = answer else {
-            Issue.record("\(answer)")
-            return
-        }
+        #expect(answer.isAccepted)
+        let told = answer.text
         #expect(told.contains("no spare can take decode-0 rank 1, so decode-0 ends"), "\(told)")
         #expect(told.contains("no request is answered until it serves again"), "\(told)")
         cluster.wait { $0.processes(of: "decode-0").isEmpty }

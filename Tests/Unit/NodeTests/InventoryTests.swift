@@ -115,14 +115,15 @@ import WireProtocol
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
         let note = "vm.swappiness=0: /proc/sys/vm/swappiness is 60"
-        cluster.simulation.give(.noted([note]), to: 2)
+        let untuned = { NodeNote.untuned(setting: $0, wasTried: false) }
+        cluster.simulation.give(.noted([untuned(note)]), to: 2)
         cluster.pass(.seconds(5))
         for index in cluster.indices {
             let status = try cluster.status(index)
             #expect(status.notes == ["\(cluster.name(2)): \(note)"])
             #expect(status.ready)
         }
-        cluster.simulation.give(.noted(["another", note]), to: 3)
+        cluster.simulation.give(.noted(["another", note].map(untuned)), to: 3)
         cluster.pass(.seconds(5))
         for index in cluster.indices {
             let (two, three) = (cluster.name(2), cluster.name(3))

@@ -22,13 +22,6 @@ import WireProtocol
         return cluster
     }
 
-    private func text(_ answer: PeerAnswer) -> String {
-        switch answer {
-        case .accepted(let text), .refused(_, let text, _): text
-        case .log, .document, .confirmed: ""
-        }
-    }
-
     @Test func `the first leader commits the nodes, and later the files no longer matter`() throws {
         let cluster = try cluster(4)
         let machine = try cluster.machine(cluster.follower)
@@ -197,22 +190,22 @@ import WireProtocol
         let node = NodeID(cluster.name(holder))
         let held = try cluster.ask(asked, .members(.remove(node, isForced: false)))
         #expect(held.refusal == .unsafe)
-        #expect(text(held).contains("rank 0 of prefill-0"))
-        #expect(text(held).contains("--force"))
+        #expect(held.text.contains("rank 0 of prefill-0"))
+        #expect(held.text.contains("--force"))
         let misspelt = try cluster.ask(asked, .members(.promote(NodeID("nod-1"))))
         #expect(misspelt.refusal == .notFound)
-        #expect(text(misspelt).contains("did you mean \"node-1\""))
+        #expect(misspelt.text.contains("did you mean \"node-1\""))
         let elsewhere = ConfiguredNode(node: node, address: "10.9.9.9")
         let known = try cluster.ask(asked, .members(.add(elsewhere)))
         #expect(known.refusal == .unsafe)
-        #expect(text(known).contains("is a node of the cluster already, at "))
+        #expect(known.text.contains("is a node of the cluster already, at "))
         // Two of four nodes are absent. Without a third node, nothing could be committed.
         let away = try #require(cluster.indices.first { $0 != leader && $0 != asked })
         cluster.simulation.crashHost(away)
         cluster.pass(.seconds(3))
         let last = try cluster.ask(
             leader, .members(.remove(NodeID(cluster.name(asked)), isForced: true)))
-        #expect(last.isAccepted, "two of three answer then: \(text(last))")
+        #expect(last.isAccepted, "two of three answer then: \(last.text)")
         let more = try cluster.ask(
             leader, .members(.remove(NodeID(cluster.name(leader)), isForced: true)))
         #expect(!more.isAccepted)
@@ -232,7 +225,7 @@ import WireProtocol
         for order in orders {
             let answer = try cluster.ask(asked, .members(order))
             #expect(
-                answer.isAccepted && text(answer).contains("nothing changes"), "\(answer)")
+                answer.isAccepted && answer.text.contains("nothing changes"), "\(answer)")
         }
         #expect(try cluster.roster().serial == serial)
     }

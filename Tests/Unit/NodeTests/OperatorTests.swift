@@ -147,12 +147,10 @@ import WireProtocol
             let generation = try cluster.group("decode-0", by: index).generation
             let answer = try cluster.ask(index, .propose(.restart(GroupName("decode-0"))))
             #expect(
-                answer
-                    == .accepted(
-                        "decode-0: restart agreed; generation \(generation) ends, generation "
-                            + "\(generation + 1) follows; decode-0 is the only decode group that runs: no "
-                            + "request is answered while it restarts and loads. Watch: glm-agent status"
-                    ))
+                answer.text
+                    == "decode-0: restart agreed; generation \(generation) ends, generation "
+                    + "\(generation + 1) follows; decode-0 is the only decode group that runs: no "
+                    + "request is answered while it restarts and loads. Watch: glm-agent status")
             cluster.wait { (try? $0.group("decode-0", by: index).generation) == generation + 1 }
             cluster.settle()
         }
@@ -197,18 +195,13 @@ import WireProtocol
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
         #expect(
-            try cluster.ask(0, .propose(.restart(GroupName("prefil-0"))))
-                == .refused(
-                    .notFound,
-                    "there is no group \"prefil-0\"; did you mean \"prefill-0\"? "
-                        + "There are: prefill-0, decode-0, router", advice: Advice.groups))
+            try cluster.ask(0, .propose(.restart(GroupName("prefil-0")))).text
+                == "there is no group \"prefil-0\"; did you mean \"prefill-0\"? "
+                + "There are: prefill-0, decode-0, router")
         #expect(
-            try cluster.ask(1, .log(shard: "decod-0/1", lastLines: 1, from: nil))
-                == .refused(
-                    .notFound,
-                    "there is no shard \"decod-0/1\"; did you mean \"decode-0/1\"? There are: "
-                        + "prefill-0/0, prefill-0/1, decode-0/0, decode-0/1, router/0",
-                    advice: Advice.groups))
+            try cluster.ask(1, .log(shard: "decod-0/1", lastLines: 1, from: nil)).text
+                == "there is no shard \"decod-0/1\"; did you mean \"decode-0/1\"? There are: "
+                + "prefill-0/0, prefill-0/1, decode-0/0, decode-0/1, router/0")
     }
 
     @Test func `any node can explain the place of each rank`() throws {
@@ -258,10 +251,8 @@ import WireProtocol
         // The leader has not noticed yet that the other nodes are unreachable.
         for index in cluster.indices where index != asked { cluster.simulation.isolate(index) }
         let answer = try cluster.ask(asked, .propose(.restart(GroupName("decode-0"))))
-        guard case .refused(.timedOut, let text, _) = answer else {
-            Issue.record("\(answer)")
-            return
-        }
+        #expect(answer.refusal == .timedOut)
+        let text = answer.text
         #expect(text.contains("; it may still be done"), "\(text)")
         #expect(text.contains("did not answer") == !asksLeader, "\(text)")
     }

@@ -1,4 +1,5 @@
 import Base
+import ClusterState
 import Consensus
 import Testing
 import WireProtocol
@@ -33,9 +34,8 @@ import WireProtocol
         log.pass(log.configuration.requestTimeout)
         let steps = [
             early, requests.expire(seeing: log.view),
-            requests.answered(RequestID(101), .accepted("done"), by: peer, applied: .zero),
+            requests.answered(RequestID(101), .accepted(.done), by: peer, applied: .zero),
         ].map(Self.answers)
-        let text = "node-2 did not answer in time; it may still be done"
-        #expect(steps == [[], [.refused(.timedOut, text)], []])
+        #expect(steps == [[], [.refused(.noAnswer(peer, isOrder: true))], []])
     }
 }

@@ -168,7 +168,7 @@ import WireProtocol
             .report(report), .view(LeaderView(groups: [], reports: [report], voters: 3)),
             .request(RequestID(1), .propose(command)),
             .request(RequestID(2), .log(shard: "decode-0/1", lastLines: 3, from: 9)),
-            .answer(RequestID(3), .refused(.unavailable, "no")),
+            .answer(RequestID(3), .refused(.stopping)),
             .raft(RaftMessage(term: machine.consensus.term, .voteReply(granted: false))),
         ]
         return messages.map(\.frame)

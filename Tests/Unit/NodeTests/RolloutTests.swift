@@ -225,10 +225,7 @@ import WireProtocol
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
         let new = try changed(cluster, "environment: {GLM_TEST: \"1\"}")
-        guard case .accepted(let text) = try apply(&cluster, new) else {
-            Issue.record("refused")
-            return
-        }
+        let text = try apply(&cluster, new).text
         #expect(
             text.contains(
                 "; if prefill-0 is among them, decode-0 restarts too: it shares its transfer store"),

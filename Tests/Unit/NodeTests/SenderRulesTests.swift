@@ -128,7 +128,7 @@ import WireProtocol
                 .frame(WireMessage.report(report).frame, from: liar), to: leader)
             cluster.pass(.seconds(1))
         }
-        let large = Command(.record(String(repeating: "x", count: 9000)), at: time)
+        let large = Command(.record(.external(String(repeating: "x", count: 9000))), at: time)
         lie(.request(RequestID(1), .propose(large)), to: [leader])
         let node = ConfiguredNode(
             node: NodeID("new"), address: "127.0.0.99",
@@ -156,7 +156,8 @@ import WireProtocol
         }
         #expect(examinations(after: questions) == Requests.workLimit)
         #expect(
-            examinations(after: [.found(.peer(liar, RequestID(1)), .accepted(""))] + questions) == 1
+            examinations(after: [.found(.peer(liar, RequestID(1)), .accepted(.done))] + questions)
+                == 1
         )
     }
 

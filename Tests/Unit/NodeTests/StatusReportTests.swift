@@ -38,9 +38,29 @@ import WireProtocol
                 == groups.map { $0.ranks.map(\.node.name) })
     }
 
+    @Test
+    func `a secret that some nodes reject is a note, and one that all reject is the first reason`()
+        throws
+    {
+        let log = try AgreedLog()
+        let others = log.view.contacts.names.filter { $0 != log.configuration.local }
+        var report = report(log)
+        report.agent.rejectingSecret = [others[0]]
+        #expect(report.connectionProblems == [.secretDiffers(from: [others[0]])])
+        #expect(report.blockingConnectionProblems.isEmpty)
+        #expect(report.status.notes.last?.hasPrefix("this node and node-2 have different") == true)
+        report.agent.rejectingSecret = others
+        #expect(report.connectionProblems.isEmpty)
+        #expect(report.status.reasons.first == ConnectionProblem.secretRejectedByAll.text)
+    }
+
     @Test(arguments: [
         (NodeNote.planFailure("no node"), "no new plan can be made: no node"),
-        (.text("swap is on"), "swap is on"),
+        (.untuned(setting: "swap", wasTried: true), "host setting not applied: swap"),
+        (
+            .failingWebhook(name: "ops", error: "HTTP 404"),
+            "the webhook ops fails: HTTP 404. Correct this, then run `glm-agent notify` on node-1"
+        ),
         (
             .builtInRouter,
             "router: built-in, since sglang_router is not installed on node-1; pip install "

@@ -85,10 +85,10 @@ import WireProtocol
         let reasons = try reasonsWithoutLeader(&cluster, for: .seconds(40))
         #expect(cluster.leader == nil)
         #expect(
-            reasons.contains {
-                $0.hasPrefix("3 of 5 voters are here, but node-3 is on probation")
-                    && $0.hasSuffix("missing: node-1, node-2")
-            }, "\(reasons)")
+            reasons.contains(
+                "an election needs 3 voters with an intact Raft log. Intact: node-4, node-5. New or copied disk: "
+                    + "node-3. Unreachable: node-1, node-2. Start the agent on one unreachable node"
+            ), "\(reasons)")
         let notes = try cluster.status(2).notes
         #expect(notes.contains { $0.contains("knows again what is agreed. Leave") }, "\(notes)")
     }
@@ -115,13 +115,19 @@ import WireProtocol
     @Test func `a note of several nodes appears once with the names of all of them`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
-        for index in [0, 2, 3] { cluster.simulation.give(.noted(["swap is on"]), to: index) }
-        cluster.simulation.give(.noted(["no npu-smi"]), to: 1)
+        for index in [0, 2, 3] {
+            cluster.simulation.give(
+                .noted([.untuned(setting: "swap is on", wasTried: false)]), to: index)
+        }
+        cluster.simulation.give(.noted([.missingScript(path: "/a.sh")]), to: 1)
         cluster.pass(.seconds(5))
         let nodes = [0, 2, 3].map(cluster.name).joined(separator: ", ")
         #expect(
             try cluster.status(1).notes
-                == ["\(nodes): swap is on", "\(cluster.name(1)): no npu-smi"])
+                == [
+                    "\(nodes): swap is on",
+                    "\(cluster.name(1)): /a.sh does not exist; engines start without it",
+                ])
     }
 
     @Test func `after an apply the status lists the nodes that still have the old file`() throws {

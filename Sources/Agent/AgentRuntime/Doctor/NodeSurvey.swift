@@ -78,17 +78,15 @@ extension PeerAnswer {
         let document = Document(value)
         let bytes = document.sizeBytes
         guard bytes > documentLimitBytes else { return .document(document) }
-        return .refused(
-            .unavailable, "the result is too long to be sent (\(bytes) bytes)")
+        return .refused(.resultTooLarge(bytes: bytes))
     }
 
     func decoded<Value: Decodable>(as type: Value.Type) -> Result<Value, PlainError> {
         switch self {
         case .document(let document):
             Result { try document.value(as: type) }.mapError { PlainError("\($0)") }
-        case .refused(_, let text, _), .accepted(let text), .log(let text, _):
-            .failure(PlainError(text))
-        case .confirmed: .failure(PlainError("another question was answered"))
+        case .refused(let refusal): .failure(PlainError(refusal.textBesideNode))
+        case .accepted, .log, .confirmed: .failure(PlainError("another question was answered"))
         }
     }
 }

@@ -8,6 +8,7 @@ import EventLoop
 import HTTP
 import Membership
 import Node
+import WireProtocol
 
 final class Notifier {
     /// An election is much shorter than this time.
@@ -98,11 +99,10 @@ final class Notifier {
             }
         }
         if let next = receivers.compactMap(\.outbox.deadline).min() { timer.arm(at: next) }
-        let remedy = "Correct this, then run `glm-agent notify` on \(agent.own.node)"
         agent.note(
             .webhooks,
             statuses.compactMap { status in
-                status.failure.map { "the webhook \(status.name) fails: \($0). \(remedy)" }
+                status.failure.map { .failingWebhook(name: status.name, error: $0) }
             })
     }
 

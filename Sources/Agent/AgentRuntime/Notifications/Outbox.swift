@@ -3,6 +3,7 @@
 
 import Base
 import ClusterState
+import ControlAPI
 
 /// One event as a receiver gets it. It has no log tail, because the log of an engine may contain requests of users.
 struct Notice: Encodable, Hashable, Sendable {
@@ -22,7 +23,7 @@ struct Notice: Encodable, Hashable, Sendable {
 }
 
 extension Notice {
-    init(_ event: LedgerEvent) {
+    init(_ event: EventDocument) {
         self.init(
             kind: event.kind.rawValue, time: event.time, text: event.fullText,
             sequence: event.sequence, node: event.node, group: event.group,

@@ -76,21 +76,6 @@ extension GroupFailure: CBORRecord {
     }
 }
 
-extension LedgerEvent.Kind: CBORWrapper {}
-
-extension LedgerEvent: CBORRecord {
-    public func write(to output: inout CBORWriter) {
-        output.record(sequence, time, kind, node, group, generation, text, logTail, askedBy)
-    }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(
-            sequence: fields.next(), time: fields.next(), kind: fields.next(), node: fields.next(),
-            group: fields.next(), generation: fields.next(), text: fields.next(),
-            logTail: fields.next(), askedBy: fields.next())
-    }
-}
-
 extension RestartLedger: CBORRecord {
     public func write(to output: inout CBORWriter) { output.record(records, tallies, leader) }
 

@@ -99,7 +99,7 @@ extension Stakes {
     }
 
     /// The longest of the groups' latest loading times, from the launch until the group served.
-    static func lastLoad(_ events: [LedgerEvent]) -> Duration? {
+    static func lastLoad(_ events: [EventDocument]) -> Duration? {
         var launches: [GroupName: WallTime] = [:]
         var loads: [GroupName: Duration] = [:]
         for event in events {

@@ -89,7 +89,7 @@ struct ControlClient {
     }
 
     /// All events that the cluster still has. Kinds that only a newer agent knows are left out.
-    func events() throws -> [LedgerEvent] {
+    func events() throws -> [EventDocument] {
         var all: [String] = []
         try lines("/v1/events") { all.append($0) }
         return all.compactMap { try? EventLine(json: JSONValue(parsing: $0)).event }

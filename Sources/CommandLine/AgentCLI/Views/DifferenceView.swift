@@ -81,7 +81,7 @@ struct DifferenceView {
             }
         }
         let staying = answer.groups.filter { $0.change != .ends }.map(\.group)
-        let outage = staying.outage(restarting: restarting + with)
+        let outage = staying.outage(ending: restarting + with)?.text
         return lines + (outage.map { [$0] } ?? [])
     }
 }

@@ -89,7 +89,7 @@ struct DrillWatch {
     // MARK: - Reading the status
 
     mutating func sees(
-        _ status: ClusterStatus, _ restarts: [RestartRecord], events: [LedgerEvent],
+        _ status: ClusterStatus, _ restarts: [RestartRecord], events: [EventDocument],
         at now: Instant = currentInstant()
     ) {
         self.status = status

@@ -3,6 +3,7 @@
 
 import Base
 import ClusterState
+import ControlAPI
 
 /// Formats events one by one. The columns can only become wider, because earlier lines are already printed.
 final class EventView {
@@ -10,7 +11,7 @@ final class EventView {
     private var placeWidth = 12
 
     /// The time, kind, place and reason of the event, without a newline at the end.
-    func text(of event: LedgerEvent) -> String {
+    func text(of event: EventDocument) -> String {
         let generation = event.generation.map { ".g\($0)" } ?? ""
         let place = [event.group.shown + generation, event.node.shown]
             .filter { !$0.isEmpty }.joined(separator: " ")

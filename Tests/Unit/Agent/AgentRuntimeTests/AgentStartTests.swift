@@ -7,6 +7,7 @@ import Glibc
 import Testing
 
 @testable import AgentRuntime
+@testable import ControlAPI
 
 @Suite struct AgentStartTests {
     @Test func `the error for a port in use names its holder, the field and the remedy`() throws {
@@ -27,7 +28,7 @@ import Testing
 
     @Test func `an old event is logged with its own time`() {
         let time = WallTime(millisecondsSinceEpoch: 1_795_547_100_000)
-        let event = LedgerEvent(
+        let event = EventDocument(
             sequence: 1, time: time, kind: .ready, node: nil, group: GroupName("decode-0"),
             generation: Generation(2), text: "serves")
         #expect(event.logLine(at: time) == "ready: decode-0.g2: serves")

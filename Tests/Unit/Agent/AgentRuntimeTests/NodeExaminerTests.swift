@@ -173,7 +173,7 @@ import WireProtocol
             loop, nodes: nodes,
             ask: { node, question, answer in
                 asked.append(node.name)
-                guard node == nodes[0] else { return answer(.refused(.timedOut, "is silent")) }
+                guard node == nodes[0] else { return answer(.refused(.silent(node, .stopped))) }
                 switch question {
                 case .facts: answer(.document(of: FactsAnswer(examination: facts)))
                 case .preflight: answer(.document(of: [ReadCommand("s", .known("no"))]))
@@ -185,7 +185,7 @@ import WireProtocol
             evidence = Set(found.findings.map(\.evidence))
         }.start { _ in nil }
         #expect(asked == ["a", "b", "a", "a"])
-        let wanted = ["is silent", "SGLang rejects the command of s: no"]
+        let wanted = ["its agent was stopped", "SGLang rejects the command of s: no"]
         #expect(evidence.isSuperset(of: wanted), "\(evidence)")
     }
 

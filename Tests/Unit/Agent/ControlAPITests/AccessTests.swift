@@ -2,6 +2,7 @@
 
 import Ascend
 import Base
+import ClusterState
 import Glibc
 import HTTP
 import Node
@@ -89,14 +90,15 @@ import WireProtocol
     {
         let bench = try ControlBench()
         bench.agent.launch(generation: 1)
-        bench.agent.recordAnswer = .refused(.unavailable, "no leader is known")
+        bench.agent.recordAnswer = .refused(.noLeader(nil))
         for (path, body) in [
             ("/v1/members", #"{"order": "lead", "node": "a"}"#),
             ("/v1/drill", #"{"what": "kill-shard", "target": "mixed-0/0"}"#),
         ] {
             #expect(try bench.send(.post, path, body: body).status == .serviceUnavailable)
         }
-        #expect(bench.agent.recorded == ["that a leads", "the drill kill-shard mixed-0/0"])
+        #expect(
+            bench.agent.recorded == [.lead(NodeID("a")), .drill("kill-shard", target: "mixed-0/0")])
         #expect(bench.agent.asked.isEmpty && bench.agent.askers == ["token test", "token test"])
     }
 }

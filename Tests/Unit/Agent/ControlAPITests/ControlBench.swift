@@ -69,9 +69,9 @@ final class RememberingAgent: ControlSource {
     var planExplanation: PlanExplanation?
     var asked: [OperatorRequest] = []
     var askers: [String] = []
-    var recorded: [String] = []
-    var recordAnswer = PeerAnswer.accepted("agreed")
-    var answer = PeerAnswer.accepted("done")
+    var recorded: [RecordedOrder] = []
+    var recordAnswer = PeerAnswer.accepted(.done)
+    var answer = PeerAnswer.accepted(.done)
     /// If set, this makes the answers instead of `answer`.
     var reply: ((OperatorRequest) -> PeerAnswer)?
     var members: [ClusterStatus.Member] = []

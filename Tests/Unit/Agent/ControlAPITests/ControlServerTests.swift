@@ -28,7 +28,7 @@ import WireProtocol
         let response = try bench.send(.post, path, body: body)
         #expect(response.status == .ok)
         let answer = try JSONValue(parsing: response.body)
-        #expect(answer["accepted"] == true && answer["text"] == "done")
+        #expect(answer["accepted"] == true && answer["text"] == "agreed")
         #expect(answer["order"]?.stringValue == String(path.dropFirst("/v1/".count)))
         #expect(answer["group"] == (try JSONValue(parsing: body)["group"] ?? .null))
         #expect(bench.agent.asked == [.propose(action)])
@@ -59,9 +59,9 @@ import WireProtocol
     {
         let bench = try ControlBench()
         let body = #"{"order": "remove", "node": "a"}"#
-        bench.agent.answer = .refused(.unsafe, "votes are missing")
+        bench.agent.answer = .refused(.onlyVoter(NodeID("a")))
         #expect(try bench.send(.post, "/v1/members", body: body).status == .conflict)
-        bench.agent.answer = .refused(.notFound, "there is no node a", advice: Advice.nodes)
+        bench.agent.answer = .refused(.unknownName(.node, "a", known: []))
         let answer = try bench.send(.post, "/v1/members", body: body)
         #expect(answer.status == .notFound)
         let json = try JSONValue(parsing: answer.body)
@@ -82,7 +82,7 @@ import WireProtocol
     ) throws {
         let bench = try ControlBench()
         bench.agent.launch(generation: 1)
-        bench.agent.answer = .refused(.notFound, "not there")
+        bench.agent.answer = .refused(.neverStarted(shard: "mixed-0/0"))
         let answer = try bench.send(method, path, body: body)
         #expect(answer.status == .notFound)
         #expect(try JSONValue(parsing: answer.body)["unknown_name"] == .bool(isUnknown))
@@ -99,11 +99,11 @@ import WireProtocol
         let confirmed = try bench.send(.get, path + "?confirmed=true")
         #expect(confirmed.status == .ok && confirmed.body == plain.body)
         #expect(bench.agent.asked == [.confirm])
-        bench.agent.answer = .refused(.unavailable, "no leader is known")
+        bench.agent.answer = .refused(.noLeader(nil))
         let refused = try bench.send(.get, path + "?confirmed=true")
         #expect(refused.status == .serviceUnavailable)
         let text = try JSONValue(parsing: refused.body)["error"]?.stringValue
-        #expect(text == "nothing is confirmed: no leader is known")
+        #expect(text == "nothing is confirmed: no leader is known: it has just gone")
     }
 
     @Test(
@@ -190,29 +190,29 @@ import WireProtocol
     }
 
     @Test(arguments: [
-        (Refusal.notFound, HTTPStatus.notFound), (.unavailable, .serviceUnavailable),
-        (.timedOut, .gatewayTimeout),
+        (Refusal.unknownName(.group, "x", known: []), HTTPStatus.notFound),
+        (.noLeader(nil), .serviceUnavailable),
+        (.noAnswer(NodeID("a"), isOrder: true), .gatewayTimeout),
     ])
-    func `each refusal has its own status code and the advice of the refusing node`(
+    func `each refusal has its own status code and its advice`(
         refusal: Refusal, status: HTTPStatus
     ) throws {
         let bench = try ControlBench()
-        bench.agent.answer = .refused(refusal, "because", advice: "do this")
+        bench.agent.answer = .refused(refusal)
         for (method, path) in [(HTTPMethod.post, "/v1/stop"), (.get, "/v1/logs?shard=router")] {
             let response = try bench.send(method, path)
             let body = try JSONValue(parsing: response.body)
             #expect(response.status == status)
-            #expect(body["error"] == "because")
+            #expect(body["error"] == .string(refusal.text))
             // If a log does not arrive in time, the server gives its own advice instead.
-            let isLateLog = refusal == .timedOut && method == .get
+            let isLateLog = refusal.kind == .timedOut && method == .get
             let late: JSONValue = "`glm-agent members` shows who is there; then try again"
-            #expect(body["what_to_do"] == (isLateLog ? late : "do this"))
+            #expect(
+                body["what_to_do"] == (isLateLog ? late : .string(try #require(refusal.advice))))
         }
-        bench.agent.answer = .refused(refusal, "because")
-        let bare = try JSONValue(parsing: try bench.send(.post, "/v1/stop").body)["what_to_do"]
-        let late = "`glm-agent events` shows whether it was done; then try again"
+        bench.agent.answer = .refused(.stopping)
         #expect(
-            bare == (refusal == .timedOut ? .string(late) : .null), "a kind alone advises nothing")
+            try JSONValue(parsing: try bench.send(.post, "/v1/stop").body)["what_to_do"] == .null)
     }
 
     @Test func `the plan explains the place of each rank`() throws {
@@ -250,10 +250,10 @@ import WireProtocol
         let bench = try ControlBench()
         bench.agent.launch(generation: 1)
         var answers = [
-            PeerAnswer.refused(.notFound, "no file"), .log(text: "", next: 0),
-            .log(text: "one\n", next: 4), .refused(.unavailable, "gone"),
+            PeerAnswer.refused(.neverStarted(shard: "one")), .log(text: "", next: 0),
+            .log(text: "one\n", next: 4), .refused(.stopping),
             .log(text: "two\n", next: 8), .log(text: "", next: 8), .log(text: "three\n", next: 6),
-            .refused(.notFound, "the end"),
+            .refused(.neverStarted(shard: "two")),
         ]
         bench.agent.reply = { [weak agent = bench.agent] _ in
             let answer = answers.removeFirst()
@@ -262,7 +262,9 @@ import WireProtocol
         }
         let response = try bench.send(.get, "/v1/logs?shard=mixed-0&follow=1", within: .seconds(20))
         #expect(
-            response.bodyText == "one\ntwo\nthree\nglm-agent: the log ends here: the end\n")
+            response.bodyText
+                == "one\ntwo\nthree\nglm-agent: the log ends here: two has no log here: it was never started\n"
+        )
         let asked = bench.agent.asked.map { request -> String in
             guard case .log(let shard, _, let from) = request else { return "\(request)" }
             return "\(shard) \(from.map { String($0) } ?? "-")"
@@ -280,14 +282,14 @@ import WireProtocol
         bench.agent.launch(generation: 3, on: ["a", "b"])
         bench.agent.reply = { request in
             guard case .log(let shard, let lines, _) = request, lines == 50 else {
-                return .refused(.notFound, "\(request)")
+                return .refused(.neverStarted(shard: "\(request)"))
             }
             return shard == "mixed-0.g3.r1"
-                ? .refused(.timedOut, "b did not answer") : .log(text: "one\n", next: 4)
+                ? .refused(.noAnswer(NodeID("b"), isOrder: false)) : .log(text: "one\n", next: 4)
         }
         let response = try bench.send(.get, "/v1/logs?shard=mixed-0")
         #expect(
-            response.bodyText == "glm-agent: mixed-0/1: b did not answer\n0 a | one\n",
+            response.bodyText == "glm-agent: mixed-0/1: b did not answer in time\n0 a | one\n",
             "\(response.bodyText)")
         #expect(response.headers["Ranks"] == "2")
         #expect(try bench.send(.get, "/v1/logs?shard=mixed-0/1").status == .gatewayTimeout)

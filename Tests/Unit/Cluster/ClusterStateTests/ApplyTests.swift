@@ -17,7 +17,7 @@ import Testing
         var state = ReplicatedState()
         for action in [.deploy(Fixture.deployment("a")), .plan(Fixture.plan(1))] + actions {
             let refusal = state.apply(Command(action, at: Fixture.time))
-            precondition(refusal == nil, "\(action): \(refusal ?? "")")
+            precondition(refusal == nil, "\(action): \(String(describing: refusal))")
         }
         return state
     }
@@ -30,11 +30,15 @@ import Testing
         .end(prefill, Generation(generation), failure, isTerminal: isTerminal)
     }
 
+    private static func newest(_ generation: UInt64) -> CommandRefusal {
+        .wrongGeneration(prefill, Generation(generation))
+    }
+
     struct Refusal: Sendable, CustomTestStringConvertible {
         let name: String
         let state: ReplicatedState
         let action: Command.Action
-        let reason: String
+        let reason: CommandRefusal
         var testDescription: String { name }
     }
 
@@ -51,7 +55,7 @@ import Testing
         #expect(state.ledger.last?.kind == .diagnosed)
         #expect(state.ledger.last?.text.contains("rank 1 on node-2, die 3") == true)
         let before = state
-        #expect(state.apply(amend) == "this is known")
+        #expect(state.apply(amend) == .redundant)
         #expect(state == before)
     }
 
@@ -64,7 +68,7 @@ import Testing
         #expect(state.apply(adopt(5, group)) == nil)
         #expect(state.record(of: Self.prefill).phase == .running)
         #expect(state.record(of: Self.prefill).launched == group)
-        #expect(state.apply(adopt(5, group)) == "generation 5 of prefill-0 is known")
+        #expect(state.apply(adopt(5, group)) == Self.newest(5))
         #expect(state.apply(adopt(6, nil)) == nil)
         #expect(state.record(of: Self.prefill).phase != .running)
         #expect(state.apply(Command(Self.launch(7), at: Fixture.time)) == nil)
@@ -74,95 +78,95 @@ import Testing
     static let refusals: [Refusal] = [
         Refusal(
             name: "a verdict on a generation that has not failed", state: state(launch(1)),
-            action: .amend(prefill, Generation(1), verdict), reason: "not the last that failed"),
+            action: .amend(prefill, Generation(1), verdict), reason: newest(1)),
         Refusal(
             name: "a verdict on an older generation", state: state(launch(1), end(1), launch(2)),
-            action: .amend(prefill, Generation(1), verdict), reason: "not the last that failed"),
+            action: .amend(prefill, Generation(1), verdict), reason: newest(2)),
         Refusal(
             name: "the deployment that is wanted already", state: state(),
-            action: .deploy(Fixture.deployment("a")), reason: "wanted already"),
+            action: .deploy(Fixture.deployment("a")), reason: .redundant),
         Refusal(
             name: "a plan of the same epoch", state: state(), action: .plan(Fixture.plan(1)),
-            reason: "plan of epoch 1 after epoch 1"),
+            reason: .wrongPlan(Epoch(1))),
         Refusal(
             name: "a plan that skips an epoch", state: state(), action: .plan(Fixture.plan(3)),
-            reason: "plan of epoch 3 after epoch 1"),
+            reason: .wrongPlan(Epoch(1))),
         Refusal(
             name: "a plan of no epoch", state: ReplicatedState(), action: .plan(Fixture.plan(0)),
-            reason: "plan of epoch 0"),
+            reason: .wrongPlan(.none)),
         Refusal(
             name: "a launch without a plan", state: ReplicatedState(), action: launch(1),
-            reason: "is placed differently in the plan"),
+            reason: .wrongPlan(.none)),
         Refusal(
             name: "a launch on other nodes than planned", state: state(),
             action: .launch(
                 Fixture.group("prefill-0", nodes: ["node-9"]), Generation(1), why: ""),
-            reason: "is placed differently in the plan of epoch 1"),
+            reason: .wrongPlan(Epoch(1))),
         Refusal(
             name: "a launch of an old generation", state: state(launch(1), end(1)),
-            action: launch(1), reason: "generation 1 after generation 1"),
+            action: launch(1), reason: newest(1)),
         Refusal(
             name: "a launch that skips a generation", state: state(), action: launch(2),
-            reason: "generation 2 after generation 0"),
+            reason: newest(0)),
         Refusal(
             name: "a launch of a group that runs", state: state(launch(1)), action: launch(2),
-            reason: "runs already"),
+            reason: newest(1)),
         Refusal(
             name: "a launch of a group given up", state: state(launch(1), end(1, isTerminal: true)),
-            action: launch(2), reason: "an operator must restart it"),
+            action: launch(2), reason: newest(1)),
         Refusal(
             name: "the end of a group never launched", state: state(), action: end(0),
-            reason: "does not run"),
+            reason: newest(0)),
         Refusal(
             name: "the end of an older generation",
-            state: state(launch(1), end(1), launch(2)), action: end(1), reason: "does not run"),
+            state: state(launch(1), end(1), launch(2)), action: end(1), reason: newest(2)),
         Refusal(
             name: "the end of a generation to come", state: state(launch(1)), action: end(2),
-            reason: "does not run"),
+            reason: newest(1)),
         Refusal(
             name: "a second end", state: state(launch(1), end(1)), action: end(1),
-            reason: "does not run"),
+            reason: newest(1)),
         Refusal(
             name: "the settling of what has ended", state: state(launch(1), end(1)),
-            action: .settle(prefill, Generation(1)), reason: "does not run"),
+            action: .settle(prefill, Generation(1)), reason: newest(1)),
         Refusal(
             name: "the settling of an older generation",
             state: state(launch(1), end(1), launch(2)),
-            action: .settle(prefill, Generation(1)), reason: "does not run"),
+            action: .settle(prefill, Generation(1)), reason: newest(2)),
         Refusal(
             name: "a stop of an unknown group", state: state(),
-            action: .stop(GroupName("decode-7")), reason: "there is no group \"decode-7\""),
+            action: .stop(GroupName("decode-7")), reason: .unknownGroup(GroupName("decode-7"))),
         Refusal(
             name: "a start of an unknown group", state: state(),
-            action: .start(GroupName("decode-7")), reason: "there is no group \"decode-7\""),
+            action: .start(GroupName("decode-7")), reason: .unknownGroup(GroupName("decode-7"))),
         Refusal(
             name: "a restart of an unknown group", state: state(),
-            action: .restart(GroupName("decode-7")), reason: "there is no group \"decode-7\""),
+            action: .restart(GroupName("decode-7")), reason: .unknownGroup(GroupName("decode-7"))),
         Refusal(
             name: "a second leader of a term", state: state(.elected(NodeID("node-1"), term: 3)),
-            action: .elected(NodeID("node-2"), term: 3), reason: "leader of term 3 is known"),
+            action: .elected(NodeID("node-2"), term: 3), reason: .redundant),
         Refusal(
             name: "a leader of an older term", state: state(.elected(NodeID("node-1"), term: 3)),
-            action: .elected(NodeID("node-2"), term: 2), reason: "leader of term 3 is known"),
+            action: .elected(NodeID("node-2"), term: 2), reason: .redundant),
         Refusal(
             name: "a node that is there already", state: state(.joined([NodeID("node-1")])),
-            action: .joined([NodeID("node-1")]), reason: "known to be there"),
+            action: .joined([NodeID("node-1")]), reason: .redundant),
         Refusal(
             name: "the loss of a node that never came", state: state(),
-            action: .lost([NodeID("node-1")]), reason: "known to be gone"),
+            action: .lost([NodeID("node-1")]), reason: .redundant),
         Refusal(
             name: "that a group serves, a second time",
             state: state(launch(1), .serves(prefill, Generation(1))),
-            action: .serves(prefill, Generation(1)), reason: "known to serve"),
+            action: .serves(prefill, Generation(1)), reason: .redundant),
         Refusal(
             name: "that a group serves that has ended", state: state(launch(1), end(1)),
-            action: .serves(prefill, Generation(1)), reason: "does not run"),
+            action: .serves(prefill, Generation(1)), reason: newest(1)),
     ]
 
     @Test(arguments: refusals) func `a refused command changes nothing`(row: Refusal) {
         var state = row.state
         let reason = state.apply(Command(row.action, at: Fixture.time))
-        #expect(reason?.contains(row.reason) == true, "\(reason ?? "it took effect")")
+        #expect(reason == row.reason)
         #expect(state == row.state)
     }
 
@@ -332,7 +336,7 @@ import Testing
     func `an operator reads what was accepted and what happens next`(
         action: Command.Action, state: ReplicatedState, text: String
     ) {
-        #expect(state.consequence(of: action) == text)
+        #expect(state.consequence(of: action).text == text)
     }
 
     @Test(arguments: [
@@ -427,11 +431,12 @@ import Testing
 
     @Test func `an event contains its node, group, generation and time`() {
         let state = Self.state(Self.launch(1), Self.end(1, isTerminal: true))
+        let event = state.ledger[3]
         #expect(
-            state.ledger.last
-                == LedgerEvent(
-                    sequence: 4, time: Fixture.time, kind: .failed, node: NodeID("node-2"),
-                    group: Self.prefill, generation: Generation(1), text: "rank 1 ended"))
+            event.content == .ended(Self.prefill, Generation(1), Self.failure, isTerminal: true))
+        #expect(event.sequence == 4 && event.time == Fixture.time && event.kind == .failed)
+        #expect(event.node == NodeID("node-2") && event.group == Self.prefill)
+        #expect(event.generation == Generation(1))
         #expect(
             state.ledger[1].text
                 == "plan of epoch 1: prefill-0 on node-1+node-2, decode-0 on node-3, "

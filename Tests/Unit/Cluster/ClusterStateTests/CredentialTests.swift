@@ -28,7 +28,7 @@ import Testing
             .objection(to: key, knowsSecret: secret, knowsToken: token, at: Fixture.time)
     }
 
-    private mutating func refusal(_ action: Command.Action) -> String? {
+    private mutating func refusal(_ action: Command.Action) -> CommandRefusal? {
         state.apply(Command(action, at: Fixture.time))
     }
 
@@ -58,7 +58,7 @@ import Testing
         state.take(.revoke(node.node))
         #expect(!state.roster.contains(node.node))
         #expect(objection(to: Self.new, secret: true) == .revoked)
-        #expect(refusal(.admit(node))?.contains("join-token node-2") == true)
+        #expect(refusal(.admit(node)) == .revoked(node.node))
         state.take(.invite(node, token()))
         #expect(objection(to: Self.old, token: true) == .revokedKey)
         #expect(objection(to: Self.new, token: true) == nil)

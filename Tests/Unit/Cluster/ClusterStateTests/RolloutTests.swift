@@ -59,11 +59,11 @@ import Testing
         let outage =
             "prefill-0 is the only prefill group that runs: no request is answered while it restarts and loads"
         #expect(
-            state.consequence(of: .apply(b, atOnce: false))
+            state.consequence(of: .apply(b, atOnce: false)).text
                 == "b: agreed; the changed groups restart one at a time, each when the previous group "
                 + "serves; \(outage). Watch: glm-agent status")
         #expect(
-            state.consequence(of: .apply(b, atOnce: true))
+            state.consequence(of: .apply(b, atOnce: true)).text
                 == "b: agreed; the changed groups restart all at once; \(outage). "
                 + "Watch: glm-agent status")
     }
@@ -77,7 +77,8 @@ import Testing
         #expect(state.deploymentSerial == serial)
         let before = state
         #expect(
-            state.consequence(of: .apply(b, atOnce: true)) == "b: agreed already; nothing changes")
+            state.consequence(of: .apply(b, atOnce: true)).text
+                == "b: agreed already; nothing changes")
         state.take(.apply(b, atOnce: true))
         #expect(state == before)
     }

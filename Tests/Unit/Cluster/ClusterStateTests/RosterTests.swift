@@ -16,7 +16,7 @@ import Testing
         return state
     }
 
-    private func refusal(_ state: ReplicatedState, _ action: Command.Action) -> String? {
+    private func refusal(_ state: ReplicatedState, _ action: Command.Action) -> CommandRefusal? {
         var state = state
         return state.apply(Command(action, at: Fixture.time))
     }
@@ -39,8 +39,8 @@ import Testing
         #expect(state.roster.serial == 2)
         #expect(state.ledger.last?.kind == .added)
         let twin = ConfiguredNode(node: NodeID("node-6"), address: "10.0.0.5")
-        #expect(refusal(state, .admit(twin))?.contains("address of node-5") == true)
-        #expect(refusal(state, .admit(new))?.contains("already") == true)
+        #expect(refusal(state, .admit(twin)) == .conflict(new: twin, member: new))
+        #expect(refusal(state, .admit(new)) == .redundant)
     }
 
     @Test func `a removed node is remembered and can be added again`() {
@@ -67,8 +67,8 @@ import Testing
             .seat(NodeID("node-3"), mayVote: false),
         ]
         for action in repeated {
-            #expect(refusal(state, action) != nil)
-            #expect(state.repetition(of: action)?.contains("nothing changes") == true)
+            #expect(refusal(state, action) == .redundant)
+            #expect(state.consequence(of: action).text.hasSuffix("nothing changes"))
         }
         let elsewhere = ConfiguredNode(node: NodeID("node-1"), address: "10.0.0.9")
         let inPod = ConfiguredNode(node: NodeID("node-1"), address: "10.0.0.1", superPod: "1")
@@ -77,8 +77,8 @@ import Testing
             .seat(NodeID("node-2"), mayVote: true),
         ]
         for action in wrong {
-            #expect(refusal(state, action) != nil)
-            #expect(state.repetition(of: action) == nil)
+            #expect(![nil, .redundant].contains(refusal(state, action)))
+            #expect(state.holds(action) == nil)
         }
     }
 
@@ -110,8 +110,8 @@ import Testing
         state.take(.dismiss(NodeID("node-2")))
         let launch = Command.Action.launch(
             Fixture.group("prefill-0"), Generation(1), why: "")
-        #expect(refusal(state, launch)?.contains("node-2") == true)
-        #expect(refusal(state, .plan(Fixture.plan(2)))?.contains("node-2") == true)
+        #expect(refusal(state, launch) == .notMember(NodeID("node-2")))
+        #expect(refusal(state, .plan(Fixture.plan(2))) == .notMember(NodeID("node-2")))
         state.take(.launch(Fixture.group("decode-0"), Generation(1), why: ""))
     }
 

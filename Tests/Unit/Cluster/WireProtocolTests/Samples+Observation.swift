@@ -129,9 +129,9 @@ extension Sample {
             .report(
                 NodeReport(
                     node: NodeID("node-3"), applied: LogIndex(7), deploymentDigest: 9, shards: [],
-                    notes: [.text("vm.swappiness=0: /proc/sys/vm/swappiness is 60")]))),
+                    notes: [.missingScript(path: "/usr/local/Ascend/set_env.sh")]))),
         Sample(
-            "report with notes of every kind",
+            "report with several notes",
             .report(
                 NodeReport(
                     node: NodeID("node-3"), applied: LogIndex(7), deploymentDigest: 9, shards: [],
@@ -141,7 +141,7 @@ extension Sample {
                         .nodesDifference("lacks node-9 (10.0.0.9)"),
                         .settingsDifference(
                             "timing.stable_view is 60 s here and 30 s there", from: NodeID("node-1")
-                        ), .builtInRouter, .text("one"),
+                        ), .builtInRouter, .skippedEntry(.unreadable),
                     ]))),
     ]
 
@@ -302,15 +302,13 @@ extension Sample {
     ]
 
     static let answer: [Sample] = [
-        Sample("answer: accepted", .answer(RequestID(1), .accepted("prefill-0 is restarted"))),
-        Sample("answer: not found", .answer(RequestID(2), .refused(.notFound, "no group x"))),
-        Sample("answer: unavailable", .answer(RequestID(3), .refused(.unavailable, ""))),
-        Sample("answer: timed out", .answer(RequestID(4), .refused(.timedOut, "look later"))),
+        Sample("answer: accepted", .answer(RequestID(1), .accepted(.admit(NodeID("node-5"))))),
         Sample(
-            "answer: refused with what to do",
-            .answer(
-                RequestID(8),
-                .refused(.notFound, "no node x", advice: "`glm-agent members` lists the nodes"))),
+            "answer: an unknown name",
+            .answer(RequestID(2), .refused(.unknownName(.group, "x", known: ["decode-0"])))),
+        Sample(
+            "answer: timed out",
+            .answer(RequestID(4), .refused(.noAnswer(NodeID("node-2"), isOrder: true)))),
         Sample("answer: an empty log", .answer(RequestID(5), .log(text: "", next: 0))),
         Sample(
             "answer: a log of two lines",

@@ -77,7 +77,7 @@ extension Sample {
             "request to promote a node", .request(RequestID(1), .members(.promote(first.node)))),
         Sample("request to demote a node", .request(RequestID(1), .members(.demote(first.node)))),
         Sample("request to lead", .request(RequestID(1), .members(.lead(first.node)))),
-        Sample("answer: unsafe", .answer(RequestID(2), .refused(.unsafe, "votes are missing"))),
+        Sample("answer: unsafe", .answer(RequestID(2), .refused(.state(.lastNode(first.node))))),
         Sample("enrol two nodes", .enrol([first, second])),
         Sample("enrol nobody", .enrol([])),
         Sample("admit a node", .admit(second)),
@@ -98,17 +98,10 @@ extension Sample {
     ]
 
     private static let withRoster: ReplicatedState = {
-        let kinds: [LedgerEvent.Kind] = [
-            .added, .removed, .promoted, .demoted, .recovered, .ordered,
-        ]
         return ReplicatedState(
             deployment: nil, deploymentSerial: 0, isWanted: true, plan: nil, epoch: .none,
             groups: [],
-            ledger: kinds.enumerated().map { index, kind in
-                LedgerEvent(
-                    sequence: UInt64(index + 1), time: time, kind: kind, node: first.node,
-                    group: nil, generation: nil, text: "the operator")
-            }, nextSequence: 7, electedTerm: 1, present: [first.node],
+            ledger: [], nextSequence: 7, electedTerm: 1, present: [first.node],
             rollout: Rollout(isAtOnce: true),
             roster: Roster(
                 serial: 7, entries: [.init(first), .init(second, mayVote: false)],

@@ -190,7 +190,7 @@ extension Sample {
         Sample("drain", .cordon(NodeID("节点-2"), .drain)),
         Sample("drain by force", .cordon(NodeID("node-2"), .force)),
         Sample("uncordon", .uncordon(NodeID("node-2"))),
-        Sample("record", .record("the drill kill-shard decode-0/1")),
+        Sample("record", .record(.drill("kill-shard", target: "decode-0/1"))),
         Sample("apply", .apply(deployment(.sglang), atOnce: false)),
         Sample("apply at once", .apply(deployment(.command(["x"])), atOnce: true)),
         Sample(
@@ -235,8 +235,9 @@ extension Sample {
                     record(decode, .ended(failure)), record(mixed, .failed(failure)),
                     record(prefill, .running, generation: largest), stoppedRecord,
                 ],
-                ledger: events(LedgerEvent.Kind.allCases.prefix(firstKinds)),
+                ledger: [],
                 nextSequence: largest)),
+        Sample("state with every event", everyEvent),
         Sample("state with a history", historic),
         Sample("state with groups that share a store", sharing),
         Sample("state with a diagnosis", diagnosed),
@@ -245,25 +246,38 @@ extension Sample {
         Sample("state with a roll-out", rollingOut),
     ]
 
-    /// The number of event kinds in the first vector. Further vectors contain the other kinds.
-    private static let firstKinds = 9
-
-    private static func events(_ kinds: ArraySlice<LedgerEvent.Kind>) -> [LedgerEvent] {
-        kinds.enumerated().map { index, kind in
-            LedgerEvent(
-                sequence: UInt64(index) + 1,
-                time: WallTime(millisecondsSinceEpoch: Int64(index) - 1), kind: kind,
-                node: index % 2 == 0 ? nil : NodeID("node-2"),
-                group: index % 3 == 0 ? nil : GroupName("decode-0"),
-                generation: index % 3 == 0 ? nil : Generation(3), text: "\(kind) 🙂",
-                askedBy: index % 2 == 0 ? nil : Requester(name: "token ci", node: NodeID("node-1")))
+    private static let everyEvent: ReplicatedState = {
+        let (node, group) = (NodeID("node-2"), decode.name)
+        let contents: [LedgerEvent.Content] = [
+            .deployed(profile: "glm-5.1-mixed", isOrdered: true, atOnce: false),
+            .hastened(profile: "glm-5.1-mixed"),
+            .planned(Epoch(4), [.init(group: group, nodes: [node])]),
+            .launched(group, generation, why: "again"), .adopted(group, generation, runs: true),
+            .ended(group, generation, failure, isTerminal: false),
+            .diagnosed(group, generation, diagnosis),
+            .ready(
+                group, generation, load: .seconds(61), restart: restarted.restartLedger.records[0],
+                note: nil),
+            .settled(group, generation), .wanted(nil, false), .restarted(group),
+            .elected(node, term: 7, unasked: []), .joined([node]), .lost([node]),
+            .cordoned(node, .drain), .added(ConfiguredNode(node: node, address: "10.0.0.2")),
+            .removed(node), .seated(node, mayVote: true), .recovered(node),
+            .invited(node, expires: time), .identified(KeyedNode(node, key: NodeKey("ab"))),
+            .revoked(node), .ordered(.lead(node)), .ordered(.external("the upgrade to 1.2")),
+        ]
+        let skipped = ValidationError.allCases.map { LedgerEvent.Content.skipped($0, leader: nil) }
+        var state = ReplicatedState()
+        for (index, content) in (contents + skipped).enumerated() {
+            let asker = index % 2 == 0 ? nil : Requester(name: "token ci", node: node)
+            state.note(Command(.joined([]), at: time, askedBy: asker), content)
         }
-    }
+        return state
+    }()
 
     private static let diagnosed = ReplicatedState(
         deployment: nil, deploymentSerial: 0, isWanted: true, plan: nil, epoch: .none,
         groups: [record(decode, .ended(diagnosedFailure))],
-        ledger: events(LedgerEvent.Kind.allCases.dropFirst(firstKinds + 4).prefix(1)),
+        ledger: [],
         nextSequence: 2,
         electedTerm: 1)
 
@@ -279,7 +293,7 @@ extension Sample {
         return ReplicatedState(
             deployment: nil, deploymentSerial: 0, isWanted: true, plan: nil, epoch: .none,
             groups: [launched, served],
-            ledger: events(LedgerEvent.Kind.allCases.dropFirst(firstKinds).prefix(4)),
+            ledger: [],
             nextSequence: 5,
             electedTerm: 7,
             present: [NodeID("node-1"), NodeID("节点-2")])
@@ -290,7 +304,7 @@ extension Sample {
         return ReplicatedState(
             deployment: nil, deploymentSerial: 0, isWanted: true, plan: nil, epoch: .none,
             groups: [],
-            ledger: events(LedgerEvent.Kind.allCases.dropFirst(firstKinds + 5).prefix(3)),
+            ledger: [],
             nextSequence: 9, electedTerm: 7,
             restartLedger: RestartLedger(leader: NodeID("node-1")),
             cordons: [

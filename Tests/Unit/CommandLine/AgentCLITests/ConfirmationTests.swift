@@ -5,6 +5,7 @@ import ClusterState
 import Testing
 
 @testable import AgentCLI
+@testable import ControlAPI
 
 @Suite struct ConfirmationTests {
     @Test(
@@ -30,7 +31,7 @@ import Testing
             (600, .ready, "prefill-0"), (900, .ready, "decode-0"), (1000, .launched, "decode-0"),
             (1300, .ready, "decode-0"), (2000, .launched, "router"), (4000, .ready, "router"),
         ].map { second, kind, group in
-            LedgerEvent(
+            EventDocument(
                 sequence: 1,
                 time: WallTime(millisecondsSinceEpoch: 1_795_547_100_000 + Int64(second) * 1000),
                 kind: kind, node: nil, group: GroupName(group), generation: nil, text: "")

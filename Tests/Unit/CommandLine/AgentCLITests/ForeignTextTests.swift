@@ -42,7 +42,7 @@ import Testing
     }
 
     @Test func `control characters are also removed from events, reasons and findings`() {
-        let event = LedgerEvent(
+        let event = EventDocument(
             sequence: 1, time: StatusSamples.start, kind: .ended, node: nil, group: nil,
             generation: nil, text: hostile)
         #expect(EventView().text(of: event).hasSuffix(tamed))

@@ -7,6 +7,7 @@ import Supervision
 import Testing
 
 @testable import AgentCLI
+@testable import ControlAPI
 
 @Suite struct LiveViewTests {
     @Test func `a new text replaces only the previous one`() {
@@ -144,9 +145,9 @@ import Testing
         _ kind: LedgerEvent.Kind, _ group: String?, _ node: String?, _ text: String,
         log: [String] = []
     )
-        -> LedgerEvent
+        -> EventDocument
     {
-        LedgerEvent(
+        EventDocument(
             sequence: 1, time: WallTime(millisecondsSinceEpoch: 1_795_547_128_120), kind: kind,
             node: node.map { NodeID($0) }, group: group.map { GroupName($0) },
             generation: group.map { _ in Generation(3) }, text: text, logTail: log)

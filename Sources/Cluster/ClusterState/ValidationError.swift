@@ -5,18 +5,28 @@
 import Base
 import Planning
 
+/// Why a command or a state is invalid.
+public enum ValidationError: String, Codable, Hashable, Sendable, CaseIterable {
+    /// The entry cannot be decoded.
+    case unreadable
+    case counterTooHigh, runsWithoutLaunch, duplicateGroup
+    /// A group has no ranks, or two ranks on one node.
+    case invalidRanks
+    case invalidGroupName, invalidNodeName, invalidAddress
+}
+
 /// No real cluster counts this far, and adding to a smaller number cannot overflow.
 private let countLimit: UInt64 = 1 << 62
 
 extension Command.Action {
     /// Why no node can apply this command, whatever the state is. Nil if the command is well-formed.
-    public var flaw: String? {
+    public var validationError: ValidationError? {
         switch self {
-        case .plan(let plan): plan.flaw
+        case .plan(let plan): plan.validationError
         case .adopt(let group, let generation, _, _):
-            group.flaw ?? (generation.value < countLimit / 2 ? nil : "a generation is too high")
-        case .enrol(let nodes): nodes.firstFlaw(\.flaw)
-        case .admit(let node), .recoverAlone(let node), .invite(let node, _): node.flaw
+            group.validationError ?? (generation.value < countLimit / 2 ? nil : .counterTooHigh)
+        case .enrol(let nodes): nodes.firstError(\.validationError)
+        case .admit(let node), .recoverAlone(let node), .invite(let node, _): node.validationError
         default: nil
         }
     }
@@ -32,60 +42,62 @@ extension Command.Action {
 
 extension ReplicatedState {
     /// Why this state cannot result from any commands. Nil if no such reason is known.
-    public var flaw: String? {
+    public var validationError: ValidationError? {
         let counters =
             [deploymentSerial, epoch.value, nextSequence, roster.serial]
             + groups.flatMap { [$0.generation.value, UInt64($0.failures), UInt64($0.restarts)] }
-        guard counters.allSatisfy({ $0 < countLimit }) else { return "a counter is too high" }
+        guard counters.allSatisfy({ $0 < countLimit }) else { return .counterTooHigh }
         let nodes = roster.nodes + roster.departures.map(\.node)
-        return plan?.flaw ?? groups.firstFlaw(\.flaw) ?? nodes.firstFlaw(\.flaw)
+        return plan?.validationError ?? groups.firstError(\.validationError)
+            ?? nodes.firstError(\.validationError)
     }
 }
 
 extension GroupRecord {
-    fileprivate var flaw: String? {
+    fileprivate var validationError: ValidationError? {
         guard phase != .running || launched != nil && generation != .none else {
-            return "a group runs without a launch"
+            return .runsWithoutLaunch
         }
-        return name.flaw ?? launched?.flaw
+        return name.validationError ?? launched?.validationError
     }
 }
 
 extension Plan {
-    fileprivate var flaw: String? {
+    fileprivate var validationError: ValidationError? {
         Set(groups.map(\.name)).count < groups.count
-            ? "two groups have the same name" : groups.firstFlaw(\.flaw)
+            ? .duplicateGroup : groups.firstError(\.validationError)
     }
 }
 
 extension PlannedGroup {
-    fileprivate var flaw: String? {
+    fileprivate var validationError: ValidationError? {
         guard !ranks.isEmpty, Set(ranks.map(\.node)).count == ranks.count else {
-            return "a group has no ranks, or two ranks on one node"
+            return .invalidRanks
         }
         let endpoints = [http, distInit, bootstrap, store].compactMap { $0 } + workers.map(\.http)
-        return name.flaw ?? (ranks.map(\.address) + endpoints.map(\.host)).firstFlaw(addressFlaw)
+        return name.validationError
+            ?? (ranks.map(\.address) + endpoints.map(\.host)).firstError(addressError)
     }
 }
 
 extension GroupName {
-    fileprivate var flaw: String? { name.isSafeName ? nil : "the name of a group is invalid" }
+    fileprivate var validationError: ValidationError? { name.isSafeName ? nil : .invalidGroupName }
 }
 
 extension ConfiguredNode {
-    fileprivate var flaw: String? {
-        node.name.isSafeName ? addressFlaw(address) : "the name of a node is invalid"
+    fileprivate var validationError: ValidationError? {
+        node.name.isSafeName ? addressError(address) : .invalidNodeName
     }
 }
 
-private func addressFlaw(_ text: String) -> String? {
+private func addressError(_ text: String) -> ValidationError? {
     let isNumeric = text.allSatisfy { $0.isASCII && $0.isHexDigit || $0 == "." || $0 == ":" }
     return isNumeric && text.contains { !$0.isHexDigit } && !text.contains("..")
-        ? nil : "an address is invalid"
+        ? nil : .invalidAddress
 }
 
 extension Array {
-    fileprivate func firstFlaw(_ flaw: (Element) -> String?) -> String? {
-        compactMap(flaw).first
+    fileprivate func firstError(_ check: (Element) -> ValidationError?) -> ValidationError? {
+        compactMap(check).first
     }
 }

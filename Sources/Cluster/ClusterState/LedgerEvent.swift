@@ -1,0 +1,168 @@
+// The events of the cluster. They are replicated, so every node shows the same history. An event holds the facts, and
+// Views/EventText.swift makes its sentence.
+
+public import Base
+public import Diagnosis
+public import Supervision
+
+/// One event of the ledger.
+public struct LedgerEvent: Hashable, Sendable {
+    /// What happened.
+    public indirect enum Content: Hashable, Sendable {
+        case deployed(profile: String, isOrdered: Bool, atOnce: Bool)
+        /// The remaining groups of the rollout change at once.
+        case hastened(profile: String)
+        case planned(Epoch, [GroupNodes])
+        case launched(GroupName, Generation, why: String)
+        /// The launch of this generation was lost with disks. It was taken over or ended.
+        case adopted(GroupName, Generation, runs: Bool)
+        case ended(GroupName, Generation, EndCause, isTerminal: Bool)
+        case diagnosed(GroupName, Generation, FailureDiagnosis)
+        /// `load` is the time since the launch. `restart` led to this generation.
+        case ready(GroupName, Generation, load: Duration?, restart: RestartRecord?, note: String?)
+        case settled(GroupName, Generation)
+        /// The operator started or stopped a group. Nil means all groups.
+        case wanted(GroupName?, Bool)
+        case restarted(GroupName)
+        case elected(NodeID, term: UInt64, unasked: [NodeID])
+        case joined([NodeID])
+        case lost([NodeID])
+        /// Nil if the cordon was removed.
+        case cordoned(NodeID, Cordon.Kind?)
+        case added(ConfiguredNode)
+        case removed(NodeID)
+        case seated(NodeID, mayVote: Bool)
+        case recovered(NodeID)
+        case invited(NodeID, expires: WallTime)
+        case identified(KeyedNode)
+        case revoked(NodeID)
+        case ordered(RecordedOrder)
+        /// `leader` is the leader of the newest known term.
+        case skipped(ValidationError, leader: NodeID?)
+    }
+
+    /// The nodes of a planned group, by rank.
+    public struct GroupNodes: Hashable, Sendable {
+        public let group: GroupName
+        public let nodes: [NodeID]
+    }
+
+    /// The published names, by which operators select events.
+    public enum Kind: String, Codable, Hashable, Sendable, CaseIterable {
+        case deployed, planned, launched, ended, failed, settled, stopped, started, restarted
+        /// A leader was elected.
+        case elected
+        /// The leader gained or lost contact with nodes.
+        case joined, lost
+        /// A generation serves.
+        case ready
+        /// The failure of a generation has a new diagnosis.
+        case diagnosed
+        /// The operator cordoned, drained or uncordoned a node.
+        case cordoned, draining, uncordoned
+        /// The operator changed the roster or the right to vote.
+        case added, removed, promoted, demoted
+        /// A majority was lost for good, and one node continued alone.
+        case recovered
+        /// The operator gave an order that changes no replicated state.
+        case ordered
+        /// The operator made a join token, a node joined with it, or the operator revoked the key of a node.
+        case invited, identified, revoked
+        /// A committed entry could not be applied.
+        case skipped
+
+        /// Whether events of this kind may repeat often without an operator's action.
+        var isChatter: Bool { [.elected, .joined, .lost, .skipped].contains(self) }
+    }
+
+    public let sequence: UInt64
+    /// By the clock of the leader that proposed it.
+    public let time: WallTime
+    public let content: Content
+    /// Nil if no operator has asked for the change.
+    public let askedBy: Requester?
+
+    public var kind: Kind {
+        switch content {
+        case .deployed, .hastened: .deployed
+        case .planned: .planned
+        case .launched: .launched
+        case .adopted(_, _, let runs): runs ? .launched : .ended
+        case .ended(_, _, _, let isTerminal): isTerminal ? .failed : .ended
+        case .diagnosed: .diagnosed
+        case .ready: .ready
+        case .settled: .settled
+        case .wanted(_, let isWanted): isWanted ? .started : .stopped
+        case .restarted: .restarted
+        case .elected: .elected
+        case .joined: .joined
+        case .lost: .lost
+        case .cordoned(_, nil): .uncordoned
+        case .cordoned(_, let kind?): kind == .cordon ? .cordoned : .draining
+        case .added: .added
+        case .removed: .removed
+        case .seated(_, let mayVote): mayVote ? .promoted : .demoted
+        case .recovered: .recovered
+        case .invited: .invited
+        case .identified: .identified
+        case .revoked: .revoked
+        case .ordered: .ordered
+        case .skipped: .skipped
+        }
+    }
+
+    /// The node that the event is about. Nil if there is none, or more than one.
+    public var node: NodeID? {
+        switch content {
+        case .ended(_, _, let cause, _): cause.node
+        case .diagnosed(_, _, let diagnosis): diagnosis.node
+        case .joined(let nodes), .lost(let nodes): nodes.count == 1 ? nodes[0] : nil
+        case .elected(let node, _, _), .cordoned(let node, _), .removed(let node),
+            .seated(let node, _), .recovered(let node), .invited(let node, _), .revoked(let node):
+            node
+        case .added(let new): new.node
+        case .identified(let keyed): keyed.node
+        case .skipped(_, let leader): leader
+        default: nil
+        }
+    }
+
+    public var group: GroupName? { subject.group }
+    public var generation: Generation? { subject.generation }
+
+    private var subject: (group: GroupName?, generation: Generation?) {
+        switch content {
+        case .launched(let group, let generation, _), .adopted(let group, let generation, _),
+            .ended(let group, let generation, _, _), .diagnosed(let group, let generation, _),
+            .ready(let group, let generation, _, _, _), .settled(let group, let generation):
+            (group, generation)
+        case .wanted(let group, _): (group, nil)
+        case .restarted(let group): (group, nil)
+        default: (nil, nil)
+        }
+    }
+}
+
+extension ReplicatedState {
+    /// Adds the event of a command to the ledger.
+    mutating func note(_ command: Command, _ content: LedgerEvent.Content) {
+        let event = LedgerEvent(
+            sequence: nextSequence, time: command.time, content: content, askedBy: command.askedBy)
+        ledger.append(event)
+        nextSequence += 1
+        let kind = event.kind
+        if kind.isChatter, ledger.count(where: { $0.kind == kind }) > Self.chatterLimit,
+            let oldest = ledger.firstIndex(where: { $0.kind == kind })
+        {
+            ledger.remove(at: oldest)
+        }
+        if ledger.count > Self.ledgerLimit { ledger.removeFirst(ledger.count - Self.ledgerLimit) }
+    }
+
+    /// Records a committed entry that cannot be applied. The entry's time may be wrong too, so the event gets the time
+    /// of the previous event.
+    public mutating func skip(because error: ValidationError) {
+        let time = ledger.last?.time ?? WallTime(millisecondsSinceEpoch: 0)
+        note(Command(.joined([]), at: time), .skipped(error, leader: restartLedger.leader))
+    }
+}

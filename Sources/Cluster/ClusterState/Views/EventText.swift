@@ -1,0 +1,98 @@
+// The sentences for the events of the ledger.
+
+public import Base
+import Diagnosis
+import Supervision
+
+extension LedgerEvent {
+    public var text: String {
+        switch content {
+        case .deployed(let profile, let isOrdered, let atOnce):
+            "deployment \(profile)" + (isOrdered ? ", by the operator" : "")
+                + (atOnce ? ", all groups at once" : "")
+        case .hastened(let profile): "deployment \(profile): all remaining groups change at once"
+        case .planned(let epoch, let groups):
+            "plan of epoch \(epoch): " + groups.map(\.text).joined(separator: ", ")
+        case .launched(_, _, let why): why
+        case .adopted(_, _, let runs):
+            (runs ? "runs already: taken over" : "it is ended")
+                + ", as its launch was lost when nodes lost their state"
+        case .ended(_, _, let cause, _): cause.summary
+        case .diagnosed(_, _, let diagnosis):
+            diagnosis.summary.isEmpty ? "\(diagnosis.place) ended first" : diagnosis.summary
+        case .ready(let group, _, let load, let restart, let note):
+            [
+                "\(group) serves" + (load.map { ", \($0.secondsText) after its launch" } ?? ""),
+                restart?.eventText, note,
+            ].compactMap { $0 }.joined(separator: "; ")
+        case .settled(let group, _): "\(group) serves steadily; its failure count is reset"
+        case .wanted(let group, _):
+            "the operator \(kind.rawValue) \(group?.name ?? "the deployment")"
+        case .restarted(let group): "the operator restarted \(group)"
+        case .elected(let node, let term, let unasked):
+            "\(node) leads in term \(term)"
+                + (unasked.isEmpty
+                    ? "" : "; it could not ask \(unasked.names) for an earlier state")
+        case .joined(let nodes): "in contact with \(nodes.agents)"
+        case .lost(let nodes): "no contact with \(nodes.agents)"
+        case .cordoned(let node, nil): "the operator uncordons \(node)"
+        case .cordoned(let node, .cordon?): "the operator cordons \(node)"
+        case .cordoned(let node, .drain?): "the operator drains \(node)"
+        case .cordoned(let node, .force?): "the operator drains \(node), by force"
+        case .added(let new): "the operator added \(new.node) (\(new.address))"
+        case .removed(let node): "the operator removed \(node)"
+        case .seated(let node, let mayVote):
+            "the operator lets \(node) \(mayVote ? "vote" : "learn only")"
+        case .recovered(let node):
+            "the operator made \(node) the only voter; what it lacked is lost, and every other node is removed"
+        case .invited(let node, let expires):
+            "the operator gave \(node) a join token that expires at \(expires)"
+        case .identified(let keyed): "\(keyed.node) joined with a token and key \(keyed.key)"
+        case .revoked(let node): "the operator revoked the key of \(node)"
+        case .ordered(.lead(let node)): "the operator orders that \(node) leads"
+        case .ordered(.drill(let fault, let target)):
+            "the operator orders the drill \(fault) \(target)"
+        case .ordered(.external(let words)): "the operator orders \(words)"
+        case .skipped(let error, _): "an entry of the log was skipped: \(error.text)"
+        }
+    }
+
+    /// The last lines in the log of the rank that failed. Empty for other events.
+    public var logTail: [String] {
+        if case .ended(_, _, let cause, _) = content { cause.logTail } else { [] }
+    }
+}
+
+extension LedgerEvent.GroupNodes {
+    fileprivate var text: String { "\(group) on \(nodes.map(\.name).joined(separator: "+"))" }
+}
+
+extension RestartRecord {
+    fileprivate var eventText: String {
+        let times = timesText
+        return "restart of generation \(ended) (\(kind.rawValue))"
+            + (times.isEmpty ? "" : ": \(times)")
+    }
+}
+
+extension ValidationError {
+    public var text: String {
+        switch self {
+        case .unreadable: "it cannot be decoded"
+        case .counterTooHigh: "a counter is too high"
+        case .runsWithoutLaunch: "a group runs without a launch"
+        case .duplicateGroup: "two groups have the same name"
+        case .invalidRanks: "a group has no ranks, or two ranks on one node"
+        case .invalidGroupName: "the name of a group is invalid"
+        case .invalidNodeName: "the name of a node is invalid"
+        case .invalidAddress: "an address is invalid"
+        }
+    }
+}
+
+extension [NodeID] {
+    /// The names, separated by commas.
+    public var names: String { map(\.name).joined(separator: ", ") }
+
+    fileprivate var agents: String { "the agent\(count == 1 ? "" : "s") of \(names)" }
+}

@@ -1,0 +1,111 @@
+// The sentences for the notes of nodes, and the text of times and nodes.
+
+public import Base
+import ClusterState
+import Doctor
+public import WireProtocol
+
+extension WallTime {
+    /// The time of `instant` as text, to the second. `self` is the current time.
+    func text(of instant: Instant, at now: Instant) -> String {
+        "\(second(of: instant, at: now).description.prefix(19))Z"
+    }
+
+    /// The same time as a value. It is rounded to the second, so that a repeated message does not change when two
+    /// clocks drift.
+    func second(of instant: Instant, at now: Instant) -> WallTime {
+        let time = (self + (instant - now)).millisecondsSinceEpoch
+        return WallTime(millisecondsSinceEpoch: time - (time % 1000 + 1000) % 1000)
+    }
+}
+
+extension [NodeID] {
+    /// The introduction and the names. Empty if there are no names.
+    func names(after introduction: String) -> String { isEmpty ? "" : introduction + names }
+}
+
+extension NodeNote {
+    /// The note as a sentence about that node.
+    public func text(on node: NodeID) -> String {
+        switch self {
+        case .planFailure(let why): "no new plan can be made: \(why)"
+        case .deploymentDifference(let differences):
+            "its file wants another deployment: \(differences)"
+        case .nodesDifference(let differences):
+            "its file differs from the cluster: it \(differences); the cluster uses the agreed nodes: make "
+                + "`nodes` the same, or use `glm-agent members add` and `remove`"
+        case .settingsDifference(let differences, let leader):
+            "its file has other settings than that of \(leader), which leads: \(differences); every leader "
+                + "uses its own file: make them the same on every node, then restart the agents"
+        case .builtInRouter:
+            "router: built-in, since sglang_router is not installed on \(node); pip install "
+                + "sglang-router==0.3.2, then `glm-agent restart router`"
+        case .unreachable(let nodes):
+            "\(nodes.names) \(nodes.count == 1 ? "does" : "do") not reach \(node), which "
+                + "leads, though other nodes hear them: look at the network between them and the leader"
+        case .notAllowed(let objection): "no engine can start: \(objection)"
+        case .router(let text): text
+        case .ofFormerCluster(let shard):
+            "\(shard) was launched by another cluster, which this node was in before. This cluster has a "
+                + "\(shard.group) of its own. The engine keeps running, and no other engine starts on \(node). "
+                + "To end it: glm-agent drain \(node), then glm-agent uncordon \(node)"
+        case .unwatchedSchedulers(let group, let seen, let expected):
+            "\(seen) of \(expected) schedulers of \(group) are seen, so the loss of one of the others goes "
+                + "unnoticed until requests hang; the engine's Python needs setproctitle, and its processes "
+                + "must run below the command that is launched"
+        case .missingScript(let path): "\(path) does not exist; engines start without it"
+        case .unsourcedScripts(let error, areInstalled: false):
+            "\(error); engines inherit the environment of the agent"
+        case .unsourcedScripts(let error, areInstalled: true):
+            "\(error); each engine runs the scripts itself, in the environment of the agent"
+        case .untuned(let setting, let wasTried):
+            wasTried ? "host setting not applied: \(setting)" : setting
+        case .trouble(let trouble): "\(trouble.evidence). \(trouble.remedy)"
+        case .hangingWrite(let directory, let since):
+            "slow disk: a write to \(directory) has not ended since \(since); \(Self.raftWaits)"
+        case .slowWrite(let directory, let milliseconds):
+            "slow disk: a write to \(directory) took \(milliseconds) ms; \(Self.raftWaits)"
+        case .restored(let directory):
+            "\(directory) was removed or replaced while the agent was running. The agent has restored it, "
+                + "and the agreed state is complete. Find out what removes it"
+        case .formerLog(let directory):
+            "the Raft log of this node belonged to another cluster, and is kept in \(directory). Its "
+                + "orders are no longer in force. Repeat those that you need, then remove this directory"
+        case .unkillable(let shard, let processIDs):
+            "SIGKILL does not end \(processIDs.count == 1 ? "process" : "processes") "
+                + processIDs.map { "\($0)" }.joined(separator: ", ")
+                + " of \(shard), whose shim is gone. They hang in the kernel (see `dmesg`), and no engine starts "
+                + "here before they have ended. If they do not end, reboot this node"
+        case .abandoned(let shard, let command):
+            "\(shard) runs here without a record, probably because a state directory was emptied. "
+                + "The agent cannot watch it, and cannot launch its rank while it runs. It may still "
+                + "serve. To end it, so that its group restarts: \(command)"
+        case .unreadableLogs(let shard, let error):
+            "the logs of \(shard) cannot be read, so its progress and its failures are unknown: \(error)"
+        case .failingWebhook(let name, let error):
+            "the webhook \(name) fails: \(error). Correct this, then run `glm-agent notify` on \(node)"
+        case .skippedEntry(let error):
+            "an entry of the log was skipped: \(error.text). If this agent is older than the leader's, upgrade it "
+                + "and remove its directory `consensus`. Otherwise the leader that wrote the entry is faulty or "
+                + "was taken over"
+        }
+    }
+
+    private static let raftWaits = "the Raft votes and the log of this node wait for it"
+}
+
+extension ConnectionProblem {
+    var text: String {
+        switch self {
+        case .twin(let node):
+            "two agents run as \(node): the cluster uses the one that was started first. Stop the other"
+        case .distrust(let words): words
+        case .secretDiffers(let nodes):
+            "this node and \(nodes.names) have different secrets (or clusters): copy the right secret "
+                + "to the node that differs from the others, and restart its agent"
+        case .secretRejectedByAll:
+            "all other agents reject the secret of this node: copy the secret of the cluster to this "
+                + "node, or a new join token (or correct `cluster`), and restart this agent"
+        }
+    }
+}
