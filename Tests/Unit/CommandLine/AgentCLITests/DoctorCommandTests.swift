@@ -100,7 +100,7 @@ struct DoctorCommandTests {
         let (code, printed) = runLine("doctor --json --root \(node.directory)")
         #expect(code == .success)
         let json = try JSONValue(parsing: printed.out)
-        #expect(json["checks"]?.arrayValue?.count == 17)
+        #expect(json["checks"]?.arrayValue?.count == 16)
         #expect(json["checks"]?[8]?["state"] == "ok" && json["checks"]?[3]?["state"] == "unknown")
         #expect(runLine("doctor --strict --root \(node.directory)").0 == .notReady)
     }
