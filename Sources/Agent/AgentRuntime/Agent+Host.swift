@@ -145,7 +145,7 @@ extension Agent {
         case (.store, _):
             // Only the connection is checked, as a transfer store has its own protocol.
             ports.dial(target.http, within: .seconds(5)) { failure in
-                completion(failure.map { .unreachable("accepts no connection: \($0)") } ?? .answers)
+                completion(failure.map { .unreachable("\($0)") } ?? .answers)
             }
         case (.router, .readiness): ask(.router)
         case (.router, .liveness): ask(.routerLiveness, then: (.routerWorkers, target.http))
@@ -159,8 +159,7 @@ extension Agent {
     /// Reports a shard whose processes do not end. The shard does not count as ended, because its processes may hold
     /// dies and ports. But its group learns of the failure now.
     func lingers(_ shard: ShardID, _ processIDs: [Int32]) {
-        let why = "still has \(Self.named(processIDs)), which SIGKILL cannot end"
-        give(.shard(shard, .lingers(why: why)))
+        give(.shard(shard, .lingers(processIDs: processIDs)))
         noteLingering(shard, processIDs)
     }
 

@@ -51,7 +51,7 @@ public struct WhyAnswer: Codable, Sendable {
     public let nextLaunch: WallTime?
     public let restarts: Int
     public let lastFailure: ClusterStatus.Failure?
-    public let lastRestart: RestartRecord?
+    public let lastRestart: RestartSummary?
     /// The ranks that report a problem. It may explain a group that seems to be healthy.
     public let ranks: [Rank]
     public let outage: Outage
@@ -103,12 +103,12 @@ extension EventDocument {
 /// One line of `GET /v1/events`. If the event says that a later generation serves, `restart` describes the restart.
 public struct EventLine: Codable, Sendable {
     public let event: EventDocument
-    public let restart: RestartRecord?
+    public let restart: RestartSummary?
 }
 
 /// `GET /v1/restarts`.
 public struct RestartsAnswer: Codable, Sendable {
-    public let restarts: [RestartRecord]
+    public let restarts: [RestartSummary]
     public let groups: [Group]
 
     public struct Group: Codable, Sendable {

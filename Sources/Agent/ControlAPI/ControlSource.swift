@@ -93,14 +93,14 @@ extension EventLine {
     init(_ event: LedgerEvent) {
         let restart: RestartRecord? =
             if case .ready(_, _, _, let restart, _) = event.content { restart } else { nil }
-        self.init(event: EventDocument(event), restart: restart)
+        self.init(event: EventDocument(event), restart: restart.map(RestartSummary.init))
     }
 }
 
 extension RestartsAnswer {
     init(_ ledger: RestartLedger) {
         self.init(
-            restarts: ledger.records,
+            restarts: ledger.records.map(RestartSummary.init),
             groups: ledger.tallies.map { Group(group: $0.group, repairs: RepairSummary($0)) })
     }
 }

@@ -41,7 +41,8 @@ extension WhyAnswer {
     /// restart. A failure is outdated if the group has served since or has ended for another reason.
     public var presentFailure: ClusterStatus.Failure? {
         guard let failed = lastFailure?.generation else { return nil }
-        let hasEndedSince = generation > failed + 1 || lastRestart?.ended.value ?? 0 > failed
+        let hasEndedSince =
+            generation > failed + 1 || lastRestart?.endedGeneration.value ?? 0 > failed
         let isPresent =
             switch state {
             case .backoff, .failed: true

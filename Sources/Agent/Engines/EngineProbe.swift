@@ -59,16 +59,14 @@ public final class EngineProbe {
     ) -> ProbeResult {
         func failure(_ kind: (String) -> ProbeResult, _ text: String) -> ProbeResult {
             question == .routerWorkers
-                ? .idle("has no engine to send requests to: \(text)") : kind(text)
+                ? .idle(text) : kind(text)
         }
         switch result {
         case .success(let response) where response.status == .ok: return .answers
         case .success(let response):
             let isStarting = response.status == .serviceUnavailable
             return failure(isStarting ? ProbeResult.starting : ProbeResult.erring, text(response))
-        case .failure(let error) where error.cause == .refused:
-            let hasServed = [.liveness, .routerLiveness, .routerWorkers].contains(question)
-            return .unreachable(hasServed ? "does not listen any more" : "does not listen yet")
+        case .failure(let error) where error.cause == .refused: return .refused
         case .failure(let error):
             let isAway = error.cause == .unreachable
             return failure(isAway ? ProbeResult.unreachable : ProbeResult.failing, "\(error)")

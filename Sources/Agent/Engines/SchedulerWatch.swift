@@ -101,27 +101,28 @@ final class SchedulerWatch {
         let ended = schedulers.filter { observation.samples[$0.identity] == nil }
         let report = SchedulerReport(
             expected: layout.count, running: schedulers.count - ended.count, ended: ended.map(name),
-            endedAt: ended.isEmpty ? nil : firstEnd, still: still(of: observation))
+            endedAt: ended.isEmpty ? nil : firstEnd, blocked: blocked(in: observation))
         if report != lastReport {
             lastReport = report
             onReport(report)
         }
     }
 
-    private func still(of observation: Observation) -> [StillProcess] {
+    private func blocked(in observation: Observation) -> BlockedProcesses? {
         stillness.saw(observation.samples, at: loop.now)
-        var named = observation.record.schedulers.map { ($0.identity, "scheduler \(name(of: $0))") }
-        named.insert((engine, "the main process"), at: 0)
-        return named.compactMap { identity, name in
-            stillness.isStopped(identity, at: loop.now).map {
-                StillProcess(name: name, processID: identity.processID, isStopped: $0)
-            }
+        let all =
+            [(engine, nil)] + observation.record.schedulers.map { ($0.identity, name(of: $0)) }
+        func processes(stopped: Bool) -> [BlockedProcesses.Process] {
+            all.filter { stillness.isStopped($0.0, at: loop.now) == stopped }
+                .map { .init($0.0.processID, scheduler: $0.1) }
         }
+        return BlockedProcesses(
+            stopped: processes(stopped: true), inKernel: processes(stopped: false))
     }
 
-    private func name(of scheduler: Scheduler) -> String {
+    private func name(of scheduler: Scheduler) -> SchedulerID {
         let ranks = scheduler.ranks.isEmpty ? "\(scheduler.identity.processID)" : scheduler.ranks
-        return layout.die(ofRanks: scheduler.ranks).map { "\(ranks) (die \($0))" } ?? ranks
+        return SchedulerID(ranks, die: layout.die(ofRanks: scheduler.ranks))
     }
 
     private func follow(_ identity: ProcessIdentity) {

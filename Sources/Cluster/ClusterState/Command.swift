@@ -14,7 +14,7 @@ public struct Command: Hashable, Sendable {
         case plan(Plan)
         /// Launches a group. Takes effect only if the generation follows the current one, the group does not run, and
         /// the plan has exactly this group. `stoppedAt`: when the last process of the previous generation ended.
-        case launch(PlannedGroup, Generation, why: String, stoppedAt: WallTime? = nil)
+        case launch(PlannedGroup, Generation, stoppedAt: WallTime? = nil)
         /// Takes over a running generation whose launch record was lost with disks. Without a planned group, the
         /// generation ends. Takes effect only if it is newer than the known generation. `of`: the cluster that launched
         /// it, if that is another one.

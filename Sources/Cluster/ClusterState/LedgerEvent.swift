@@ -13,7 +13,7 @@ public struct LedgerEvent: Hashable, Sendable {
         /// The remaining groups of the rollout change at once.
         case hastened(profile: String)
         case planned(Epoch, [GroupNodes])
-        case launched(GroupName, Generation, why: String)
+        case launched(GroupName, Generation, after: EndReason?)
         /// The launch of this generation was lost with disks. It was taken over or ended.
         case adopted(GroupName, Generation, runs: Bool)
         case ended(GroupName, Generation, EndCause, isTerminal: Bool)

@@ -33,8 +33,8 @@ extension ReplicatedState {
             }
             note(command, .planned(epoch, groups))
             return nil
-        case .launch(let group, let generation, let why, let stoppedAt):
-            return launch(command, group, generation, why: why, stoppedAt: stoppedAt)
+        case .launch(let group, let generation, let stoppedAt):
+            return launch(command, group, generation, stoppedAt: stoppedAt)
         case .adopt(let group, let generation, let launched, let cluster):
             return adopt(command, group, generation, launched, of: cluster)
         case .end(let group, let generation, let cause, let isTerminal, let failedAt):
@@ -77,8 +77,7 @@ extension ReplicatedState {
     // MARK: - Groups
 
     private mutating func launch(
-        _ command: Command, _ group: PlannedGroup, _ generation: Generation, why: String,
-        stoppedAt: WallTime?
+        _ command: Command, _ group: PlannedGroup, _ generation: Generation, stoppedAt: WallTime?
     ) -> CommandRefusal? {
         guard plan?.group(group.name) == group else { return .wrongPlan(epoch) }
         if let stranger = roster.stranger(in: group) {
@@ -88,9 +87,12 @@ extension ReplicatedState {
         let store = owner.map { $0 == group.name ? generation : self.record(of: $0).generation }
         var record = record(of: group.name)
         guard generation == record.generation.next else { return record.refusal }
+        var lastEnd: EndReason?
         switch record.phase {
         case .idle: break
-        case .ended(let cause): record.restarts += cause.kind == .byOperator ? 0 : 1
+        case .ended(let cause):
+            lastEnd = cause.reason
+            record.restarts += cause.kind == .byOperator ? 0 : 1
         case .running, .failed: return record.refusal
         }
         record.generation = generation
@@ -104,7 +106,7 @@ extension ReplicatedState {
         forgetDeployments()
         restartLedger.launched(
             group.name, generation, epoch: epoch, stoppedAt: stoppedAt, at: command.time)
-        note(command, .launched(group.name, generation, why: why))
+        note(command, .launched(group.name, generation, after: lastEnd))
         return nil
     }
 
@@ -130,7 +132,7 @@ extension ReplicatedState {
         record.formerCluster = cluster ?? record.formerCluster
         record.phase =
             launched == nil
-            ? .ended(EndCause(.planChanged, why: "its launch was lost when nodes lost their state"))
+            ? .ended(EndCause(.launchLost))
             : .running
         record.launched = launched
         record.launchedSerial = deploymentSerial
@@ -192,8 +194,8 @@ extension ReplicatedState {
                 && (record(of: group).launchedSerial != deploymentSerial
                     || cordonedRank(of: record(of: group).launched, .drain) != nil))
         let restart = RestartRecord(
-            group: group, ended: generation, epoch: epoch, kind: cause.kind, why: cause.why,
-            node: cause.node, rank: cause.rank, failure: cause.diagnosis?.kind,
+            group: group, ended: generation, epoch: epoch, reason: cause.reason,
+            failure: cause.diagnosis?.kind,
             die: cause.diagnosis?.die, isOrdered: isOrdered, leader: restartLedger.leader,
             failedAt: failedAt, detectedAt: command.time)
         restartLedger.ended(restart, hasServed: record(of: group).servesSince != nil)
@@ -283,7 +285,7 @@ extension ReplicatedState {
 
     private mutating func restart(_ command: Command, _ group: GroupName) -> CommandRefusal? {
         guard plan?.group(group) != nil else { return .unknownGroup(group) }
-        let cause = EndCause(.byOperator, why: "restarted by the operator")
+        let cause = EndCause(.restarted)
         var record = record(of: group)
         if record.phase == .running {
             noteEnd(command, of: group, record.generation, cause, failedAt: nil)

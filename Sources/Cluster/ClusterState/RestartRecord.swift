@@ -29,12 +29,7 @@ public struct RestartRecord: Hashable, Sendable {
     /// The epoch of the plan with which the group was launched again; before that, the epoch when the old generation
     /// ended.
     public internal(set) var epoch: Epoch
-    public let kind: EndCause.Kind
-    /// What happened, with node and rank, for the operator.
-    public let why: String
-    /// The first failing rank and its node, if known.
-    public let node: NodeID?
-    public let rank: NodeRank?
+    public let reason: EndReason
     /// The kind of failure and the die, according to the logs.
     public internal(set) var failure: String?
     public internal(set) var die: Int?
@@ -49,6 +44,8 @@ public struct RestartRecord: Hashable, Sendable {
     public internal(set) var launchedAt: WallTime?
     public internal(set) var readyAt: WallTime?
 
+    public var kind: EndCause.Kind { reason.kind }
+
     /// How long a part took. Nil if its begin or end is unknown, or if the clocks of two leaders differ too much.
     public func duration(of part: Part) -> Duration? {
         switch part {
@@ -61,22 +58,6 @@ public struct RestartRecord: Hashable, Sendable {
 
     /// From the failure, or else from its detection, until the group served again.
     public var total: Duration? { Self.time(from: failedAt ?? detectedAt, to: readyAt) }
-
-    /// Who ordered the restart, for the operator.
-    public var asker: String { Asker(isOperator: isOrdered, leader: leader).scalar }
-
-    /// For example `detected after 0.3 s, stopped 0.1 s later, launched 1.0 s later, ready 4.2 s later`. Unknown parts
-    /// are left out.
-    public var timesText: String {
-        let words: [Part: String] = [
-            .detect: "detected", .stop: "stopped", .start: "launched", .ready: "ready",
-        ]
-        return Part.allCases.compactMap { part in
-            guard let duration = duration(of: part), let word = words[part] else { return nil }
-            let time = duration.secondsText
-            return part == .detect ? "\(word) after \(time)" : "\(word) \(time) later"
-        }.joined(separator: ", ")
-    }
 
     static func time(from start: WallTime?, to end: WallTime?) -> Duration? {
         guard let start, let end else { return nil }
@@ -217,96 +198,4 @@ public struct RestartLedger: Hashable, Sendable {
         body(&tally)
         tallies.put(tally, sortedBy: \.group)
     }
-}
-
-extension Duration {
-    /// For example `0.3 s`.
-    var secondsText: String {
-        let tenths = nanoseconds / 100_000_000
-        return "\(tenths / 10).\(tenths % 10) s"
-    }
-}
-
-// MARK: - JSON
-
-/// Who ordered a restart. In JSON it is `operator`, `leader` or `leader NAME`.
-private struct Asker {
-    let isOperator: Bool
-    let leader: NodeID?
-}
-
-extension Asker: JSONScalar {
-    var scalar: String { isOperator ? "operator" : leader.map { "leader \($0)" } ?? "leader" }
-
-    init?(scalar: String) {
-        let name = scalar.split(separator: " ").dropFirst().first
-        self.init(isOperator: scalar == "operator", leader: name.map { NodeID(String($0)) })
-        guard self.scalar == scalar else { return nil }
-    }
-}
-
-extension RestartRecord: Codable {
-    /// The published form, Protocols/control.md. It includes the durations of the parts.
-    private struct Document: Codable {
-        let group: GroupName
-        let endedGeneration: Generation
-        let generation: Generation?
-        let epoch: Epoch
-        let cause: EndCause.Kind
-        let why: String
-        let node: NodeID?
-        let rank: NodeRank?
-        let failure: String?
-        let die: Int?
-        let askedBy: Asker
-        let failedAt: WallTime?
-        let detectedAt: WallTime
-        let stoppedAt: WallTime?
-        let launchedAt: WallTime?
-        let readyAt: WallTime?
-        let seconds: NamedValues<Double?>
-        let totalSeconds: Double?
-    }
-
-    public func encode(to encoder: any Encoder) throws {
-        let seconds = Part.allCases.map { ($0.rawValue, duration(of: $0)?.publishedSeconds) }
-        try Document(
-            group: group, endedGeneration: ended, generation: launched, epoch: epoch, cause: kind,
-            why: why, node: node, rank: rank, failure: failure, die: die,
-            askedBy: Asker(isOperator: isOrdered, leader: leader), failedAt: failedAt,
-            detectedAt: detectedAt, stoppedAt: stoppedAt, launchedAt: launchedAt, readyAt: readyAt,
-            seconds: NamedValues(seconds), totalSeconds: total?.publishedSeconds
-        ).encode(to: encoder)
-    }
-
-    public init(from decoder: any Decoder) throws {
-        let read = try Document(from: decoder)
-        self.init(
-            group: read.group, ended: read.endedGeneration, launched: read.generation,
-            epoch: read.epoch, kind: read.cause, why: read.why, node: read.node, rank: read.rank,
-            failure: read.failure, die: read.die, isOrdered: read.askedBy.isOperator,
-            leader: read.askedBy.leader, failedAt: read.failedAt, detectedAt: read.detectedAt,
-            stoppedAt: read.stoppedAt, launchedAt: read.launchedAt, readyAt: read.readyAt)
-    }
-}
-
-/// The member `repairs` of a group in the status.
-public struct RepairSummary: Codable, Hashable, Sendable {
-    /// Outages that are over.
-    public let count: Int
-    /// How long they took on average; nil before the first is over.
-    public let mttrSeconds: Double?
-    /// Ended generations by cause.
-    public let ends: NamedValues<Int>
-
-    public init(_ tally: RepairTally) {
-        count = tally.repairs
-        mttrSeconds = tally.meanTimeToRepair?.publishedSeconds
-        ends = NamedValues(EndCause.Kind.allCases.map { ($0.rawValue, tally.ends(by: $0)) })
-    }
-}
-
-extension Duration {
-    /// In whole milliseconds.
-    fileprivate var publishedSeconds: Double { Double(nanoseconds / 1_000_000) / 1000 }
 }

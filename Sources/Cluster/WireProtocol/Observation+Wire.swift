@@ -5,14 +5,12 @@ import Base
 public import CBOR
 public import ClusterState
 import Consensus
-public import Diagnosis
+import Diagnosis
 public import Doctor
 public import Supervision
 
 extension RequestID: WireNumber {}
 extension DieID: WireNumber {}
-extension ShardState: CBORWrapper {}
-extension LoadingProgress.Phase: CBORWrapper {}
 extension GroupCondition: CBORWrapper {}
 extension GateFinding.Standing: CBORWrapper {}
 extension Check: CBORWrapper {}
@@ -21,13 +19,6 @@ extension OrderConsequence: WireDocument {}
 extension EndTime: CBORWrapper {
     public var wrapped: Int64 { microsecondsSinceEpoch }
     public init(wrapped: Int64) { self.init(microsecondsSinceEpoch: wrapped) }
-}
-
-extension CBORReader {
-    /// The first 256 elements of a list. No correct node sends more. The limit bounds the receiver's comparisons.
-    fileprivate mutating func nextShortened<Element: CBORCodable>() throws(CBORError) -> [Element] {
-        Array((try next() as [Element]).prefix(256))
-    }
 }
 
 extension NodeReport: CBORRecord {
@@ -46,20 +37,19 @@ extension NodeReport: CBORRecord {
 extension ShardReport: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
-            shard, state, processID, since, exit, why, logTail, endedAt, progress, formerCluster,
-            hasFailedProbe)
+            shard, state, processID, since, reason, logTail, endedAt, progress, formerCluster,
+            blocked)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             shard: fields.next(), state: fields.next(), processID: fields.next(),
-            since: fields.next(), exit: fields.next(), why: fields.next(), logTail: fields.next(),
+            since: fields.next(), reason: fields.next(), logTail: fields.next(),
             endedAt: fields.next(), progress: fields.next())
-        // The leader writes these texts into the agreed log. No correct node sends longer ones.
-        why = why.shortened(to: 20_000)
+        // The leader writes these lines into the agreed log. No correct node sends longer ones.
         logTail = Self.logTail(of: logTail)
         formerCluster = try fields.next()
-        hasFailedProbe = try fields.next()
+        blocked = try fields.next()
     }
 }
 
@@ -76,39 +66,6 @@ extension ShardLogFindings: CBORRecord {
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(shard: fields.next(), findings: fields.nextShortened())
-    }
-}
-
-extension LoadingProgress: CBORRecord {
-    public func write(to output: inout CBORWriter) {
-        output.record(phase, steps?.done ?? 0, steps?.total ?? 0, moves)
-    }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(
-            phase: fields.next(), steps: Steps(done: fields.next(), total: fields.next()),
-            moves: fields.next())
-    }
-}
-
-extension ExitStatus: CBORRecord {
-    public func write(to output: inout CBORWriter) {
-        switch self {
-        case .code(let code): output.record(1, code)
-        case .signal(let number): output.record(2, number)
-        case .notStarted(let reason): output.record(3, reason)
-        case .unknown: output.record(4)
-        }
-    }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        switch try fields.choice() {
-        case 1: self = try .code(fields.next())
-        case 2: self = try .signal(fields.next())
-        case 3: self = try .notStarted(fields.next())
-        case 4: self = .unknown
-        default: throw fields.invalid(Self.self)
-        }
     }
 }
 
@@ -134,15 +91,17 @@ extension FileSetting: CBORRecord {
 
 extension GroupSummary: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(group, condition, why, gate, serves, launchAt, needsOperator)
+        output.record(group, condition, reason, gate, serves, launchAt, needsOperator, until, then)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
-            group: fields.next(), condition: fields.next(), why: fields.next(),
+            group: fields.next(), condition: fields.next(), reason: fields.next(),
             gate: fields.nextShortened(),
             serves: fields.next(), launchAt: fields.next())
         needsOperator = try fields.next()
+        until = try fields.next()
+        then = try fields.next()
     }
 }
 

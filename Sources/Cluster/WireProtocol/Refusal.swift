@@ -5,6 +5,7 @@ public import Base
 import CBOR
 public import ClusterState
 public import Consensus
+public import Supervision
 
 /// Why a request is refused.
 public enum Refusal: WireDocument, Hashable, Sendable {
@@ -44,7 +45,7 @@ public enum Refusal: WireDocument, Hashable, Sendable {
     case notAllowed(String)
     case noPreview(profile: String, error: String)
     /// No other node can take these ranks of a node that is to be drained.
-    case noSpare(NodeID, [HeldRank], why: String)
+    case noSpare(NodeID, [HeldRank], [RejectedSpare])
 
     // Changes of the members.
 

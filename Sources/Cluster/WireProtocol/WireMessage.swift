@@ -163,7 +163,8 @@ public struct FileSetting: Hashable, Sendable {
 public struct GroupSummary: Hashable, Sendable {
     public let group: GroupName
     public let condition: GroupCondition
-    public let why: String
+    /// Nil if the condition says enough.
+    public let reason: GroupReason?
     /// The latest findings of the launch gate. Those that block the launch come first.
     public let gate: [GateFinding]
     /// Whether the engine answers requests; nil if the leader does not know.
@@ -172,16 +173,21 @@ public struct GroupSummary: Hashable, Sendable {
     public let launchAt: WallTime?
     /// Whether the group waits for something that only an operator can change.
     public var needsOperator = false
+    /// The end of the wait, by the leader's clock; nil if it has no limit.
+    public var until: WallTime?
+    /// What becomes of the absent rank after that.
+    public var then: Takeover?
 
     public init(
-        group: GroupName, condition: GroupCondition, why: String, gate: [GateFinding] = [],
+        group: GroupName, condition: GroupCondition, reason: GroupReason? = nil,
+        gate: [GateFinding] = [],
         serves: Bool? = nil, launchAt: WallTime? = nil
     ) {
         self.serves = serves
         self.launchAt = launchAt
         self.group = group
         self.condition = condition
-        self.why = why
+        self.reason = reason
         self.gate = gate
     }
 

@@ -6,20 +6,12 @@ public import Base
 
 /// What a leader remembers about its test requests. A new leader counts from zero.
 public struct Canary: Hashable, Sendable {
-    /// What the test requests say about one group.
-    public enum Finding: Hashable, Sendable {
-        /// A text for the status. The group continues.
-        case note(String)
-        /// The generation must end for this reason.
-        case failure(String)
-    }
-
     /// The number of failed requests in a row that ends a generation.
     static let missLimit = 3
     /// A forward pass that takes longer also fails the health check.
     private static let longestPass = Duration.seconds(25)
 
-    public private(set) var findings: [CanaryEngine: Finding] = [:]
+    public private(set) var findings: [CanaryEngine: CanaryFinding] = [:]
     private var engines: [CanaryEngine] = []
     private var roundBegan = Instant.zero
     private var pending: CanaryCall?
@@ -102,26 +94,23 @@ public struct Canary: Hashable, Sendable {
             let doubt = doubt(about: route, answer)
             let count = doubt == nil ? misses[route, default: 0] + 1 : 0
             misses[route] = count
-            let weight =
-                doubt.map { "it does not count, because \($0)" } ?? "failures in a row: \(count)"
-            let text =
-                "a test request through \(route.text) failed (\(symptom(route, answer))); \(weight)"
-            for engine in route.engines { findings[engine] = .note(text) }
+            let finding = finding(route, answer, doubt ?? .counted(count))
+            for engine in route.engines { findings[engine] = finding }
         }
     }
 
     /// Why a failed request proves nothing. Nil if it counts.
-    private func doubt(about route: CanaryRoute, _ answer: CanaryAnswer) -> String? {
+    private func doubt(about route: CanaryRoute, _ answer: CanaryAnswer) -> CanaryFinding.Verdict? {
         var isError = false
         for engine in route.engines {
             switch answer.replies[route]?[engine] {
-            case .refused: return "\(engine.group) did not take it"
+            case .refused: return .excused(engine.group, .refused)
             case .failed: isError = true
             case .answered, nil: break
             }
         }
         if let unknown = engines.first(where: { loads[$0] == nil }) {
-            return "\(unknown.group) does not report its load and may be busy"
+            return .excused(unknown.group, .loadUnknown)
         }
         // Load can explain a delay, but it cannot explain an internal error.
         if isError { return nil }
@@ -129,26 +118,32 @@ public struct Canary: Hashable, Sendable {
         if answer.call.limit < Self.longestPass,
             let engine = route.engines.first(where: { loads[$0]?.hasWork(as: $0.role) == true })
         {
-            return "\(engine.group) is busy"
+            return .excused(engine.group, .busy)
         }
         if let prefill = route.prefill, working.contains(prefill),
             answer.replies[route]?[prefill] != .answered
         {
-            return "\(prefill.group) is busy"
+            return .excused(prefill.group, .busy)
         }
         // Requests from other prefill groups may fill the decode group.
         let isFull = !working.isEmpty && loads[route.generator]?.mayBeFull == true
-        return isFull ? "\(route.generator.group) is busy" : nil
+        return isFull ? .excused(route.generator.group, .busy) : nil
     }
 
-    private func symptom(_ route: CanaryRoute, _ answer: CanaryAnswer) -> String {
+    private func finding(
+        _ route: CanaryRoute, _ answer: CanaryAnswer, _ verdict: CanaryFinding.Verdict
+    ) -> CanaryFinding {
+        CanaryFinding(route: route.engines.map(\.group), symptom(route, answer), verdict)
+    }
+
+    private func symptom(_ route: CanaryRoute, _ answer: CanaryAnswer) -> CanaryFinding.Symptom {
         for engine in route.engines {
             switch answer.replies[route]?[engine] {
-            case .failed(let text), .refused(let text): return "\(engine.group): \(text)"
+            case .failed(let text), .refused(let text): return .error(engine.group, text)
             case .answered, nil: break
             }
         }
-        return "no answer within \(answer.call.limit.wholeSeconds)"
+        return .timeout(answer.call.limit)
     }
 
     // MARK: - The side that is to blame
@@ -160,34 +155,23 @@ public struct Canary: Hashable, Sendable {
     ) {
         let serving = Set(routes.filter { !failed.contains($0) }.flatMap(\.engines))
             .union(working.filter { $0.role != .prefill })
-        var named: [CanaryEngine: Finding] = [:]
-        var unexplained: [CanaryEngine: Finding] = [:]
+        var named: [CanaryEngine: CanaryFinding] = [:]
+        var unexplained: [CanaryEngine: CanaryFinding] = [:]
         for route in failed where misses[route, default: 0] >= Self.missLimit {
-            let text =
-                "\(Self.missLimit) test requests through \(route.text) failed in a row (\(symptom(route, answer)))"
             let sides = route.engines.filter { !serving.contains($0) }
-            let evidence = [
-                (
-                    sides,
-                    route.prefill == nil
-                        ? "it does no other work" : "the other group serves other requests"
-                ),
-                (
-                    sides.filter { answer.replies[route]?[$0] != .answered },
-                    "the other group has answered"
-                ),
-                (sides.filter { suspects.contains($0.group) }, "the logs name it"),
+            let evidence: [([CanaryEngine], CanaryFinding.Evidence)] = [
+                (sides, route.prefill == nil ? .noOtherWork : .otherServes),
+                (sides.filter { answer.replies[route]?[$0] != .answered }, .otherAnswered),
+                (sides.filter { suspects.contains($0.group) }, .namedInLogs),
                 (
                     sides.filter { answer.replies[route] == nil && loads[$0]?.isEmpty == true },
-                    "the request never reached its scheduler"
+                    .neverScheduled
                 ),
             ]
             if let (side, reason) = evidence.first(where: { $0.0.count == 1 }) {
-                named[side[0]] = .failure("\(text); \(side[0].group) is to blame: \(reason)")
+                named[side[0]] = finding(route, answer, .blamed(side[0].group, reason))
             } else {
-                for side in sides {
-                    unexplained[side] = .failure("\(text); nothing shows which side is to blame")
-                }
+                for side in sides { unexplained[side] = finding(route, answer, .unexplained) }
             }
         }
         // One hung group can block the routes of others, so they get another chance without it.

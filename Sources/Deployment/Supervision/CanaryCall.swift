@@ -29,7 +29,6 @@ public struct CanaryRoute: Hashable, Sendable {
     public let generator: CanaryEngine
 
     public var engines: [CanaryEngine] { [prefill, generator].compactMap { $0 } }
-    var text: String { engines.map(\.group.name).joined(separator: " and ") }
 }
 
 /// Asks the agent to send one request along each route, and then to read the load of each engine.

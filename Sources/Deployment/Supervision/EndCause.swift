@@ -4,7 +4,73 @@
 public import Base
 public import Diagnosis
 
-/// Why a generation ended.
+/// What ended a generation.
+public indirect enum EndReason: Hashable, Sendable {
+    /// A rank ended, lost a scheduler, does not answer or is blocked. `hindered`: the rank that does not answer
+    /// because of it. `absent`: ranks whose agents are unreachable, but which are not the cause.
+    case rankFailed(RankProblem, hindered: RankProblem? = nil, absent: [AbsentRank] = [])
+    /// No rank made progress for this time. The rank has blocked processes, or else the least progress.
+    case loadStalled(RankPlace, LoadingProgress?, BlockedProcesses?, for: Duration)
+    /// Test requests failed. The rank is rank 0.
+    case canaryFailed(RankPlace, CanaryFinding)
+    /// The rank that was seen to fail only reports that another one failed before it, and this one is absent.
+    case accused(RankPlace, seen: EndReason)
+    /// The node was unreachable for too long. `hostAnswers`: only its agent is gone. `stalledFor` is set if the wait
+    /// ended because loading made no progress.
+    case nodeLost(RankPlace, hostAnswers: Bool = false, stalledFor: Duration? = nil)
+    /// A rank failed soon after the node of another one became unreachable.
+    case failedAfterLoss(of: RankPlace, RankProblem)
+    case planChanged
+    case deploymentChanged
+    /// The node of the rank is drained, and another node takes the rank.
+    case drained(RankPlace, successor: NodeID)
+    /// The record of the launch was lost with the disks of nodes, and the generation cannot be taken over.
+    case launchLost
+    case stopped
+    case restarted
+    /// The node of the rank is drained by force, and no spare can take the rank.
+    case forcedOut(RankPlace)
+    case revoked(RankPlace)
+    /// The transfer store that the group shares has ended. `ended`: that generation of its owner, if known.
+    case storeLost(owner: GroupName, ended: Generation?)
+
+    public var kind: EndCause.Kind {
+        switch self {
+        case .rankFailed, .loadStalled, .canaryFailed, .accused: .failure
+        case .nodeLost, .failedAfterLoss: .nodeLost
+        case .planChanged, .deploymentChanged, .drained, .launchLost: .planChanged
+        case .stopped, .restarted, .forcedOut, .revoked: .byOperator
+        case .storeLost: .dependency
+        }
+    }
+
+    /// The rank that failed first, or that an order took from the group.
+    public var place: RankPlace? {
+        switch self {
+        case .rankFailed(let problem, _, _): problem.place
+        case .loadStalled(let place, _, _, _), .canaryFailed(let place, _), .accused(let place, _),
+            .nodeLost(let place, _, _), .failedAfterLoss(let place, _), .forcedOut(let place),
+            .revoked(let place):
+            place
+        case .planChanged, .deploymentChanged, .drained, .launchLost, .stopped, .restarted,
+            .storeLost:
+            nil
+        }
+    }
+}
+
+/// A rank whose agent is unreachable.
+public struct AbsentRank: Hashable, Sendable {
+    public let place: RankPlace
+    public let duration: Duration
+
+    public init(_ place: RankPlace, for duration: Duration) {
+        self.place = place
+        self.duration = duration
+    }
+}
+
+/// Why a generation ended, with the evidence from its logs.
 public struct EndCause: Hashable, Sendable {
     public enum Kind: String, Codable, Hashable, Sendable, CaseIterable {
         /// A shard ended by itself or stopped answering.
@@ -19,36 +85,21 @@ public struct EndCause: Hashable, Sendable {
         case dependency
     }
 
-    public let kind: Kind
-    /// The description for people, with node and rank.
-    public let why: String
-    /// The rank that failed first and its node, if known.
-    public let node: NodeID?
-    public let rank: NodeRank?
-    /// The last lines in the log of that rank.
+    public let reason: EndReason
+    /// The last lines in the log of the rank that failed first.
     public var logTail: [String]
     /// The diagnosis from the logs of all ranks. Nil if the logs show nothing.
     public var diagnosis: FailureDiagnosis?
-    /// For `dependency`: the group whose end caused this end.
-    public let owner: GroupName?
 
-    /// The end of a group because another group ended.
-    public init(endOf owner: GroupName, why: String) {
-        self.init(.dependency, why: why, owner: owner)
-    }
-
-    public init(
-        _ kind: Kind, why: String, node: NodeID? = nil, rank: NodeRank? = nil,
-        logTail: [String] = [], diagnosis: FailureDiagnosis? = nil, owner: GroupName? = nil
-    ) {
-        self.kind = kind
-        self.why = why
-        self.node = node
-        self.rank = rank
+    public init(_ reason: EndReason, logTail: [String] = [], diagnosis: FailureDiagnosis? = nil) {
+        self.reason = reason
         self.logTail = logTail
-        self.owner = owner
         self.diagnosis = diagnosis
     }
+
+    public var kind: Kind { reason.kind }
+    public var node: NodeID? { reason.place?.node }
+    public var rank: NodeRank? { reason.place?.rank }
 
     /// Limits for showing a log to an operator.
     private static let quotedLines = 3
@@ -57,12 +108,6 @@ public struct EndCause: Hashable, Sendable {
     /// The end of the failed rank's log, for people. Empty if there is no log.
     public var quotedLog: [String] {
         logTail.suffix(Self.quotedLines).map { $0.shortened(to: Self.quotedCharacters) }
-    }
-
-    /// What happened, and the diagnosis in one line.
-    public var summary: String {
-        let summary = diagnosis?.summary ?? ""
-        return summary.isEmpty ? why : "\(why); first: \(summary)"
     }
 
     /// Only failures of the engine count for the backoff and the restart budget. If a node is lost, the group waits for

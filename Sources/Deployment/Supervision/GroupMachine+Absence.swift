@@ -18,14 +18,13 @@ extension GroupMachine {
         _ view: GroupView, _ absent: [RankView], at now: Instant
     ) -> GroupDecision {
         let master = view.ranks.first
-        let nodes = absent.map(\.node.name).joined(separator: ", ")
-        var answers = GroupDecision(.degraded, why: "the agent of \(nodes) is out of reach")
+        let nodes = absent.map(\.node)
+        var answers = GroupDecision(.degraded, .agentsAbsent(nodes))
         answers.serves = true
         if master?.absentSince == nil, master?.report?.state == .ready {
             doubtedSince = nil
-            guard let why = master?.report?.why, !why.isEmpty else { return answers }
-            return GroupDecision(
-                .degraded, why: "the agent of \(nodes) is out of reach; rank 0 \(why)")
+            guard let reason = master?.report?.reason else { return answers }
+            return GroupDecision(.degraded, .agentsAbsent(nodes, master: reason))
         }
         let doubted = doubtedSince ?? now
         doubtedSince = doubted
@@ -42,15 +41,16 @@ extension GroupMachine {
         guard wait.gate <= now else {
             decideAgain(at: wait.gate)
             var decision = GroupDecision(
-                .degraded, why: wait.why, probesMaster: asks(at: now))
+                .degraded, .nodeAbsent(wait.rank.node, wait.kind), probesMaster: asks(at: now))
             decision.until = wait.limit
             decision.then = view.takeover
             decision.mayServe = masterResult == nil
             return decision
         }
-        let stall = " and no rank has made progress for \(policy.loadStall.wholeSeconds)"
-        let silence = wait.rank.hostAnswers(at: now) ? ", and the engine does not answer" : ""
-        return end(view, loss(of: wait.rank, wait.isStuck ? stall : silence, at: now))
+        let reason = EndReason.nodeLost(
+            wait.rank.place, hostAnswers: wait.rank.hostAnswers(at: now),
+            stalledFor: wait.isStuck ? policy.loadStall : nil)
+        return end(view, EndCause(reason))
     }
 
     /// How long to wait for an unreachable node.
@@ -60,7 +60,7 @@ extension GroupMachine {
         let gate: Instant
         /// When the generation ends at the latest, if its ranks make no further progress.
         let limit: Instant
-        let why: String
+        let kind: AbsenceWait
         var isStuck = false
     }
 
@@ -72,16 +72,14 @@ extension GroupMachine {
         let silent = max(since, masterAnswered ?? since)
         let gate =
             switch masterResult {
-            case .answers, .unreachable: silent + policy.stableView
+            case .answers, .refused, .unreachable: silent + policy.stableView
             case .starting, .failing, .erring, .idle: silent + policy.unresponsiveAfter
             case nil:
                 max(silent + policy.stableView, (masterAsked ?? doubted) + policy.probeLimit * 2)
             }
-        let engine =
-            masterResult == nil ? "the engine is being probed" : "the engine does not answer"
         return Wait(
             rank: lost, gate: gate, limit: gate,
-            why: "\(lost.node) is out of reach, and \(engine); the group waits for the node")
+            kind: masterResult == nil ? .probing : .engineSilent)
     }
 
     /// The waiting time for a generation that is still loading. A loading engine does not answer, so its silence means
@@ -101,16 +99,13 @@ extension GroupMachine {
             let gate = min(silent, limit)
             return Wait(
                 rank: lost, gate: gate, limit: gate,
-                why:
-                    "\(lost.node) does not answer while the engine loads; the group waits for the node",
+                kind: .hostSilent,
                 isStuck: silent > limit)
         }
         decideAgain(at: now + RankView.hostAnswerLifetime)
         return Wait(
             rank: lost, gate: min(silent, limit), limit: limit,
-            why:
-                "the agent of \(lost.node) is gone, but its host answers; the group waits for the load"
-                + (stalls == nil ? "" : " while it makes progress"),
+            kind: stalls == nil ? .loadLimit : .loadProgress,
             isStuck: stalls == limit)
     }
 
@@ -141,28 +136,11 @@ extension GroupMachine {
             guard let since = rank.absentSince, now - since <= limit else { return false }
             return !rank.hostAnswers(at: now)
         }
-        if let suspect { return loss(of: suspect, "; " + text(of: fallen), at: now) }
-        let others = absent.map { rank in
-            let since = rank.absentSince.map { " for \((now - $0).wholeSeconds)" } ?? ""
-            return "; the agent of \(rank.node) (rank \(rank.rank)) is out of reach\(since)"
+        if let suspect { return EndCause(.failedAfterLoss(of: suspect.place, fallen.problem)) }
+        let others = absent.map {
+            AbsentRank($0.place, for: (now - ($0.absentSince ?? now)).flooredToSeconds)
         }
-        return EndCause(
-            .failure, why: text(of: fallen) + others.joined(), node: fallen.node,
-            rank: fallen.rank, logTail: fallen.report?.logTail ?? [])
-    }
-
-    private func text(of fallen: RankView) -> String {
-        let why = fallen.report?.why ?? ""
-        let happened = fallen.report?.state == .unresponsive ? why : "ended: \(why)"
-        return "rank \(fallen.rank) on \(fallen.node) \(happened)"
-    }
-
-    /// If the host answers, the node is not gone. Only its agent is unreachable, and the state of its engine is
-    /// unknown.
-    private func loss(of rank: RankView, _ more: String, at now: Instant) -> EndCause {
-        let held = "\(rank.node), which held rank \(rank.rank), is"
-        let what = rank.hostAnswers(at: now) ? "the agent of \(held) out of reach" : "\(held) gone"
-        return EndCause(.nodeLost, why: what + more, node: rank.node, rank: rank.rank)
+        return EndCause(.rankFailed(fallen.problem, absent: others), logTail: fallen.logTail)
     }
 }
 

@@ -47,7 +47,7 @@ public struct GroupMachine: Hashable, Sendable {
         masterResult = result
         switch result {
         case .answers, .idle: masterAnswered = now
-        case .starting, .failing, .erring, .unreachable: break
+        case .starting, .failing, .erring, .refused, .unreachable: break
         }
     }
 
@@ -59,17 +59,14 @@ public struct GroupMachine: Hashable, Sendable {
             generation = view.generation
         }
         nextDeadline = nil
-        if let forgotten = view.forgotten { return GroupDecision(.waiting, why: forgotten) }
+        if let forgotten = view.forgotten { return GroupDecision(.waiting, .waits(forgotten)) }
         switch view.phase {
         case .running: return decideRunning(view, at: now)
         case .failed(let cause):
-            return GroupDecision(
-                .failed,
-                why: "failed \(view.failures) times in a row: \(cause.why); "
-                    + "an operator must restart the group")
+            return GroupDecision(.failed, .gaveUp(failures: view.failures, lastEnd: cause.reason))
         case .idle: return decideLaunch(view, after: nil, at: now, using: &generator)
         case .ended(let cause):
-            return decideLaunch(view, after: cause, at: now, using: &generator)
+            return decideLaunch(view, after: cause.reason, at: now, using: &generator)
         }
     }
 
@@ -81,14 +78,10 @@ public struct GroupMachine: Hashable, Sendable {
 
     private mutating func decideRunning(_ view: GroupView, at now: Instant) -> GroupDecision {
         // This check comes first, because a lost dependency explains a changed plan.
-        if view.isWanted, let lost = view.lostDependency { return end(view, lost) }
+        if view.isWanted, let lost = view.lostDependency { return end(view, EndCause(lost)) }
         // A group that is no longer in the plan is unwanted too, but the operator did not stop it.
-        if view.launchDiffers, view.heldBack == nil {
-            return end(view, EndCause(.planChanged, why: view.whyDiffers ?? "the plan has changed"))
-        }
-        if !view.isWanted {
-            return end(view, EndCause(.byOperator, why: "stopped by the operator"))
-        }
+        if let change = view.change, view.heldBack == nil { return end(view, EndCause(change)) }
+        if !view.isWanted { return end(view, EndCause(.stopped)) }
         let absent = view.ranks.filter { $0.absentSince != nil }
         if view.ranks.contains(where: \.hasFallen) {
             return decideFailed(view, absent: absent, at: now)
@@ -100,40 +93,32 @@ public struct GroupMachine: Hashable, Sendable {
         doubtedSince = nil
         let master = view.ranks.first
         if let master, !master.hasReported {
-            var decision = GroupDecision(
-                .waiting, why: "for the first report of \(master.node)")
+            var decision = GroupDecision(.waiting, .waits(.firstReport(master.node)))
             decision.mayServe = true
             return decision
         }
-        guard master?.report?.state == .ready else {
+        guard let master, master.report?.state == .ready else {
             servingSince = nil
             return decideStarting(view, at: now)
         }
-        return decideServing(view, at: now)
+        return decideServing(view, master, at: now)
     }
 
     /// Decides while the group loads. Loading continues while any rank makes progress, up to the load limit, which each
     /// node enforces itself. The limit is never extended, because operators rely on the configured value. If loading
     /// made progress and then stops, the group is stuck.
     private mutating func decideStarting(_ view: GroupView, at now: Instant) -> GroupDecision {
-        var starting = GroupDecision(.starting, why: startingText(view))
+        var starting = GroupDecision(.starting, startingReason(view))
         // A restarted agent may have found an engine that already serves.
         starting.mayServe = view.ranks.first?.report?.isUnasked == true
         noteLoads(view, at: now)
         guard let stuck = view.ranks.laggard, let movedAt else { return starting }
         let limit = movedAt + policy.loadStall
         guard limit <= now else { return decideStanding(starting, stuck, since: movedAt, at: now) }
-        let culprit = view.ranks.still ?? stuck
-        let how =
-            culprit.stillText
-            ?? "rank \(stuck.rank) on \(stuck.node) is stuck while loading: "
-            + (stuck.report?.progress?.text ?? "no progress reported")
-        return end(
-            view,
-            EndCause(
-                .failure,
-                why: "\(how), and no rank has made progress for \(policy.loadStall.wholeSeconds)",
-                node: culprit.node, rank: culprit.rank, logTail: culprit.report?.logTail ?? []))
+        let culprit = view.ranks.blocked ?? stuck
+        let reason = EndReason.loadStalled(
+            culprit.place, culprit.report?.progress, culprit.report?.blocked, for: policy.loadStall)
+        return end(view, EndCause(reason, logTail: culprit.logTail))
     }
 
     /// After half the limit without progress, reports this and asks for a check of all logs.
@@ -147,10 +132,7 @@ public struct GroupMachine: Hashable, Sendable {
             return starting
         }
         decideAgain(at: limit)
-        var decision = GroupDecision(
-            .degraded,
-            why: "no rank has made progress for a while; the group waits for rank \(stuck.rank) on "
-                + "\(stuck.node) (\(stuck.report?.progress?.text ?? "no progress reported"))")
+        var decision = GroupDecision(.degraded, .stalled(stuck.place, stuck.report?.progress))
         decision.until = limit
         return decision
     }
@@ -162,29 +144,22 @@ public struct GroupMachine: Hashable, Sendable {
         movedAt = now
     }
 
-    private mutating func decideServing(_ view: GroupView, at now: Instant) -> GroupDecision {
+    private mutating func decideServing(_ view: GroupView, _ master: RankView, at now: Instant)
+        -> GroupDecision
+    {
         let since = servingSince ?? now
         servingSince = since
-        let held = view.launchDiffers ? view.heldBack : nil
-        var notes = held.map { ["its change waits: \($0)"] } ?? []
-        switch view.canary {
-        case .failure(let why):
-            return end(
-                view, EndCause(.failure, why: why, node: view.ranks.first?.node, rank: .master))
-        case .note(let note): notes.append(note)
-        case nil: break
+        if let finding = view.canary, finding.endsGeneration {
+            return end(view, EndCause(.canaryFailed(master.place, finding)))
         }
-        var decision = GroupDecision(.ready, why: notes.joined(separator: "; "))
+        guard master.report?.isHealthy == true else {
+            return GroupDecision(.degraded, reason(ofSilent: master, in: view))
+        }
+        let held = view.change == nil ? nil : view.heldBack
+        let isPlain = held == nil && view.canary == nil
+        var decision = GroupDecision(
+            .ready, isPlain ? nil : .serving(heldBack: held, canary: view.canary))
         decision.serves = true
-        if let master = view.ranks.first, let why = master.report?.why, !why.isEmpty {
-            // If rank 0 does not answer, another rank may be the cause.
-            guard let still = view.ranks.still, let text = still.stillText else {
-                return GroupDecision(.degraded, why: "rank 0 on \(master.node) \(why)")
-            }
-            // Rank 0 may report the same problem itself. Then it is shown once.
-            let silence = still.still?.line == why ? "" : "; rank 0 on \(master.node) \(why)"
-            return GroupDecision(.degraded, why: text + silence)
-        }
         guard view.failures > 0 else { return decision }
         let settles = since + policy.settleAfter
         if settles <= now { decision.proposal = .settle } else { decideAgain(at: settles) }
@@ -202,7 +177,7 @@ public struct GroupMachine: Hashable, Sendable {
         let ended = view.ranks.filter(\.hasFallen)
         guard collected <= now || ended.count + absent.count == view.ranks.count else {
             decideAgain(at: collected)
-            return GroupDecision(.stopping, why: "a rank has ended; the others are being checked")
+            return GroupDecision(.stopping, .collectingEnds)
         }
         let first = ended.min { ($0.fellAt, $0.rank) < ($1.fellAt, $1.rank) }
         return end(view, cause(of: first ?? view.ranks[0], absent: absent, at: now))
@@ -211,40 +186,35 @@ public struct GroupMachine: Hashable, Sendable {
     func end(_ view: GroupView, _ cause: EndCause) -> GroupDecision {
         let isTerminal = cause.isFailure && view.failures + 1 >= policy.restartBudget
         return GroupDecision(
-            .stopping, why: cause.why, proposal: .end(cause, isTerminal: isTerminal))
+            .stopping, .ending(cause.reason), proposal: .end(cause, isTerminal: isTerminal))
     }
 
-    private func startingText(_ view: GroupView) -> String {
-        if let blocked = view.ranks.first(where: { $0.report?.state == .waiting }) {
-            let why = blocked.report?.why ?? ""
-            return "rank \(blocked.rank) on \(blocked.node) waits" + (why.isEmpty ? "" : ": \(why)")
+    private func startingReason(_ view: GroupView) -> GroupReason? {
+        if let waiting = view.ranks.first(where: { $0.report?.state == .waiting }) {
+            return .rank(waiting.problem)
         }
-        return view.ranks.first?.report?.why ?? ""
+        return view.ranks.first?.report?.reason.map(GroupReason.loading)
     }
 
     // MARK: - Before a launch
 
     private mutating func decideLaunch(
-        _ view: GroupView, after cause: EndCause?, at now: Instant,
+        _ view: GroupView, after lastEnd: EndReason?, at now: Instant,
         using generator: inout SeededGenerator
     ) -> GroupDecision {
-        let reason = reason(after: cause)
         if !view.leftovers.isEmpty {
             goneSince = nil
-            let shards = view.leftovers.joined(separator: ", ")
-            return GroupDecision(.stopping, why: "\(shards) must still end\(reason)")
+            return GroupDecision(.stopping, .waits(.leftovers(view.leftovers), lastEnd: lastEnd))
         }
         let gone = goneSince ?? now
         goneSince = gone
         guard view.isWanted else { return GroupDecision(.stopped) }
         if let absent = view.ranks.first(where: { $0.absentSince != nil }) {
-            let takeover = view.takeover.map { "; \($0)" } ?? ""
             return GroupDecision(
-                .waiting,
-                why: "for \(absent.node), which holds rank \(absent.rank)\(takeover)\(reason)")
+                .waiting, .waits(.absentRank(absent.place, view.takeover), lastEnd: lastEnd))
         }
         if let silent = view.ranks.first(where: { !$0.hasReported }) {
-            return GroupDecision(.waiting, why: "for the first report of \(silent.node)\(reason)")
+            return GroupDecision(.waiting, .waits(.firstReport(silent.node), lastEnd: lastEnd))
         }
         if view.failures > 0 {
             let due =
@@ -253,7 +223,9 @@ public struct GroupMachine: Hashable, Sendable {
             launchAt = due
             if now < due {
                 var decision = GroupDecision(
-                    .backoff, why: backoffText(view.failures, after: cause))
+                    .backoff,
+                    .backoff(
+                        failures: view.failures, budget: policy.restartBudget, lastEnd: lastEnd))
                 decision.launchAt = due
                 let wait = due - now
                 decision.isLaunchNear = wait <= policy.gateLead
@@ -261,66 +233,44 @@ public struct GroupMachine: Hashable, Sendable {
                 return decision
             }
         }
-        var decision = decideUnhindered(view, after: cause, goneSince: gone, at: now)
+        var decision = decideUnhindered(view, after: lastEnd, goneSince: gone, at: now)
         decision.isLaunchNear = true
         return decision
     }
 
-    /// An intended end, or one that another group caused, is not a failure. Earlier failures still delay the launch.
-    private func backoffText(_ failures: Int, after cause: EndCause?) -> String {
-        let count = "failure \(failures) of \(policy.restartBudget)"
-        guard let cause else { return count }
-        return cause.isFailure
-            ? "\(count): \(cause.why)" : "\(count). The last end was not a failure: \(cause.why)"
-    }
-
-    private func reason(after cause: EndCause?) -> String {
-        cause.map { ". The last end: \($0.why)" } ?? ""
-    }
-
     /// Decides about a launch when all nodes are present and no backoff is left.
     private mutating func decideUnhindered(
-        _ view: GroupView, after cause: EndCause?, goneSince gone: Instant, at now: Instant
+        _ view: GroupView, after lastEnd: EndReason?, goneSince gone: Instant, at now: Instant
     ) -> GroupDecision {
         if let prerequisite = view.prerequisite {
-            return GroupDecision(.waiting, why: prerequisite)
+            return GroupDecision(.waiting, .waits(prerequisite))
         }
         if let silence = view.silence, now < gone + silence {
             decideAgain(at: gone + silence)
-            return GroupDecision(
-                .waiting,
-                why: "until decode has noticed that the previous generation is gone, "
-                    + "\(silence.wholeSeconds) after its end" + reason(after: cause))
+            return GroupDecision(.waiting, .waits(.decodeTimeout(silence), lastEnd: lastEnd))
         }
         if let obstacle = view.obstacle { return decideObstructed(obstacle, at: now) }
         obstructedSince = nil
-        return GroupDecision(.starting, proposal: .launch(why: launchText(after: cause)))
+        return GroupDecision(.starting, proposal: .launch)
     }
 
     /// Handles dies or ports that are still in use. After an engine ends, they are free within moments. If it takes
     /// longer, another program uses them or the driver hangs. The group then still waits, but it asks for an operator.
     private mutating func decideObstructed(
-        _ obstacle: String, at now: Instant
+        _ obstacle: GroupWait, at now: Instant
     ) -> GroupDecision {
         let since = obstructedSince ?? now
         obstructedSince = since
         let problem = since + policy.obstacleLimit
         guard problem <= now else {
             decideAgain(at: problem)
-            return GroupDecision(.waiting, why: obstacle)
+            return GroupDecision(.waiting, .waits(obstacle))
         }
         var decision = GroupDecision(
             .waiting,
-            why: "\(obstacle); this does not end by itself, an operator must act "
-                + "(it has lasted for more than \(policy.obstacleLimit.wholeSeconds))")
+            .obstructed(obstacle, longerThan: policy.obstacleLimit))
         decision.needsOperator = true
         return decision
     }
 
-    private func launchText(after cause: EndCause?) -> String {
-        guard let cause else { return "first launch" }
-        return cause.kind == .byOperator
-            ? "launched again by order of the operator"
-            : "launched again. The last end: \(cause.why)"
-    }
 }

@@ -1,7 +1,6 @@
 // The leader's knowledge about one group: the replicated state and the reports.
 
 public import Base
-public import Diagnosis
 
 /// A group as its leader sees it at one moment.
 public struct GroupView: Hashable, Sendable {
@@ -15,34 +14,32 @@ public struct GroupView: Hashable, Sendable {
     public var generation: Generation
     public var failures: Int
     public var isWanted = true
-    /// Whether the plan requires another launch than the running one.
-    public var launchDiffers = false
-    /// Why the running generation continues although the launch differs. Nil if it must end.
-    public var heldBack: String?
-    /// A better explanation than "the plan has changed", if there is one.
-    public var whyDiffers: String?
+    /// Set if the plan requires another launch than the running one.
+    public var change: EndReason?
+    /// Why the running generation continues in spite of the change. Nil if it must end.
+    public var heldBack: GroupWait?
     /// Whether this generation has served, or would lose no loading progress if it ended.
     public var hasServed = false
-    /// Set if a group that this generation needs is gone. Then this generation must end.
-    public var lostDependency: EndCause?
+    /// Set if a node or a group that this generation needs is gone. Then this generation must end.
+    public var lostDependency: EndReason?
     /// How long all ranks must have been gone before a launch, so that other groups notice it. Nil if no group must
     /// notice.
     public var silence: Duration?
     /// Why a launch must wait. Nil if it need not.
-    public var prerequisite: String?
+    public var prerequisite: GroupWait?
     /// A launch obstacle, or a note that the launch gate is still running. It should disappear within moments.
-    public var obstacle: String?
+    public var obstacle: GroupWait?
     /// What the leader waits for before it adopts a running generation that is not in the replicated state. Nil if
     /// there is none.
-    public var forgotten: String?
+    public var forgotten: GroupWait?
     /// Which node will take the rank of a lost node, and when. Nil if unknown.
-    public var takeover: String?
+    public var takeover: Takeover?
     /// What the test requests say about the running generation. Nil if none has failed.
-    public var canary: Canary.Finding?
+    public var canary: CanaryFinding?
     /// The ranks in order, as launched if the group runs, else as planned.
     public var ranks: [RankView]
-    /// Shards of any generation of the group that still run: `prefill-0.g2.r1 on node-2`.
-    public var leftovers: [String] = []
+    /// Shards of any generation of the group that still run.
+    public var leftovers: [Leftover] = []
 
     public init(phase: Phase, generation: Generation, failures: Int, ranks: [RankView]) {
         self.phase = phase
@@ -65,17 +62,13 @@ public struct RankView: Hashable, Sendable {
     public let hasReported: Bool
     /// The node's report about its shard of the newest generation.
     public let report: ShardReport?
-    /// The node's finding about processes that are blocked. Nil if there are none.
-    public let still: LogFinding?
     /// How far the clock of its node is ahead of the leader's clock.
     public let clockAhead: Duration
 
     public init(
         node: NodeID, rank: NodeRank, absentSince: Instant?, hostAnsweredAt: Instant? = nil,
-        hasReported: Bool, report: ShardReport?, still: LogFinding? = nil,
-        clockAhead: Duration = .zero
+        hasReported: Bool, report: ShardReport?, clockAhead: Duration = .zero
     ) {
-        self.still = still
         self.clockAhead = clockAhead
         self.node = node
         self.rank = rank
@@ -84,6 +77,10 @@ public struct RankView: Hashable, Sendable {
         self.hasReported = hasReported
         self.report = report
     }
+
+    var place: RankPlace { RankPlace(rank, on: node) }
+    var problem: RankProblem { RankProblem(place, report?.state ?? .waiting, report?.reason) }
+    var logTail: [String] { report?.logTail ?? [] }
 
     /// How long an answer of the host is valid. The leader tries to connect every second.
     static let hostAnswerLifetime = Duration.seconds(5)
@@ -137,14 +134,14 @@ public enum GroupCondition: String, Codable, Hashable, Sendable, CaseIterable {
 /// The leader's decision about a group.
 public struct GroupDecision: Hashable, Sendable {
     public enum Proposal: Hashable, Sendable {
-        case launch(why: String)
+        case launch
         case end(EndCause, isTerminal: Bool)
         case settle
     }
 
     public let condition: GroupCondition
-    /// The reason, for people. Empty if the condition is enough.
-    public let why: String
+    /// Nil if the condition says enough.
+    public let reason: GroupReason?
     public var proposal: Proposal?
     /// Whether the engine is known to answer.
     public var serves = false
@@ -155,7 +152,7 @@ public struct GroupDecision: Hashable, Sendable {
     /// How long the group waits at most. Nil if there is no limit.
     public var until: Instant?
     /// What happens after that time, if known.
-    public var then: String?
+    public var then: Takeover?
     /// Whether the leader must probe the engine, because the agent of rank 0 cannot.
     public var probesMaster = false
     /// Whether the group probably needs an operator.
@@ -164,11 +161,11 @@ public struct GroupDecision: Hashable, Sendable {
     public var isLaunchNear = false
 
     init(
-        _ condition: GroupCondition, why: String = "", proposal: Proposal? = nil,
+        _ condition: GroupCondition, _ reason: GroupReason? = nil, proposal: Proposal? = nil,
         probesMaster: Bool = false
     ) {
         self.condition = condition
-        self.why = why
+        self.reason = reason
         self.proposal = proposal
         self.probesMaster = probesMaster
     }

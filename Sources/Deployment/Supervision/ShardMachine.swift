@@ -14,8 +14,8 @@ public enum ShardInput: Hashable, Sendable {
     case started(processID: Int32)
     /// A shim from an earlier run of this agent still runs the shard or still has its data.
     case adopted(processID: Int32?)
-    /// Its shim is gone, and some of its processes do not end. The text gives the reason.
-    case lingers(why: String)
+    /// Its shim is gone, and some of its processes do not end.
+    case lingers(processIDs: [Int32])
     case exited(ExitStatus, at: EndTime? = nil, logTail: [String])
     case stopped(ExitStatus, at: EndTime? = nil)
     /// The shim could not be started or reached.
@@ -31,7 +31,7 @@ public enum ShardInput: Hashable, Sendable {
     case tick
 }
 
-/// The result of probing the engine of rank 0.
+/// The result of probing the engine of rank 0. A text is the HTTP response, or the error of the connection.
 public enum ProbeResult: Hashable, Sendable {
     case answers
     /// The engine reports that it cannot serve yet.
@@ -40,7 +40,9 @@ public enum ProbeResult: Hashable, Sendable {
     case failing(String)
     /// It answered with an error.
     case erring(String)
-    /// Nothing listens on the port, or the host does not answer.
+    /// Nothing listens on the port.
+    case refused
+    /// No connection could be made.
     case unreachable(String)
     /// The process is healthy but cannot serve: a router without workers.
     case idle(String)
@@ -85,7 +87,7 @@ public struct ShardMachine: Hashable, Sendable {
     private var askedAt = Instant.zero
     private var isEnding = false
     /// The part of the shard that is permanently lost although its main process runs.
-    private var loss: String?
+    private var loss: ShardDamage?
 
     public init(shard: ShardID, policy: SupervisionPolicy, wall: WallTime) {
         self.policy = policy
@@ -96,8 +98,7 @@ public struct ShardMachine: Hashable, Sendable {
     /// failed probe may be chance, unless it lasted as long as the limit.
     private struct Failing: Hashable, Sendable {
         var since: Instant
-        let reason: String
-        let isError: Bool
+        let result: ProbeResult
         let isConfirmed: Bool
     }
 
@@ -129,10 +130,7 @@ public struct ShardMachine: Hashable, Sendable {
         let before = report
         handle(input, at: now, into: &actions)
         if report.state != before.state { report.since = wall }
-        if report.state != .loading {
-            report.progress = nil
-            report.hasFailedProbe = false
-        }
+        if report.state != .loading { report.progress = nil }
         if report != before { actions.append(.changed) }
     }
 
@@ -145,25 +143,20 @@ public struct ShardMachine: Hashable, Sendable {
         case .portsChecked(let conflict): portsChecked(conflict, at: now, into: &actions)
         case .started(let processID): running(processID, at: now)
         case .adopted(let processID): running(processID, at: now)
-        case .lingers(let why): lose(why, at: nil)
+        case .lingers(let processIDs): lose(.unkillable(processIDs: processIDs), at: nil)
         case .exited(let status, let endedAt, let logTail):
-            let before = loss.map { ", after it \($0)" } ?? ""
             let first = loss == nil ? endedAt : [report.endedAt, endedAt].compactMap { $0 }.min()
-            gone(.exited, status, at: first, why: "\(status)\(before)", logTail: logTail)
+            gone(.exited, .exited(status, after: loss), at: first, logTail: logTail)
         case .stopped(let status, let endedAt):
             if isEnding {
-                gone(.stopped, status, at: endedAt, why: "")
+                gone(.stopped, nil, at: endedAt)
             } else {
-                let why = "stopped by somebody else, \(status)"
-                gone(.exited, status, at: endedAt, why: why)
+                gone(.exited, .stoppedByOther(status), at: endedAt)
             }
-        case .failed(let reason): gone(.exited, .notStarted(reason), at: nil, why: reason)
+        case .failed(let reason): gone(.exited, .launchFailed(reason), at: nil)
         case .probed(let result): probed(result, at: now)
         case .unasked: unasked(at: now)
-        case .schedulers(let finding):
-            schedulers = finding
-            // SGLang does not restart a scheduler. During loading, the kernel often kills one for lack of memory.
-            if !finding.ended.isEmpty { lose(finding.loss, at: finding.endedAt) }
+        case .schedulers(let seen): observed(seen)
         case .progressed(let progress):
             report.progress = isWarmingUp ? progress.inWarmup : progress
             if progress.phase == .ready, loggedReadyAt == nil { loggedReadyAt = now }
@@ -177,11 +170,11 @@ public struct ShardMachine: Hashable, Sendable {
     ) {
         guard report.state == .waiting, !isEnding else { return }
         if let conflict {
-            report.why = conflict
+            report.reason = .portInUse(conflict)
             nextDeadline = now + policy.portRetry
         } else {
             report.state = .starting
-            report.why = ""
+            report.reason = nil
             nextDeadline = nil
             actions.append(.launch)
         }
@@ -193,32 +186,40 @@ public struct ShardMachine: Hashable, Sendable {
         loadingSince = now
         guard !isEnding else { return }
         report.state = .loading
-        report.hasFailedProbe = false
-        report.why = ""
+        report.reason = nil
         nextDeadline = isMaster ? now : nil
     }
 
     /// Records the end of the shard. Later information about the end is ignored.
     private mutating func gone(
-        _ state: ShardState, _ status: ExitStatus, at endedAt: EndTime?, why: String = "",
+        _ state: ShardState, _ reason: ShardReason?, at endedAt: EndTime?,
         logTail: [String] = []
     ) {
         guard !isGone else { return }
         report.state = state
-        report.exit = status
         report.endedAt = endedAt
-        report.why = why
+        report.reason = reason
         report.logTail = logTail
         report.processID = nil
         nextDeadline = nil
     }
 
+    private mutating func observed(_ seen: SchedulerReport) {
+        schedulers = seen
+        report.blocked = seen.blocked
+        // SGLang does not restart a scheduler. During loading, the kernel often kills one for lack of memory.
+        guard !seen.ended.isEmpty else { return }
+        lose(
+            .schedulersLost(seen.ended, running: seen.running, expected: seen.expected),
+            at: seen.endedAt)
+    }
+
     /// Records a permanent loss. The engine is not probed any more.
-    private mutating func lose(_ why: String, at time: EndTime?) {
+    private mutating func lose(_ damage: ShardDamage, at time: EndTime?) {
         guard isRunning, loss == nil else { return }
-        loss = why
+        loss = damage
         report.state = .unresponsive
-        report.why = why
+        report.reason = .broken(damage)
         report.endedAt = time
         nextDeadline = nil
     }
@@ -227,7 +228,7 @@ public struct ShardMachine: Hashable, Sendable {
         guard !isEnding, !isGone else { return }
         isEnding = true
         nextDeadline = nil
-        report.why = ""
+        report.reason = nil
         if report.state == .waiting {
             report.state = .stopped
         } else {
@@ -270,49 +271,35 @@ public struct ShardMachine: Hashable, Sendable {
         switch (report.state, result) {
         case (.loading, .answers), (.ready, .answers), (.unresponsive, .answers):
             report.state = .ready
-            report.why = ""
+            report.reason = nil
             failing = nil
             nextDeadline = now + policy.livenessInterval
-        case (.ready, .idle(let reason)):
-            report.why = reason
+        case (.ready, .idle(let response)), (.unresponsive, .idle(let response)):
+            report.state = .ready
+            report.reason = .noWorkers(response)
             failing = nil
             // When workers return, the router serves at once. Probe often, so that this is noticed soon.
             nextDeadline = now + policy.readinessInterval
-        case (.loading, .starting(let reason)), (.loading, .failing(let reason)),
-            (.loading, .erring(let reason)), (.loading, .unreachable(let reason)),
-            (.loading, .idle(let reason)):
-            report.why = reason
-            report.hasFailedProbe = true
+        case (.loading, _):
+            report.reason = .notServingYet(result)
             if case .starting = result { warmsUp() }
             nextDeadline = now + policy.readinessInterval
             if let since = loadingSince, now - since >= policy.loadLimit {
                 report.state = .unresponsive
-                report.why = "does not serve \(policy.loadLimit) after its start: \(reason)"
+                report.reason = .loadTimedOut(after: policy.loadLimit, result)
             } else if let since = loggedReadyAt, now - since >= policy.unresponsiveAfter {
                 report.state = .unresponsive
-                report.why =
-                    "its log says that it serves, but its probes have failed for "
-                    + "\((now - since).wholeSeconds): \(reason)"
+                report.reason = .servesOnlyInLog(for: (now - since).flooredToSeconds, result)
             }
-        case (.ready, .starting(let reason)), (.ready, .failing(let reason)),
-            (.ready, .erring(let reason)), (.ready, .unreachable(let reason)):
+        case (.ready, _):
             let took = now - askedAt
-            let isError: Bool
-            switch result {
-            case .starting, .erring: isError = true
-            case .answers, .failing, .unreachable, .idle: isError = false
-            }
             failing = Failing(
-                since: failing?.since ?? askedAt, reason: reason, isError: isError,
+                since: failing?.since ?? askedAt, result: result,
                 isConfirmed: failing != nil || took >= policy.unresponsiveAfter)
             reportFailing(at: now)
             // Probe again soon, to distinguish a hang from a short problem.
             nextDeadline = now + policy.readinessInterval
             if isOverdue(at: now) { becomeUnresponsive(at: now) }
-        case (.unresponsive, .idle):
-            report.state = .ready
-            failing = nil
-            nextDeadline = now + policy.readinessInterval
         case (.unresponsive, _): nextDeadline = now + policy.livenessInterval
         case (.waiting, _), (.starting, _), (.stopping, _), (.exited, _), (.stopped, _): break
         }
@@ -326,8 +313,7 @@ public struct ShardMachine: Hashable, Sendable {
         guard loss == nil else { return }
         switch report.state {
         case .loading:
-            report.why = "its deployment is not known yet"
-            report.hasFailedProbe = false
+            report.reason = .deploymentUnknown
             loadingSince = now
             loggedReadyAt = loggedReadyAt.map { _ in now }
             nextDeadline = now + policy.readinessInterval
@@ -358,9 +344,7 @@ public struct ShardMachine: Hashable, Sendable {
 
     private mutating func reportFailing(at now: Instant) {
         guard let failing else { return }
-        let seconds = (now - failing.since).wholeSeconds
-        let how = failing.isError ? "answers with errors" : "has not answered"
-        report.why = "\(how) for \(seconds): \(failing.reason)"
+        report.reason = .probesFail(for: (now - failing.since).flooredToSeconds, failing.result)
     }
 
     private mutating func becomeUnresponsive(at now: Instant) {

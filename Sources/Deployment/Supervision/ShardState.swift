@@ -27,23 +27,13 @@ public enum ShardState: String, Hashable, Sendable, CaseIterable {
 }
 
 /// How a process ended.
-public enum ExitStatus: Hashable, Sendable, CustomStringConvertible {
+public enum ExitStatus: Hashable, Sendable {
     case code(Int32)
     case signal(Int32)
     /// The process could not be started.
     case notStarted(String)
     /// The shim is gone, so nobody observed the end.
     case unknown
-
-    public var description: String {
-        switch self {
-        case .code(let code): "exit code \(code)"
-        case .signal(let number):
-            "killed by signal \(number)" + (Self.names[number].map { " (\($0))" } ?? "")
-        case .notStarted(let reason): "not started: \(reason)"
-        case .unknown: "exit status unknown"
-        }
-    }
 
     /// The kind of failure if a process ends like this without an order.
     public var failureKind: FailureKind {
@@ -56,12 +46,6 @@ public enum ExitStatus: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The signals that end processes, with their numbers on Linux.
-    private static let names: [Int32: String] = [
-        1: "SIGHUP", 2: "SIGINT", 3: "SIGQUIT", 4: "SIGILL", 5: "SIGTRAP", 6: "SIGABRT",
-        7: "SIGBUS",
-        8: "SIGFPE", 9: "SIGKILL", 11: "SIGSEGV", 13: "SIGPIPE", 15: "SIGTERM",
-    ]
 }
 
 extension ExitStatus: Codable {
@@ -122,10 +106,8 @@ public struct ShardReport: Hashable, Sendable {
     public var processID: Int32?
     /// When the state began, by the node's wall clock.
     public var since: WallTime
-    /// How the process ended. Only set for `exited` and `stopped`.
-    public var exit: ExitStatus?
-    /// Why the shard is in this state, for people. Empty if the state is enough.
-    public var why: String
+    /// Nil if the state says enough. A ready shard without a reason is healthy.
+    public var reason: ShardReason?
     /// The last lines of its log. Only set for `exited`.
     public var logTail: [String]
     /// When its process or its first lost scheduler ended. Nil if all of them run or nobody observed the end.
@@ -134,27 +116,31 @@ public struct ShardReport: Hashable, Sendable {
     public var progress: LoadingProgress?
     /// The cluster that launched the shard, if it is a former cluster whose engines were not adopted.
     public var formerCluster: ClusterNumber?
-    /// Whether the shard loads and its last probe showed that it does not serve yet.
-    public var hasFailedProbe = false
+    /// Its processes that are stopped or stuck in the kernel.
+    public var blocked: BlockedProcesses?
 
     public init(
         shard: ShardID, state: ShardState, processID: Int32?, since: WallTime,
-        exit: ExitStatus? = nil, why: String = "", logTail: [String] = [],
+        reason: ShardReason? = nil, logTail: [String] = [],
         endedAt: EndTime? = nil, progress: LoadingProgress? = nil
     ) {
         self.shard = shard
         self.state = state
         self.processID = processID
         self.since = since
-        self.exit = exit
-        self.why = why
+        self.reason = reason
         self.logTail = logTail
         self.endedAt = endedAt
         self.progress = progress
     }
 
     /// Whether an agent has adopted the engine and has not got any answer from it yet.
-    var isUnasked: Bool { state == .loading && !hasFailedProbe }
+    var isUnasked: Bool {
+        if case .notServingYet = reason { false } else { state == .loading }
+    }
+
+    /// Whether rank 0 answers, and nothing is wrong with it.
+    public var isHealthy: Bool { state == .ready && reason == nil }
 }
 
 extension ShardReport {

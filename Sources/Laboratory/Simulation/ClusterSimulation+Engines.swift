@@ -138,7 +138,7 @@ extension ClusterSimulation {
         if engines.contains(where: \.isWedged), configuration.plantedBug != .wedgedEnginePasses {
             return .failing("no answer in time")
         }
-        guard let last = engines.last else { return .unreachable("nobody listens") }
+        guard let last = engines.last else { return .refused }
         let isLoaded = engines.count == last.rankCount && engines.allSatisfy { $0.loadedAt <= now }
         return isLoaded ? .answers : .starting("loading")
     }

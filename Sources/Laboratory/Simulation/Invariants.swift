@@ -171,7 +171,7 @@ struct Invariants {
         while next <= machine.consensus.lastIndex {
             defer { next = next.next }
             guard let entry = hosts[index].entry(at: next) else { continue }
-            guard case .launch(let group, let generation, _, _)? = entry.action else { continue }
+            guard case .launch(let group, let generation, _)? = entry.action else { continue }
             checkStore(group, machine.state)
             let held = machine.state.record(of: group.name).launched?.ranks.map(\.node) ?? []
             let present = machine.membership.members.filter {
@@ -254,7 +254,7 @@ struct Invariants {
 
     private mutating func noteCommand(of entry: LogEntry) {
         switch entry.action {
-        case .launch(let group, let generation, _, _):
+        case .launch(let group, let generation, _):
             let launch = Launch(group: group.name, generation: generation)
             if self[launch].launchedAt == nil { self[launch].launchedAt = entry.index }
         case .end(let group, let generation, _, _, _):
@@ -350,11 +350,11 @@ struct Invariants {
         let planned = state.plan?.group(record.name)
         let history = self[Launch(record)]
         let isJustified: Bool
-        switch cause.kind {
-        case .failure:
+        switch cause.reason {
+        case .rankFailed, .loadStalled, .canaryFailed, .accused:
             isJustified =
                 history.hasFallen || wasAwayInLoad(record, at: now)
-        case .nodeLost:
+        case .nodeLost, .failedAfterLoss:
             let index = cause.node.flatMap { indexOfNode[$0] } ?? 0
             // If loading takes too long, the cause may be a node that is absent at that moment.
             isJustified =
@@ -365,20 +365,17 @@ struct Invariants {
             if !history.hasFallen, serves(record, hosts: hosts, at: now) {
                 broken("\(record.name) is ended for a lost node, although its engine answers")
             }
-        case .byOperator:
+        case .stopped, .restarted, .forcedOut, .revoked:
             isJustified =
                 everythingTouched || touched.contains(record.name)
                 || maintenance.excuses(record.launched)
                 || record.launched?.ranks.contains {
                     state.roster.credentials[$0.node]?.isRevoked == true
                 } == true
-        case .dependency:
-            let owner = cause.owner.map { state.record(of: $0) }
-            isJustified =
-                owner.map {
-                    $0.phase != .running || $0.generation != record.storeGeneration
-                } ?? false
-        case .planChanged:
+        case .storeLost(let name, _):
+            let owner = state.record(of: name)
+            isJustified = owner.phase != .running || owner.generation != record.storeGeneration
+        case .planChanged, .deploymentChanged, .drained, .launchLost:
             // A router depends on the addresses of its workers. Every engine depends on the address of the transfer
             // store, which is on the node of rank 0 of the first prefill group. Ranks move only while the group does
             // not run.
@@ -392,7 +389,7 @@ struct Invariants {
         if !isJustified {
             broken(
                 "\(record.name) of generation \(record.generation) is ended without a reason: "
-                    + cause.why)
+                    + cause.reason.text)
         }
     }
 

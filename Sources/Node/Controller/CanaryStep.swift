@@ -20,7 +20,7 @@ extension Controller {
         if let call = canary.answered(answer, suspects: suspectsInLogs) { act(.callCanary(call)) }
     }
 
-    func canaryFinding(of record: GroupRecord) -> Canary.Finding? {
+    func canaryFinding(of record: GroupRecord) -> CanaryFinding? {
         CanaryEngine(record).flatMap { canary.findings[$0] }
     }
 
@@ -49,13 +49,6 @@ extension Controller {
         return suspects
     }
 
-    /// The diagnosis if failed test requests have ended the generation.
-    func canaryDiagnosis(_ cause: EndCause, _ record: GroupRecord) -> FailureDiagnosis? {
-        guard canaryFinding(of: record) == .failure(cause.why), let node = cause.node else {
-            return nil
-        }
-        return FailureDiagnosis(.notServing, .master, on: node, cause.why, at: wall)
-    }
 }
 
 extension CanaryEngine {

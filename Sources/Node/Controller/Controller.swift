@@ -155,7 +155,7 @@ struct Controller: NodePart, Sendable {
         let findings: [NodeID: NodeLogFindings]
         let machines: [GroupName: GroupMachine]
         let gates: [GroupName: LaunchGate]
-        let canaryFindings: [CanaryEngine: Canary.Finding]
+        let canaryFindings: [CanaryEngine: CanaryFinding]
         let underway: Set<ProposalSubject>
 
         init(_ controller: Controller) {

@@ -14,24 +14,23 @@ import Supervision
 extension Controller {
     /// Why a running generation must end because its transfer store has ended. If the operator stopped the owner, the
     /// groups that share the store keep running, because connected groups keep each other's addresses.
-    func lostStore(of record: GroupRecord) -> EndCause? {
+    func lostStore(of record: GroupRecord) -> EndReason? {
         guard record.phase == .running, let launchedWith = record.storeGeneration,
             let owner = state.plan?.storeOwner, owner != record.name
         else { return nil }
         let store = state.record(of: owner)
-        let text = "shares the transfer store\(ofOwner(owner)), "
         switch store.phase {
         case .idle:
             // The record of why the store ended is lost, and the store will be launched again.
             guard state.isWanted(owner) else { return nil }
-            return EndCause(endOf: owner, why: text + "which does not run any more")
+            return .storeLost(owner: owner, ended: nil)
         case .running:
             guard store.generation != launchedWith else { return nil }
-            return EndCause(endOf: owner, why: text + "which has a new one")
+            return .storeLost(owner: owner, ended: nil)
         case .ended, .failed:
             guard store.generation != launchedWith || state.isWanted(owner) else { return nil }
             // The message about the store's own end gives the reason.
-            return EndCause(endOf: owner, why: text + "whose generation \(store.generation) ended")
+            return .storeLost(owner: owner, ended: store.generation)
         }
     }
 
@@ -39,36 +38,22 @@ extension Controller {
     /// only after every group that used the old store has ended. A store in its own process must already serve.
     /// Otherwise rank 0 of the prefill group on the same node, which also tries to open a store, may take the port
     /// first.
-    func storePrerequisite(of group: PlannedGroup?) -> String? {
+    func storePrerequisite(of group: PlannedGroup?) -> GroupWait? {
         guard let group, group.store != nil, let owner = state.plan?.storeOwner else { return nil }
         guard owner == group.name else {
             let store = state.record(of: owner)
-            let isThere = !isOwnProcess(owner) || store.servesSince != nil
+            let isThere = state.plan?.group(owner)?.role != .store || store.servesSince != nil
             if store.phase == .running, isThere { return nil }
-            let isStopped = !state.isWanted(owner)
-            return
-                (isOwnProcess(owner)
-                ? "for the transfer store that it shares"
-                : "for \(owner), which has the transfer store that it shares")
-                + (isStopped ? "; \(owner) is stopped by the operator" : "")
+            return .store(owner: owner, isStopped: !state.isWanted(owner))
         }
         for sharer in state.sharers(ofStoreIn: owner) {
             let record = state.record(of: sharer)
             let isRunning = record.phase == .running && record.storeGeneration != nil
             if isRunning || !leftovers(of: sharer, record).isEmpty {
-                return "for \(sharer) to end, which shares its transfer store"
+                return .storeSharer(sharer)
             }
         }
         return nil
-    }
-
-    private func isOwnProcess(_ owner: GroupName) -> Bool {
-        state.plan?.group(owner)?.role == .store
-    }
-
-    /// ` of prefill-0`. Empty if the store is a group of its own.
-    private func ofOwner(_ owner: GroupName) -> String {
-        isOwnProcess(owner) ? "" : " of \(owner)"
     }
 
     /// How long a prefill group must be gone before its next generation starts. Nil if no running decode group can have
@@ -88,33 +73,29 @@ extension Controller {
 
     /// Why a generation must end because a node is drained by force and no spare can take its rank. Nil while another
     /// plan is under way, because that plan may have a spare.
-    func forcedOut(_ record: GroupRecord) -> EndCause? {
+    func forcedOut(_ record: GroupRecord) -> EndReason? {
         guard !underway.contains(.plan), record.phase == .running,
             let (node, rank) = state.cordonedRank(of: record.launched, .force),
             state.plan?.group(record.name)?.rank(of: node) != nil
         else { return nil }
-        return EndCause(
-            .byOperator,
-            why: "\(node), which holds rank \(rank), is drained by force, and no spare can take it",
-            node: node, rank: rank)
+        return .forcedOut(RankPlace(rank, on: node))
     }
 
     /// Why a group is not launched on a node that is drained by force.
-    func drainPrerequisite(of group: PlannedGroup?) -> String? {
-        state.cordonedRank(of: group, .force).map {
-            "for a spare: \($0.node), which holds rank \($0.rank), is drained"
-        }
+    func drainPrerequisite(of group: PlannedGroup?) -> GroupWait? {
+        state.cordonedRank(of: group, .force).map { .spare(RankPlace($0.rank, on: $0.node)) }
     }
 
-    /// How the plan differs from the running generation, as text for people. Nil if there is nothing to add.
-    func whyDiffers(_ planned: PlannedGroup?, _ record: GroupRecord) -> String? {
-        guard let planned, let launched = record.launched else { return nil }
+    /// How the plan differs from the running generation.
+    func difference(_ planned: PlannedGroup?, _ record: GroupRecord) -> EndReason {
+        guard let planned, let launched = record.launched else { return .planChanged }
         for (index, before) in launched.ranks.enumerated()
         where planned.ranks.indices.contains(index) && planned.ranks[index].node != before.node
             && state.cordon(of: before.node)?.isDraining == true
         {
-            return "\(before.node) is drained: \(planned.ranks[index].node) takes rank \(index)"
+            return .drained(
+                RankPlace(NodeRank(index), on: before.node), successor: planned.ranks[index].node)
         }
-        return planned == launched ? "its deployment has changed" : nil
+        return planned == launched ? .deploymentChanged : .planChanged
     }
 }

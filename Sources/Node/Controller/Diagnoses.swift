@@ -31,38 +31,38 @@ extension Controller {
             addresses: Dictionary(addresses, uniquingKeysWith: { first, _ in first }))
     }
 
+    /// The cause with its diagnosis. The logs decide, unless test requests have ended the generation.
+    func diagnosed(_ cause: EndCause, _ record: GroupRecord) -> EndCause {
+        var cause = cause
+        if case .canaryFailed(let place, _) = cause.reason {
+            cause.diagnosis = FailureDiagnosis(.notServing, of: place, at: wall)
+        } else {
+            cause.diagnosis = diagnosis(of: record) ?? lossDiagnosis(cause)
+        }
+        return blamed(cause, record)
+    }
+
     /// The diagnosis if a node is lost, or if only its agent is gone. In both cases nobody can read the logs there.
-    func lossDiagnosis(_ cause: EndCause) -> FailureDiagnosis? {
-        guard let node = cause.node, let rank = cause.rank, let since = absentSince(node) else {
+    private func lossDiagnosis(_ cause: EndCause) -> FailureDiagnosis? {
+        guard let place = cause.reason.place, let since = absentSince(place.node) else {
             return nil
         }
-        let kind = view.hostAnswers(node) ? FailureKind.agentAway : .nodeLost
-        return FailureDiagnosis(kind, rank, on: node, cause.why, at: view.wall(at: since) ?? wall)
+        let kind = view.hostAnswers(place.node) ? FailureKind.agentAway : .nodeLost
+        return FailureDiagnosis(kind, of: place, at: view.wall(at: since) ?? wall)
     }
 
     /// Corrects the cause if the blamed rank only reports that another rank failed before it, and one node is absent.
     /// The rank on the absent node then counts as the first failure. Its log gives the reason once its agent is back.
-    func blamed(_ cause: EndCause, _ record: GroupRecord) -> EndCause {
+    private func blamed(_ cause: EndCause, _ record: GroupRecord) -> EndCause {
         guard cause.kind == .failure, let fallen = cause.rank, let found = cause.diagnosis,
             found.rank == fallen, FailureKind.named(found.kind).role == .consequence,
             let ranks = record.launched?.ranks,
             let lost = ranks.firstIndex(where: { absentSince($0.node) != nil })
         else { return cause }
-        let node = ranks[lost].node
-        var blamed = EndCause(
-            .failure,
-            why:
-                "rank \(lost) on \(node) failed first, according to the other ranks. What was seen: \(cause.why)",
-            node: node, rank: NodeRank(lost), logTail: cause.logTail)
+        let place = RankPlace(NodeRank(lost), on: ranks[lost].node)
+        var blamed = EndCause(.accused(place, seen: cause.reason), logTail: cause.logTail)
         blamed.diagnosis = lossDiagnosis(blamed)
         return blamed
-    }
-
-    /// The finding that the processes of a shard are stopped or stuck in the kernel. Nil if there is none.
-    func still(_ shard: ShardID, on node: NodeID) -> LogFinding? {
-        findings[node]?[shard].first {
-            $0.kind == FailureKind.stopped.id || $0.kind == FailureKind.inKernel.id
-        }
     }
 
     /// Amends the diagnosis of the newest generation if more was found after its end. This needs the findings of all
@@ -146,12 +146,11 @@ struct Amendment: Sendable {
 }
 
 extension FailureDiagnosis {
-    /// A diagnosis that the leader makes without a log.
-    init(_ kind: FailureKind, _ rank: NodeRank, on node: NodeID, _ line: String, at time: WallTime)
-    {
+    /// A diagnosis that the leader makes without a log, so it has no line.
+    fileprivate init(_ kind: FailureKind, of place: RankPlace, at time: WallTime) {
         let time = EndTime(time).microsecondsSinceEpoch
         self.init(
-            kind: kind.id, rank: rank, node: node, worldRank: nil, die: nil, line: line,
+            kind: kind.id, rank: place.rank, node: place.node, worldRank: nil, die: nil, line: "",
             time: TimeSpan(earliest: time, latest: time), accuser: nil, rivals: [], echoes: [])
     }
 }

@@ -26,15 +26,18 @@ extension Controller {
     private mutating func reconcileGroup(_ name: GroupName) {
         let forgotten = forgottenStep(of: name)
         var view = groupView(name)
-        view.forgotten = forgotten?.why
+        view.forgotten = forgotten?.wait
         var machine = machines[name] ?? GroupMachine(policy: configuration.supervision)
         let decision = machine.decide(view, at: now, using: &generator)
         machines[name] = machine
-        conditions[name] = GroupSummary(
-            group: name, condition: decision.condition, why: decision.why + untilText(decision),
+        var summary = GroupSummary(
+            group: name, condition: decision.condition, reason: decision.reason,
             gate: gates[name]?.findings ?? [], serves: serves(decision, name),
             launchAt: decision.launchAt.map { wall.second(of: $0, at: now) })
-        conditions[name]?.needsOperator = decision.needsOperator
+        summary.needsOperator = decision.needsOperator
+        summary.until = decision.until.map { wall.second(of: $0, at: now) }
+        summary.then = decision.then
+        conditions[name] = summary
         callOperator(decision, for: name)
         examine(state.plan?.group(name), isLaunchNear: decision.isLaunchNear)
         if let adoption = forgotten?.proposal, hasHeardLiveMembers {
@@ -52,7 +55,7 @@ extension Controller {
     ) -> Command.Action? {
         let name = record.name
         switch decision.proposal {
-        case .launch(let why):
+        case .launch:
             // The nodes discard their findings at the next launch.
             if let amendment = amendDiagnosis(of: record, isLastChance: true) { return amendment }
             // An engine is launched with the number of its cluster. That number survives even if the record of the
@@ -61,13 +64,9 @@ extension Controller {
                 return nil
             }
             return .launch(
-                group, record.generation.next, why: why, stoppedAt: stoppedAt(record))
+                group, record.generation.next, stoppedAt: stoppedAt(record))
         case .end(var cause, let isTerminal):
-            if !cause.leavesEngineSound {
-                cause.diagnosis =
-                    canaryDiagnosis(cause, record) ?? diagnosis(of: record) ?? lossDiagnosis(cause)
-                cause = blamed(cause, record)
-            }
+            if !cause.leavesEngineSound { cause = diagnosed(cause, record) }
             return .end(
                 name, record.generation, cause, isTerminal: isTerminal,
                 failedAt: failedAt(cause, record))
@@ -95,21 +94,14 @@ extension Controller {
         return NodeNote.builtInRouter.text(on: node)
     }
 
-    /// The time is in this node's clock, to the second.
-    private func untilText(_ decision: GroupDecision) -> String {
-        guard let until = decision.until else { return "" }
-        let then = decision.then.map { "; then \($0)" } ?? ""
-        return ", until \(wall.text(of: until, at: now)) at most\(then)"
-    }
-
     /// Logs the error once, when the condition begins.
     private mutating func callOperator(_ decision: GroupDecision, for name: GroupName) {
-        guard decision.needsOperator else {
+        guard decision.needsOperator, let reason = decision.reason else {
             complaints.remove(name)
             return
         }
         guard complaints.insert(name).inserted else { return }
-        log(.error, "\(name) cannot be launched: it waits \(decision.why)")
+        log(.error, "\(name) cannot be launched: it waits \(reason.text)")
     }
 
     private mutating func groupView(_ name: GroupName) -> GroupView {
@@ -128,22 +120,31 @@ extension Controller {
             phase: phase, generation: record.generation, failures: record.failures,
             ranks: rankViews(of: group, record))
         view.isWanted = state.isWanted(name) || (planned == nil && record.phase != .running)
-        view.launchDiffers = launchDiffers(record)
+        view.change = launchDiffers(record) ? difference(planned, record) : nil
         view.heldBack = heldBack(record)
-        view.whyDiffers = whyDiffers(planned, record)
         view.hasServed = record.servesSince != nil || group?.role.isEngine != true
-        view.lostDependency = revokedRank(record) ?? forcedOut(record) ?? lostStore(of: record)
+        view.lostDependency = lostDependencies(of: record).first
         view.silence = silence(before: group, record)
-        view.prerequisite =
-            strangerPrerequisite(of: record.phase == .running ? nil : group)
-            ?? drainPrerequisite(of: group) ?? unreportedHolder(record)
-            ?? storePrerequisite(of: group)
-            ?? (group?.role == .router ? routerPrerequisite : nil)
+        view.prerequisite = record.phase == .running ? nil : prerequisites(of: group, record).first
         view.obstacle = obstacle(to: group)
         view.leftovers = leftovers(of: name, record)
         view.takeover = takeover
         view.canary = canaryFinding(of: record)
         return view
+    }
+
+    /// What a running generation has lost. Orders come first, because they may be the reason why its store ended.
+    private func lostDependencies(of record: GroupRecord) -> [EndReason] {
+        [revokedRank(record), forcedOut(record), lostStore(of: record)].compactMap { $0 }
+    }
+
+    /// What must happen before a launch, in this order: the group needs its nodes, the nodes must be free, and the
+    /// groups that it uses must run.
+    private func prerequisites(of group: PlannedGroup?, _ record: GroupRecord) -> [GroupWait] {
+        [
+            strangerPrerequisite(of: group), drainPrerequisite(of: group), unreportedHolder(record),
+            storePrerequisite(of: group), group?.role == .router ? routerPrerequisite : nil,
+        ].compactMap { $0 }
     }
 
     private func rankViews(of group: PlannedGroup?, _ record: GroupRecord) -> [RankView] {
@@ -156,13 +157,12 @@ extension Controller {
                 hostAnsweredAt: view.nodes.agentGoneReports[planned.node],
                 hasReported: report != nil,
                 report: report?.shards.first { $0.shard == shard },
-                still: still(shard, on: planned.node),
                 clockAhead: .microseconds(view.clockAhead(of: planned.node).middle))
         }
     }
 
     /// The shards of a group that still exist on nodes, except those of the running generation.
-    func leftovers(of name: GroupName, _ record: GroupRecord) -> [String] {
+    func leftovers(of name: GroupName, _ record: GroupRecord) -> [Leftover] {
         view.contacts.everyone.flatMap { node in
             (reports[node.node]?.shards ?? [])
                 .filter {
@@ -170,23 +170,23 @@ extension Controller {
                         && $0.formerCluster == nil
                         && !(record.phase == .running && $0.shard.generation == record.generation)
                 }
-                .map { "\($0.shard) on \(node.node)" }
+                .map { Leftover($0.shard, on: node.node) }
         }
     }
 
     /// Why the launch waits for the report of a node. A node may still run an older generation until it reports that it
     /// knows the end of that generation. The wait for a silent node is limited, unless the node held a rank of the last
     /// generation.
-    private func unreportedHolder(_ record: GroupRecord) -> String? {
+    private func unreportedHolder(_ record: GroupRecord) -> GroupWait? {
         for node in view.presentContacts {
             let held = record.launched?.rank(of: node) != nil
             if let report = reports[node] {
                 let ended = view.agreed.endings[record.name] ?? .zero
-                if held, report.applied < ended { return "for \(node) to end what it runs" }
+                if held, report.applied < ended { return .staleReport(node) }
             } else {
                 let since = max(reportTimes.since, view.nodes.memberships[node]?.since ?? .zero)
                 if held || now < since + configuration.planGrace {
-                    return "for the first report of \(node)"
+                    return .firstReport(node)
                 }
             }
         }
@@ -194,12 +194,12 @@ extension Controller {
     }
 
     /// The router waits until one group of every role serves. Before that it could only answer with errors.
-    private var routerPrerequisite: String? {
+    private var routerPrerequisite: GroupWait? {
         let workers = state.plan?.groups.filter { $0.role.isEngine } ?? []
         for role in Role.allCases {
             let ofRole = workers.filter { $0.role == role }
             let serves = ofRole.contains { conditions[$0.name]?.condition == .ready }
-            if !ofRole.isEmpty && !serves { return "for a \(role.rawValue) group that serves" }
+            if !ofRole.isEmpty && !serves { return .role(role) }
         }
         return nil
     }

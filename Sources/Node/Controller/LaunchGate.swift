@@ -88,7 +88,7 @@ extension Controller {
     }
 
     /// Why a rank of a serving group cannot move yet: its new node cannot run it, or was not examined yet.
-    func obstacle(toMoving record: GroupRecord) -> String? {
+    func obstacle(toMoving record: GroupRecord) -> GroupWait? {
         guard let group = state.plan?.group(record.name) else { return nil }
         let newcomers = newcomers(to: group)
         // Ignore findings on nodes that already run the group. They did not prevent it from running.
@@ -99,19 +99,18 @@ extension Controller {
     /// Why a group cannot be launched, according to the examination of its nodes.
     func obstacle(
         to group: PlannedGroup?, counting counts: (GateFinding) -> Bool = { _ in true }
-    ) -> String? {
+    ) -> GroupWait? {
         guard let group, hasGate(group) else { return nil }
         guard let gate = gates[group.name], gate.subject == subject(of: group),
             let obstacles = gate.obstacles?.filter(counts)
-        else { return "for its nodes to be examined" }
+        else { return .examination(isRepeated: false) }
         guard let first = obstacles.first else {
             let isFresh = now < gate.foundAt + configuration.gateAge
-            return isFresh ? nil : "for its nodes to be examined again"
+            return isFresh ? nil : .examination(isRepeated: true)
         }
-        let place = first.node.map { "for \($0): " } ?? "because "
-        let more = obstacles.count > 1 ? ", and \(obstacles.count - 1) more" : ""
-        return "\(place)\(first.text)\(more) (check \(first.check.number); "
-            + "`glm-agent doctor` shows what to do)"
+        return .gateFinding(
+            check: first.check.number, node: first.node, evidence: first.text,
+            more: obstacles.count - 1)
     }
 
     /// Starts an examination of a group's nodes if a launch is near and the last result is old.

@@ -20,8 +20,7 @@ struct ForgottenGeneration: Equatable, Sendable {
 
 /// The next step for a forgotten generation.
 struct ForgottenStep: Sendable {
-    /// What the group waits for.
-    let why: String
+    let wait: GroupWait
     var proposal: Command.Action?
 }
 
@@ -120,34 +119,24 @@ extension Controller {
     /// The next step for the forgotten generation of a group: take it over, end it, or wait. Nil if there is none.
     func forgottenStep(of name: GroupName) -> ForgottenStep? {
         guard let forgotten = forgottenGeneration(of: name) else { return nil }
-        guard let plan = state.plan else { return ForgottenStep(why: "for the first plan") }
-        let shard = "\(name) generation \(forgotten.generation)"
+        func step(_ wait: AdoptionWait, _ proposal: Command.Action? = nil) -> ForgottenStep {
+            ForgottenStep(wait: .lostLaunch(name, forgotten.generation, wait), proposal: proposal)
+        }
+        guard let plan = state.plan else { return step(.firstPlan) }
         guard !forgotten.holders.isEmpty else {
-            return ForgottenStep(
-                why:
-                    "for the number of its last generation, which was lost when nodes lost their state",
-                proposal: .adopt(name, forgotten.generation, nil, of: forgotten.cluster))
+            return step(.number, .adopt(name, forgotten.generation, nil, of: forgotten.cluster))
         }
         guard state.isWanted, !state.record(of: name).isStoppedByOperator else {
-            return ForgottenStep(
-                why:
-                    "for an operator. \(shard) runs, and its launch was lost when nodes lost their state. The last "
-                    + "order that is known is to stop. `glm-agent start` takes it over")
+            return step(.startOrder)
         }
         let planned = plan.group(name)
         let isWhole =
             planned?.ranks.indices.allSatisfy { forgotten.holders[NodeRank($0)] != nil } ?? false
         let silent = silentHolders(besides: forgotten)
-        guard isWhole || silent.isEmpty else {
-            return ForgottenStep(
-                why:
-                    "for \(silent.names): \(shard) runs, its launch was lost when nodes lost their state, and not all "
-                    + "of its ranks are found")
-        }
+        guard isWhole || silent.isEmpty else { return step(.holders(silent)) }
         if let owner = plan.storeOwner, owner != name, planned?.store != nil, mayRunForgotten(owner)
         {
-            return ForgottenStep(
-                why: "for \(owner) to be taken over first, which has the transfer store of \(name)")
+            return step(.storeOwner(owner))
         }
         let isPlaced =
             planned?.ranks.enumerated().allSatisfy {
@@ -156,11 +145,11 @@ extension Controller {
         // The next plan places an engine where it runs. It does the same for a router if the node may keep it.
         let isPlanComing = underway.contains(.plan)
         if isWhole, !isPlaced, planned?.role.isEngine == true || isPlanComing {
-            return ForgottenStep(why: "for a plan with \(shard) where it runs")
+            return step(.placement)
         }
-        return ForgottenStep(
-            why: "for \(shard) to be taken over, whose launch was lost when nodes lost their state",
-            proposal: .adopt(
+        return step(
+            .agreement,
+            .adopt(
                 name, forgotten.generation, isWhole && isPlaced ? planned : nil,
                 of: forgotten.cluster))
     }

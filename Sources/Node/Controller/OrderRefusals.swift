@@ -6,6 +6,7 @@ import ClusterState
 import Membership
 import Planning
 import Profiles
+import Supervision
 import WireProtocol
 
 extension Controller {
@@ -80,7 +81,7 @@ extension Controller {
         let left = next.groups.compactMap { group in
             group.rank(of: node).map { HeldRank($0, of: group.name) }
         }
-        return .noSpare(node, left, why: whyNoOther(than: node, in: next))
+        return .noSpare(node, left, rejectedSpares(for: node, in: next))
     }
 
     // MARK: - Inventories

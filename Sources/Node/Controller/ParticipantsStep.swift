@@ -93,23 +93,21 @@ extension Controller {
     }
 
     /// Why a generation must end: one of its nodes is revoked. Its engine may still answer, but must get no requests.
-    func revokedRank(_ record: GroupRecord) -> EndCause? {
+    func revokedRank(_ record: GroupRecord) -> EndReason? {
         guard record.phase == .running else { return nil }
         for departure in state.roster.departures where departure.credential.isRevoked {
             let node = departure.node.node
             guard let rank = record.launched?.rank(of: node) else { continue }
-            return EndCause(
-                .byOperator, why: "\(node), which holds rank \(rank), is revoked", node: node,
-                rank: rank)
+            return .revoked(RankPlace(rank, on: node))
         }
         return nil
     }
 
     /// Why a group cannot be launched: a node of its plan was removed from the cluster. Nil if all its nodes belong to
     /// the cluster.
-    func strangerPrerequisite(of group: PlannedGroup?) -> String? {
+    func strangerPrerequisite(of group: PlannedGroup?) -> GroupWait? {
         guard let group, let stranger = state.roster.stranger(in: group) else { return nil }
-        return "for a node in place of \(stranger), which was removed"
+        return .removedNode(stranger)
     }
 }
 

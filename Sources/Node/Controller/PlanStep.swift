@@ -114,26 +114,23 @@ extension Controller {
 
     // MARK: - Ranks of absent nodes
 
-    /// Why no other node can take the ranks of a node.
-    func whyNoOther(than node: NodeID, in plan: Plan) -> String {
+    /// The other nodes without a rank in a plan that could not move the ranks of `node`.
+    func rejectedSpares(for node: NodeID, in plan: Plan) -> [RejectedSpare] {
         let idle = view.contacts.names.filter { other in
             other != node && !plan.groups.contains { $0.rank(of: other) != nil }
         }
-        return idle.isEmpty
-            ? "every other node holds a rank"
-            : idle.map { "\($0) \(reasonAgainst($0))" }.joined(separator: ", ")
+        return idle.map { RejectedSpare($0, reasonAgainst($0)) }
     }
 
-    private func reasonAgainst(_ node: NodeID) -> String {
-        if absentSince(node) != nil { return "is out of reach" }
-        if isUnfit(node) { return "cannot run a rank (see `glm-agent doctor`)" }
-        return state.cordon(of: node) != nil
-            ? "is cordoned" : "has no room, or is of another super pod"
+    private func reasonAgainst(_ node: NodeID) -> RejectedSpare.Reason {
+        if absentSince(node) != nil { return .absent }
+        if isUnfit(node) { return .unfit }
+        return state.cordon(of: node) != nil ? .cordoned : .noRoom
     }
 
-    /// Which node takes the rank of an absent node. The text gives the time if the group does not run. Otherwise the
+    /// Which node takes the rank of an absent node. The result has the time if the group does not run. Otherwise the
     /// rank moves when the generation ends. Nil if no node is absent, or if the node keeps its rank.
-    mutating func takeover(of planned: PlannedGroup?, _ record: GroupRecord) -> String? {
+    mutating func takeover(of planned: PlannedGroup?, _ record: GroupRecord) -> Takeover? {
         guard let planned, let profile = state.deployment?.profile,
             let lost = planned.ranks.firstIndex(where: { absentSince($0.node) != nil }),
             let since = absentSince(planned.ranks[lost].node)
@@ -149,13 +146,14 @@ extension Controller {
         let next = plans.plan(
             profile: profile, candidates: candidates, previous: state.plan, epoch: state.epoch.next)
         // The rank stays if no other node can take it.
-        guard case .success(let plan) = next else { return "no other node can take it" }
+        guard case .success(let plan) = next else { return .noPlan }
         guard let ranks = plan.group(planned.name)?.ranks, ranks.indices.contains(lost),
             ranks[lost].node != node
-        else { return "no other node can take it: \(whyNoOther(than: node, in: plan))" }
+        else { return .noSpare(rejectedSpares(for: node, in: plan)) }
         let due = since + configuration.supervision.stableView
         let isTimed = record.phase != .running && due > now
-        return "\(ranks[lost].node) takes rank \(lost)"
-            + (isTimed ? " at \(wall.text(of: due, at: now))" : "")
+        return .successor(
+            RankPlace(NodeRank(lost), on: ranks[lost].node),
+            at: isTimed ? wall.second(of: due, at: now) : nil)
     }
 }

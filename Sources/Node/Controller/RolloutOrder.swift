@@ -25,7 +25,7 @@ extension Controller {
     // MARK: - Order of the groups
 
     /// Why a generation that must be replaced keeps running for now. Nil if it may end.
-    func heldBack(_ record: GroupRecord) -> String? {
+    func heldBack(_ record: GroupRecord) -> GroupWait? {
         // A new leader assumes that a group that has served still serves, even before it gets the reports.
         guard let plan = state.plan, record.hasServed, launchDiffers(record),
             let place = plan.groups.firstIndex(where: { $0.name == record.name }),
@@ -42,19 +42,19 @@ extension Controller {
             let theirs = state.record(of: other.name)
             let hasTurn = index < place || !theirs.hasServed || isInTheWay(theirs)
             if hasTurn, theirs.phase == .running, launchDiffers(theirs) {
-                return "\(other.name) comes before it"
+                return .turn(of: other.name)
             }
             if !serves(theirs), isRollout || isDownByOrder(theirs) {
-                return "until \(other.name) serves"
+                return .service(of: other.name)
             }
         }
         return obstacle(toMoving: record)
     }
 
     /// A router that restarted before its workers would look for them at places where none runs yet.
-    private func stayingWorker(in plan: Plan) -> String? {
+    private func stayingWorker(in plan: Plan) -> GroupWait? {
         plan.groups.first { $0.role.isEngine && heldBack(state.record(of: $0.name)) != nil }
-            .map { "until \($0.name) has moved" }
+            .map { .move(of: $0.name) }
     }
 
     /// Whether the engine of a group answers, as far as the leader knows. It may be degraded.

@@ -2,6 +2,7 @@
 
 public import Base
 public import Diagnosis
+public import Supervision
 
 extension ClusterStatus {
     /// The rank that failed first, and the reason.
@@ -27,7 +28,8 @@ extension ClusterStatus {
         /// The findings in the logs of other ranks, by time.
         public let others: [Echo]
 
-        public init(_ found: FailureDiagnosis) {
+        /// If no log line shows the failure, the line is what the leader has `seen`.
+        public init(_ found: FailureDiagnosis, seen: EndReason? = nil) {
             let known = FailureKind.named(found.kind, saying: found.line)
             kind = found.kind
             title = known.title
@@ -36,7 +38,7 @@ extension ClusterStatus {
             node = found.node
             worldRank = found.worldRank
             die = found.die
-            line = found.line
+            line = found.line.isEmpty ? seen?.text ?? "" : found.line
             time = WallTime(millisecondsSinceEpoch: found.time.middle / 1000)
             marginMs = found.marginMilliseconds
             reportedByRank = found.accuser

@@ -114,7 +114,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var gate: [GateFinding] = []
         /// How long the restarts took. Nil before the first one.
         public var repairs: RepairSummary?
-        public var lastRestart: RestartRecord?
+        public var lastRestart: RestartSummary?
         public var ranks: [Rank]
 
         enum CodingKeys: String, CodingKey {
@@ -197,7 +197,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var standing = Standing()
         public var lastFailure: Failure?
         public var repairs: RepairSummary?
-        public var lastRestart: RestartRecord?
+        public var lastRestart: RestartSummary?
     }
 }
 

@@ -42,7 +42,8 @@ extension StatusReport {
             lastFailure: record.lastFailure.map { ClusterStatus.Failure($0) },
             gate: leaderView[group.name]?.gate ?? [],
             repairs: restart.map { _ in RepairSummary(ledger.tally(of: group.name)) },
-            lastRestart: restart, ranks: rankStatus(of: shown, record, condition))
+            lastRestart: restart.map(RestartSummary.init),
+            ranks: rankStatus(of: shown, record, condition))
     }
 
     func routerStatus(_ group: PlannedGroup) -> ClusterStatus.Router {
@@ -81,19 +82,19 @@ extension StatusReport {
             let isReady = takesPart || report.state == .ready
             let served = isReady ? record.servesSince : nil
             let since = served.map { takesPart ? $0 : min($0, report.since) } ?? report.since
-            // If rank 0 does not answer, the text of this rank gives the reason.
+            // If rank 0 does not answer, this rank has the reason.
             let hinders =
-                takesPart && condition == .degraded && !report.why.isEmpty
+                takesPart && condition == .degraded && report.reason != nil
                 && leaderView[record.name]?.serves != true
             let state = hinders ? .unresponsive : takesPart ? .ready : report.state
             let progress = takesPart ? nil : report.progress
             let failing =
-                state == .ready && report.why.isEmpty
+                state == .ready && report.reason == nil
                 ? failingRequests(of: shard, on: planned.node) : nil
             return ClusterStatus.Rank(
                 rank: index, node: planned.node.name, state: .init(state),
                 pid: report.processID, restarts: record.restarts, since: since,
-                why: failing ?? report.why,
+                why: report.reason?.text ?? failing ?? "",
                 progress: progress.map { .init(phase: $0.phase, fraction: $0.fraction) })
         }
     }
@@ -129,7 +130,7 @@ extension StatusReport {
             needsOperator: summary.needsOperator)
         var judgement = GroupJudgement(
             condition: summary.condition,
-            why: summary.why + (summary.servesDegraded ? "; the engine answers" : ""),
+            why: summary.text + (summary.servesDegraded ? "; the engine answers" : ""),
             standing: standing)
         if standing.isStale { outdate(&judgement, record, summary) }
         return judgement
@@ -140,8 +141,8 @@ extension StatusReport {
             switch record.phase {
             case .idle: (.waiting, "for the leader")
             case .running: (.starting, "not seen by a leader yet")
-            case .ended(let cause): (.stopping, cause.why)
-            case .failed(let cause): (.failed, cause.why)
+            case .ended(let cause): (.stopping, cause.reason.text)
+            case .failed(let cause): (.failed, cause.reason.text)
             }
         let isDown = view.agreed.isCaughtUp && record.phase != .running
         return GroupJudgement(
@@ -160,13 +161,12 @@ extension StatusReport {
         if let own = ownReport[record.shard(.master)],
             own.state == .ready || own.state == .unresponsive
         {
-            let answers = own.state == .ready && own.why.isEmpty
-            judgement.standing.serving = answers
+            judgement.standing.serving = own.isHealthy
             judgement.why =
-                answers
-                ? "rank 0 is here and answers; no leader checks the group" : "rank 0 \(own.why)"
+                own.reason.map { "rank 0 \($0.text)" }
+                ?? "rank 0 is here and answers; no leader checks the group"
         } else if summary.serves == true {
-            let why = summary.servesDegraded ? "\(summary.why); " : ""
+            let why = summary.servesDegraded ? "\(summary.text); " : ""
             judgement.why = "\(why)it answered \(age) ago, not checked now"
         } else {
             let why = judgement.why.isEmpty ? "" : "\(judgement.why); "
@@ -191,6 +191,10 @@ extension StatusReport {
     }
 }
 
+extension GroupSummary {
+    fileprivate var text: String { reason?.text(until: until, then: then) ?? "" }
+}
+
 extension [Bool?] {
     /// True if any element is true. Otherwise nil if any element is unknown.
     fileprivate var anyHolds: Bool? { contains(true) ? true : contains(nil) ? nil : false }
@@ -204,7 +208,8 @@ extension ClusterStatus.Failure {
         let cause = failure.cause
         self.init(
             generation: failure.generation.value, time: failure.time, kind: cause.kind,
-            why: cause.why, node: cause.node?.name, rank: cause.rank?.value,
-            logTail: cause.logTail, diagnosis: cause.diagnosis.map { .init($0) })
+            why: cause.reason.text, node: cause.node?.name, rank: cause.rank?.value,
+            logTail: cause.logTail, diagnosis: cause.diagnosis.map { .init($0, seen: cause.reason) }
+        )
     }
 }

@@ -120,7 +120,7 @@ extension StatusReport {
             why = "until \(down) serves"
             if case .failed(let cause) = state.record(of: down).phase {
                 isHalted = true
-                why = "\(down) does not come up: \(cause.why)"
+                why = "\(down) does not come up: \(cause.reason.text)"
             }
         }
         return ClusterStatus.Rollout(

@@ -3,12 +3,13 @@
 public import Base
 import ClusterState
 import Doctor
+import Supervision
 public import WireProtocol
 
 extension WallTime {
     /// The time of `instant` as text, to the second. `self` is the current time.
     func text(of instant: Instant, at now: Instant) -> String {
-        "\(second(of: instant, at: now).description.prefix(19))Z"
+        second(of: instant, at: now).secondText
     }
 
     /// The same time as a value. It is rounded to the second, so that a repeated message does not change when two

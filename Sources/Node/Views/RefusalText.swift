@@ -3,6 +3,7 @@
 import Base
 import ClusterState
 import Consensus
+import Supervision
 public import WireProtocol
 import YAML
 
@@ -44,8 +45,8 @@ extension Refusal {
             "the order has \(bytes) bytes, and the limit is \(limit)"
         case .notAllowed(let objection): objection
         case .noPreview(let profile, let error): "\(profile): \(error)"
-        case .noSpare(let node, let ranks, let why):
-            "no spare can take \(ranks.text) of \(node): \(why); nothing is changed. To stop "
+        case .noSpare(let node, let ranks, let spares):
+            "no spare can take \(ranks.text) of \(node): \(spares.text); nothing is changed. To stop "
                 + ranks.map(\.group.name).sorted().joined(separator: ", ")
                 + " and drain it all the same: glm-agent drain \(node) --force"
         case .rosterFull(let limit):
@@ -130,7 +131,7 @@ extension NoLeader {
         case .noQuorum(let need):
             "\(count), \(need) are needed" + missing.names(after: ", missing: ")
         case .waits(let nodes, let deadline):
-            "\(count), and they wait for \(nodes.names) until \(deadline.description.prefix(19))Z, as "
+            "\(count), and they wait for \(nodes.names) until \(deadline.secondText), as "
                 + "\(nodes.count == 1 ? "it" : "they") may know newer orders"
         case .behind(let node, let others):
             "\(count). \(node) remembers less of the cluster than others, and waits until one of them leads"

@@ -19,9 +19,9 @@ struct ShardFindings: Equatable, Sendable {
     /// A scheduler process of the shard that has ended.
     var lost: LogFinding?
     /// Processes of the shard that are stopped or stuck in the kernel.
-    var still: LogFinding?
+    var blocked: LogFinding?
 
-    var all: [LogFinding] { inLog + [lost, still, end].compactMap { $0 } }
+    var all: [LogFinding] { inLog + [lost, blocked, end].compactMap { $0 } }
 }
 
 extension Worker {
@@ -35,37 +35,35 @@ extension Worker {
 
     /// Records what this node saw of a shard's processes and no log contains: a lost scheduler, or processes that are
     /// stopped or stuck.
-    mutating func foundProcesses(of shard: ShardID, _ seen: SchedulerReport) {
-        if let report = shards[shard]?.report, report.state == .unresponsive,
+    mutating func foundProcesses(of shard: ShardID, blockedBefore: BlockedProcesses?) {
+        guard let report = shards[shard]?.report else { return }
+        if report.state == .unresponsive, let reason = report.reason,
             let ended = report.endedAt?.microsecondsSinceEpoch
         {
             logFindings[shard, default: ShardFindings()].lost = LogFinding(
-                kind: FailureKind.schedulerLost.id, line: report.why,
+                kind: FailureKind.schedulerLost.id, line: reason.text,
                 time: TimeSpan(earliest: ended, latest: ended))
         }
-        let finding = seen.still.finding
-        let before = logFindings[shard]?.still
-        guard finding?.line != before?.line || finding?.kind.id != before?.kind else { return }
+        guard report.blocked != blockedBefore else { return }
         let latest = EndTime(wall).microsecondsSinceEpoch
-        logFindings[shard, default: ShardFindings()].still = finding.map {
+        logFindings[shard, default: ShardFindings()].blocked = report.blocked.map {
             LogFinding(
-                kind: $0.kind.id, line: $0.line,
-                time: TimeSpan(earliest: latest - Self.stillFor, latest: latest))
+                kind: $0.failureKind.id, line: $0.text,
+                time: TimeSpan(earliest: latest - Self.blockedFor, latest: latest))
         }
     }
 
     /// A process is reported as stopped or stuck only after this time, in microseconds.
-    private static let stillFor: Int64 = 10_000_000
+    private static let blockedFor: Int64 = 10_000_000
 
     /// Records the end of a process as a finding. It may be the only finding of a rank.
     mutating func foundEnd(of shard: ShardID) {
         guard let report = shards[shard]?.report,
-            report.state == .exited || (report.state == .stopped && !report.why.isEmpty)
+            report.state.isOver, let reason = report.reason
         else { return }
         let ended = (report.endedAt ?? EndTime(report.since)).microsecondsSinceEpoch
-        let status = report.state == .exited ? report.exit : nil
         logFindings[shard, default: ShardFindings()].end = LogFinding(
-            kind: (status ?? .unknown).failureKind.id, line: report.why,
+            kind: reason.failureKind.id, line: reason.text,
             time: TimeSpan(earliest: ended, latest: ended))
     }
 
@@ -88,7 +86,7 @@ extension Worker {
     /// Whether this node sees a problem with the shard, or the leader considers its group degraded.
     private func isDoubted(_ shard: ShardID) -> Bool {
         guard let report = shards[shard]?.report else { return false }
-        if report.state == .unresponsive || (report.state == .ready && !report.why.isEmpty) {
+        if report.state == .unresponsive || (report.state == .ready && !report.isHealthy) {
             return true
         }
         return leaderView[shard.group]?.condition == .degraded

@@ -89,13 +89,10 @@ extension Worker {
     private func report(of shard: ShardID) -> ShardReport? {
         guard var report = shards[shard]?.report else { return nil }
         report.formerCluster = formerCluster(of: shard)
-        if report.state == .ready, report.why.isEmpty, let still = logFindings[shard]?.still,
-            still.kind == FailureKind.stopped.id
-        {
-            report.why = still.line
-        }
-        if shard.rank != .master, report.state == .loading, report.why.isEmpty {
-            report.why = logFindings[shard]?.still?.line ?? ""
+        guard report.reason == nil, let blocked = report.blocked else { return report }
+        let isUnprobed = shard.rank != .master && report.state == .loading
+        if isUnprobed || report.state == .ready && blocked.areStopped {
+            report.reason = .blocked(blocked)
         }
         return report
     }

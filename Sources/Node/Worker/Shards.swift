@@ -62,10 +62,11 @@ extension Worker {
         }
         var effects: [ShardAction] = []
         let wasGone = shards[shard]?.isGone == true
+        let blockedBefore = shards[shard]?.report.blocked
         let (now, wall) = (now, wall)
         shards[shard]?.step(input, at: now, wall: wall, into: &effects)
         if !wasGone { foundEnd(of: shard) }
-        if case .schedulers(let seen) = input { foundProcesses(of: shard, seen) }
+        if case .schedulers = input { foundProcesses(of: shard, blockedBefore: blockedBefore) }
         for effect in effects { perform(effect, on: shard) }
     }
 
@@ -90,10 +91,10 @@ extension Worker {
     }
 
     private mutating func logChange(of shard: ShardID) {
-        guard let report = shards[shard]?.report else { return }
+        guard let report = shards[shard]?.report, let reason = report.reason else { return }
         switch report.state {
-        case .exited: log(.warning, "\(shard) ended: \(report.why)")
-        case .unresponsive: log(.warning, "\(shard) \(report.why)")
+        case .exited: log(.warning, "\(shard) ended: \(reason.text)")
+        case .unresponsive: log(.warning, "\(shard) \(reason.text)")
         case .starting, .loading, .ready, .stopping, .stopped, .waiting: break
         }
     }

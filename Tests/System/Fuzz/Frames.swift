@@ -154,10 +154,15 @@ extension Step {
             changes += [[agreed(.plan(next))], [agreed(.apply(deployment, atOnce: true))]]
             changes += plan.groups.map { group in
                 let generation = state.record(of: group.name).generation
-                let cause = EndCause(.failure, why: "killed", node: group.ranks[0].node)
+                let cause = EndCause(
+                    .rankFailed(
+                        RankProblem(
+                            RankPlace(.master, on: group.ranks[0].node), .exited, .exited(.code(1)))
+                    )
+                )
                 return [
                     agreed(.end(group.name, generation, cause, isTerminal: false)),
-                    agreed(.launch(group, generation.next, why: "again")),
+                    agreed(.launch(group, generation.next)),
                 ]
             }
         }

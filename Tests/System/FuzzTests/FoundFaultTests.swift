@@ -118,7 +118,7 @@ private func repeated(_ text: String, _ count: Int) -> String {
     @Test func `a finding about the largest die ends no agent`() throws {
         let finding = GateFinding(.unknown, .dies, node: nil, dies: [DieID(.max)], evidence: "")
         let group = GroupSummary(
-            group: GroupName("decode-0"), condition: .ready, why: "", gate: [finding])
+            group: GroupName("decode-0"), condition: .ready, gate: [finding])
         let view = WireMessage.view(LeaderView(groups: [group], reports: [], voters: 4))
         try Step.run([Step(kind: .frame, node: 1, value: view.frame)])
     }

@@ -90,7 +90,7 @@ import WireProtocol
         log.change(.record)
         log.change(.addLearner(node))
         let group = try #require(log.plan().groups.first { $0.rank(of: node) != nil })
-        log.agree(.launch(group, Generation(1), why: "planned", stoppedAt: nil))
+        log.agree(.launch(group, Generation(1), stoppedAt: nil))
         for other in log.configuration.nodes.dropFirst() { log.agree(.dismiss(other.node)) }
         func removes() -> Bool {
             var controller = Controller(log.view, term: log.consensus.term, seed: 1)
@@ -100,7 +100,7 @@ import WireProtocol
             }
         }
         #expect(!removes())
-        let cause = EndCause(.nodeLost, why: "removed")
+        let cause = EndCause(.nodeLost(RankPlace(.master, on: group.ranks[0].node)))
         log.agree(.end(group.name, Generation(1), cause, isTerminal: false, failedAt: nil))
         #expect(removes())
     }

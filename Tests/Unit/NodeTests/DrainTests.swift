@@ -42,10 +42,13 @@ import WireProtocol
             cluster.wait { (try? self.cordon($0, drained, seenFrom: index)) == .drained }
         }
         let record = try cluster.machine(spare).state.restartLedger.last(of: GroupName("decode-0"))
-        #expect(record?.asker == "operator")
+        #expect(record?.isOrdered == true)
         #expect(
-            record?.why
-                == "\(cluster.name(drained)) is drained: \(cluster.name(spare)) takes rank 1")
+            record?.reason
+                == .drained(
+                    RankPlace(NodeRank(1), on: NodeID(cluster.name(drained))),
+                    successor: NodeID(cluster.name(spare))
+                ))
 
         // The node returns as the spare. No rank moves.
         let running = cluster.processes
@@ -169,8 +172,10 @@ import WireProtocol
         cluster.settle()
         let ledger = try cluster.machine(spare).state.restartLedger
         #expect(
-            ledger.last(of: GroupName("prefill-0"))?.why
-                == "\(cluster.name(owner)) is drained: \(cluster.name(spare)) takes rank 0")
+            ledger.last(of: GroupName("prefill-0"))?.reason
+                == .drained(
+                    RankPlace(.master, on: NodeID(cluster.name(owner))),
+                    successor: NodeID(cluster.name(spare))))
         for name in ["prefill-1", "decode-0"] {
             #expect(ledger.last(of: GroupName(name))?.kind == .dependency)
         }

@@ -68,10 +68,12 @@ import Testing
 
     /// The agent of the shard reports that these processes do not run.
     private func see(
-        _ still: [StillProcess], of process: Cluster.Process, in cluster: inout Cluster
+        _ stopped: [BlockedProcesses.Process], of process: Cluster.Process,
+        in cluster: inout Cluster
     ) {
         let seen = SchedulerReport(
-            expected: 16, running: 16, ended: [], endedAt: nil, still: still)
+            expected: 16, running: 16, ended: [], endedAt: nil,
+            blocked: BlockedProcesses(stopped: stopped))
         cluster.simulation.give(
             .shard(process.shard, .schedulers(seen)), to: cluster.index(process.node))
     }
@@ -81,7 +83,7 @@ import Testing
         cluster.settle()
         let other = try #require(
             cluster.processes(of: "decode-0").first { $0.shard.rank.value == 1 })
-        let process = StillProcess(name: "the main process", processID: 77, isStopped: true)
+        let process = BlockedProcesses.Process(77)
         func rows() throws -> [String] {
             try cluster.indices.map { index in
                 let rank = try cluster.group("decode-0", by: index).ranks[1]
@@ -105,7 +107,7 @@ import Testing
         cluster.settle()
         let master = try #require(
             cluster.processes(of: "decode-0").first { $0.shard.rank == .master })
-        let process = StillProcess(name: "the main process", processID: 77, isStopped: true)
+        let process = BlockedProcesses.Process(77)
         let line = "the main process (process 77) is stopped (state T)"
         see([process], of: master, in: &cluster)
         cluster.pass(.milliseconds(500))
@@ -125,12 +127,12 @@ import Testing
         cluster.settle()
         let other = try #require(
             cluster.processes(of: "decode-0").first { $0.shard.rank.value == 1 })
-        let process = StillProcess(name: "TP3", processID: 78, isStopped: true)
-        for still in [[process], []] {
-            see(still, of: other, in: &cluster)
+        let process = BlockedProcesses.Process(78)
+        for stopped in [[process], []] {
+            see(stopped, of: other, in: &cluster)
             cluster.pass(.seconds(2))
             let told = try cluster.group("decode-0", by: 0).ranks[1].why
-            #expect(told.isEmpty == still.isEmpty, "\(told)")
+            #expect(told.isEmpty == stopped.isEmpty, "\(told)")
         }
     }
 

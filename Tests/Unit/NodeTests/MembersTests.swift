@@ -71,7 +71,7 @@ import WireProtocol
         guard
             case .ended(let cause) = try cluster.machine(leader).state.record(of: group.name).phase
         else { throw PlainError("\(cluster.story)") }
-        #expect(cause.why.hasSuffix("is revoked"))
+        #expect(cause.reason.text.hasSuffix("is revoked"))
     }
 
     @Test func `a removed node follows a new leader when it is added again`() throws {

@@ -226,7 +226,7 @@ import WireProtocol
         foreign.engine = .command(["sh", "-c", "id"])
         let group = try log.plan().groups[0]
         log.agree(.apply(foreign, atOnce: true))
-        log.agree(.launch(group, Generation(1), why: ""))
+        log.agree(.launch(group, Generation(1)))
         var worker = Worker(log.view)
         var actions: [NodeAction] = []
         let shard = ShardID(group: group.name, generation: Generation(1), rank: .master)
@@ -234,7 +234,8 @@ import WireProtocol
             _ = worker.step(input, seeing: log.view, into: &actions)
         }
         #expect(!actions.contains { if case .launch = $0 { true } else { false } })
-        #expect(worker.currentReport[shard]?.why.contains("does not allow `sh -c id`") == true)
+        #expect(
+            worker.currentReport[shard]?.reason?.text.contains("does not allow `sh -c id`") == true)
         #expect(worker.shardsOfPlan().isEmpty && worker.deployment == nil)
     }
 }

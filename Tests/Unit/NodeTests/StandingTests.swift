@@ -125,9 +125,9 @@ import Testing
         let master = try #require(processes.first { $0.shard.rank == .master })
         let other = try #require(processes.first { $0.shard.rank.value == 1 })
         cluster.simulation.wedge(cluster.index(master.node), master.shard)
-        let still = StillProcess(name: "the main process", processID: 77, isStopped: true)
         let seen = SchedulerReport(
-            expected: 16, running: 16, ended: [], endedAt: nil, still: [still])
+            expected: 16, running: 16, ended: [], endedAt: nil,
+            blocked: BlockedProcesses(stopped: [.init(77)]))
         cluster.simulation.give(
             .shard(other.shard, .schedulers(seen)), to: cluster.index(other.node))
         cluster.wait(.seconds(120)) { (try? $0.group("decode-0", by: 0).lastFailure) != nil }
@@ -187,7 +187,7 @@ import Testing
         let index = cluster.index(other.node)
         let wall = cluster.simulation.wall(of: index)
         let seen = SchedulerReport(
-            expected: 16, running: 15, ended: ["TP19 (die 3)"], endedAt: EndTime(wall))
+            expected: 16, running: 15, ended: [SchedulerID("TP19", die: 3)], endedAt: EndTime(wall))
         cluster.simulation.invariants.fell(other.shard)
         cluster.simulation.give(.shard(other.shard, .schedulers(seen)), to: index)
         cluster.wait { (try? $0.group("prefill-0", by: 0).lastFailure) != nil }
@@ -273,6 +273,6 @@ import Testing
         cluster.wait(.seconds(60)) { (try? $0.group("decode-0", by: 0).generation) == 2 }
         let group = try cluster.group("decode-0", by: 0)
         #expect(group.lastFailure == nil)
-        #expect(group.lastRestart?.kind == .dependency)
+        #expect(group.lastRestart?.cause == .dependency)
     }
 }

@@ -28,7 +28,7 @@ import WireProtocol
     init() throws { try self.init(engine: .sglang) }
 
     private mutating func launch() {
-        log.agree(.launch(group, shard.generation, why: "planned", stoppedAt: nil))
+        log.agree(.launch(group, shard.generation, stoppedAt: nil))
     }
 
     /// The actions of the worker after an input, as text.
@@ -91,8 +91,8 @@ import WireProtocol
                     engine: old.engine)))
         #expect(step(.shard(shard, .portsChecked(conflict: nil))) == [])
         #expect(
-            worker.currentReport[shard]?.why
-                == "the deployment it was launched with has been replaced")
+            worker.currentReport[shard]?.reason
+                == .launchFailed("the deployment it was launched with has been replaced"))
     }
 
     @Test mutating func `a shard is stopped with its generation and then forgotten`() {
@@ -103,7 +103,7 @@ import WireProtocol
         _ = step(.shard(shard, .started(processID: 7)))
         log.agree(
             .end(
-                group.name, shard.generation, EndCause(.byOperator, why: "stopped"),
+                group.name, shard.generation, EndCause(.stopped),
                 isTerminal: false, failedAt: nil))
         #expect(step() == ["stops"])
         #expect(step(.shard(shard, .stopped(.code(0)))) == ["forgets"])

@@ -50,6 +50,17 @@ import Testing
         }
     }
 
+    @Test func `in Supervision only the views make sentences`() {
+        for file in SourceTree.swiftFiles(ofTargets: ["Supervision"])
+        where !file.path.contains("/Views/") {
+            for (index, line) in file.lines.enumerated()
+            where !line.trimmed.hasPrefix("//") && line.contains(/"|\.text\b/) {
+                Issue.record(
+                    "\(file):\(index + 1): make it a case of a reason, and word it in Views")
+            }
+        }
+    }
+
     @Test func `no function is longer than 70 lines`() {
         for file in SourceTree.swiftFiles {
             for function in file.functions where function.length > 70 {

@@ -87,15 +87,14 @@ extension RestartLedger: CBORRecord {
 extension RestartRecord: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
-            group, ended, launched, epoch, kind, why, node, rank, failure, die, isOrdered, leader,
+            group, ended, launched, epoch, reason, failure, die, isOrdered, leader,
             failedAt, detectedAt, stoppedAt, launchedAt, readyAt)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             group: fields.next(), ended: fields.next(), launched: fields.next(),
-            epoch: fields.next(), kind: fields.next(), why: fields.next(), node: fields.next(),
-            rank: fields.next(), failure: fields.next(), die: fields.next(),
+            epoch: fields.next(), reason: fields.next(), failure: fields.next(), die: fields.next(),
             isOrdered: fields.next(), leader: fields.next(), failedAt: fields.next(),
             detectedAt: fields.next(), stoppedAt: fields.next(), launchedAt: fields.next(),
             readyAt: fields.next())

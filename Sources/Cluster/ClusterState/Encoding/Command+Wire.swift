@@ -4,7 +4,7 @@ import Base
 public import CBOR
 import Diagnosis
 import Planning
-public import Supervision
+import Supervision
 
 extension Command: CBORRecord {
     public func write(to output: inout CBORWriter) { output.record(action, time, askedBy) }
@@ -27,8 +27,8 @@ extension Command.Action: CBORRecord {
         switch self {
         case .deploy(let deployment): output.record(1, deployment)
         case .plan(let plan): output.record(2, plan)
-        case .launch(let group, let generation, let why, let stoppedAt):
-            output.record(3, group, generation, why, stoppedAt)
+        case .launch(let group, let generation, let stoppedAt):
+            output.record(3, group, generation, stoppedAt)
         case .end(let group, let generation, let cause, let isTerminal, let failedAt):
             output.record(4, group, generation, cause, isTerminal, failedAt)
         case .settle(let group, let generation): output.record(5, group, generation)
@@ -65,7 +65,7 @@ extension Command.Action: CBORRecord {
         case 2: self = try .plan(fields.next())
         case 3:
             self = try .launch(
-                fields.next(), fields.next(), why: fields.next(), stoppedAt: fields.next())
+                fields.next(), fields.next(), stoppedAt: fields.next())
         case 4:
             self = try .end(
                 fields.next(), fields.next(), fields.next(), isTerminal: fields.next(),
@@ -97,20 +97,7 @@ extension Command.Action: CBORRecord {
     }
 }
 
-extension EndCause.Kind: CBORWrapper {}
 extension Cordon.Kind: CBORWrapper {}
-
-extension EndCause: CBORRecord {
-    public func write(to output: inout CBORWriter) {
-        output.record(kind, why, node, rank, logTail, diagnosis, owner)
-    }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(
-            fields.next(), why: fields.next(), node: fields.next(), rank: fields.next(),
-            logTail: fields.next(), diagnosis: fields.next(), owner: fields.next())
-    }
-}
 
 extension ConfiguredNode: CBORRecord {
     public func write(to output: inout CBORWriter) { output.record(node, address, superPod) }

@@ -60,3 +60,17 @@ extension FailureDiagnosis.Echo: CBORRecord {
             milliseconds: fields.next())
     }
 }
+
+extension LoadingProgress.Phase: CBORWrapper {}
+
+extension LoadingProgress: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        output.record(phase, steps?.done ?? 0, steps?.total ?? 0, moves)
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(
+            phase: fields.next(), steps: Steps(done: fields.next(), total: fields.next()),
+            moves: fields.next())
+    }
+}

@@ -26,7 +26,8 @@ extension LedgerEvent.Content: CBORRecord {
             output.record(1, profile, isOrdered, atOnce)
         case .hastened(let profile): output.record(2, profile)
         case .planned(let epoch, let groups): output.record(3, epoch, groups)
-        case .launched(let group, let generation, let why): output.record(4, group, generation, why)
+        case .launched(let group, let generation, let lastEnd):
+            output.record(4, group, generation, lastEnd)
         case .adopted(let group, let generation, let runs):
             output.record(5, group, generation, runs)
         case .ended(let group, let generation, let cause, let isTerminal):
@@ -61,7 +62,7 @@ extension LedgerEvent.Content: CBORRecord {
                 profile: fields.next(), isOrdered: fields.next(), atOnce: fields.next())
         case 2: self = try .hastened(profile: fields.next())
         case 3: self = try .planned(fields.next(), fields.next())
-        case 4: self = try .launched(fields.next(), fields.next(), why: fields.next())
+        case 4: self = try .launched(fields.next(), fields.next(), after: fields.next())
         case 5: self = try .adopted(fields.next(), fields.next(), runs: fields.next())
         case 6:
             self = try .ended(

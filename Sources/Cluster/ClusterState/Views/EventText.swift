@@ -13,7 +13,11 @@ extension LedgerEvent {
         case .hastened(let profile): "deployment \(profile): all remaining groups change at once"
         case .planned(let epoch, let groups):
             "plan of epoch \(epoch): " + groups.map(\.text).joined(separator: ", ")
-        case .launched(_, _, let why): why
+        case .launched(_, _, nil): "first launch"
+        case .launched(_, _, let lastEnd?):
+            lastEnd.kind == .byOperator
+                ? "launched again by order of the operator"
+                : "launched again. The last end: \(lastEnd.text)"
         case .adopted(_, _, let runs):
             (runs ? "runs already: taken over" : "it is ended")
                 + ", as its launch was lost when nodes lost their state"
@@ -68,6 +72,19 @@ extension LedgerEvent.GroupNodes {
 }
 
 extension RestartRecord {
+    /// For example `detected after 0.3 s, stopped 0.1 s later, launched 1.0 s later, ready 4.2 s later`. Unknown parts
+    /// are left out.
+    private var timesText: String {
+        let words: [Part: String] = [
+            .detect: "detected", .stop: "stopped", .start: "launched", .ready: "ready",
+        ]
+        return Part.allCases.compactMap { part in
+            guard let duration = duration(of: part), let word = words[part] else { return nil }
+            let time = duration.secondsText
+            return part == .detect ? "\(word) after \(time)" : "\(word) \(time) later"
+        }.joined(separator: ", ")
+    }
+
     fileprivate var eventText: String {
         let times = timesText
         return "restart of generation \(ended) (\(kind.rawValue))"
@@ -95,4 +112,12 @@ extension [NodeID] {
     public var names: String { map(\.name).joined(separator: ", ") }
 
     fileprivate var agents: String { "the agent\(count == 1 ? "" : "s") of \(names)" }
+}
+
+extension Duration {
+    /// For example `0.3 s`.
+    fileprivate var secondsText: String {
+        let tenths = nanoseconds / 100_000_000
+        return "\(tenths / 10).\(tenths % 10) s"
+    }
 }

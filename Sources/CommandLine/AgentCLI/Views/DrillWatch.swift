@@ -26,7 +26,7 @@ struct DrillReport: Codable {
         let injectionToDetectSeconds: Double?
         /// Whether the restart names the target of the drill as the rank that failed first.
         let namedRight: Bool
-        let restart: RestartRecord?
+        let restart: RestartSummary?
     }
 
     struct AgentPart: JSONInlined {
@@ -50,7 +50,7 @@ struct DrillWatch {
     private let lastEvent: UInt64
     private let began = currentInstant()
     private var status: ClusterStatus
-    private var record: RestartRecord?
+    private var record: RestartSummary?
     private var lostAt: WallTime?
     private var backAt: WallTime?
     /// Why the last poll has failed. Nil if the agent answered.
@@ -89,13 +89,13 @@ struct DrillWatch {
     // MARK: - Reading the status
 
     mutating func sees(
-        _ status: ClusterStatus, _ restarts: [RestartRecord], events: [EventDocument],
+        _ status: ClusterStatus, _ restarts: [RestartSummary], events: [EventDocument],
         at now: Instant = currentInstant()
     ) {
         self.status = status
         trouble = nil
         let before = generations[group] ?? 0
-        record = restarts.last { $0.group.name == group && $0.ended.value >= before }
+        record = restarts.last { $0.group.name == group && $0.endedGeneration.value >= before }
         guard !order.isOfShard else { return awaitThaw(at: now) }
         // An event that concerns several nodes names none of them.
         for event in events
@@ -145,7 +145,7 @@ struct DrillWatch {
     }
 
     private var parts: [(name: String, seconds: Double?)] {
-        RestartRecord.Part.allCases.map { ($0.rawValue, record?.duration(of: $0)?.inSeconds) }
+        RestartRecord.Part.allCases.map { ($0.rawValue, record?.seconds(of: $0)) }
     }
 
     private func time(_ seconds: Double?, or missing: String = "not known") -> String {
@@ -209,10 +209,10 @@ struct DrillWatch {
         if let shard = report.shard {
             lines = parts.map { "  \($0.name.padded(to: 8)) \(time($0.seconds))" }
             lines += [
-                "  total    \(time(record?.total?.inSeconds))",
+                "  total    \(time(record?.totalSeconds))",
                 "from the fault to its detection: \(time(shard.injectionToDetectSeconds)), "
                     + "by the clocks of two nodes",
-                "cause: \(record?.kind.rawValue ?? "none"): \(record?.why ?? "")",
+                "cause: \(record?.cause.rawValue ?? "none"): \(record?.why ?? "")",
                 "the target rank was \(shard.namedRight ? "" : "not ")named as the first",
             ]
         } else if let seconds = report.agent?.seconds {

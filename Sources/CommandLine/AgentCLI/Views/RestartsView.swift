@@ -19,12 +19,12 @@ struct RestartsView {
             "TIME", "GROUP", "GEN#", "CAUSE", "PLACE", "ASKED BY", "DETECT#", "STOP#", "START#",
             "READY#", "TOTAL#")
         for restart in answer.restarts {
-            let parts = RestartRecord.Part.allCases.map { seconds(restart.duration(of: $0)) }
+            let parts = RestartRecord.Part.allCases.map { seconds(restart.seconds(of: $0)) }
             table.add(
                 restart.detectedAt, restart.group.name,
-                "\(restart.ended)" + (restart.launched.map { ">\($0)" } ?? ""),
-                restart.kind.rawValue, place(of: restart), restart.asker, parts[0], parts[1],
-                parts[2], parts[3], seconds(restart.total))
+                "\(restart.endedGeneration)" + (restart.generation.map { ">\($0)" } ?? ""),
+                restart.cause.rawValue, place(of: restart), restart.askedBy, parts[0], parts[1],
+                parts[2], parts[3], seconds(restart.totalSeconds))
             table.addNote(restart.why)
         }
         var means = Table("GROUP", "REPAIRS#", "MEAN TIME TO REPAIR#", "ENDED BY")
@@ -33,19 +33,19 @@ struct RestartsView {
                 .map { "\($0.name) \($0.value)" }
             means.add(
                 group.group.name, group.repairs.count,
-                seconds(group.repairs.mttrSeconds.map { .seconds($0) }),
+                seconds(group.repairs.mttrSeconds),
                 ends.joined(separator: ", "))
         }
         return paragraphs(screen.lines(table), screen.lines(means))
     }
 
     /// The place of the first failure, such as `node-2/1 die 3`. Empty if it is unknown.
-    private func place(of restart: RestartRecord) -> String {
+    private func place(of restart: RestartSummary) -> String {
         restart.node.shown + (restart.rank.map { "/\($0)" } ?? "")
             + (restart.die.map { " die \($0)" } ?? "")
     }
 
-    private func seconds(_ duration: Duration?) -> String {
-        duration.map { "\(decimal($0.inSeconds, digits: 1)) s" } ?? ""
+    private func seconds(_ value: Double?) -> String {
+        value.map { "\(decimal($0, digits: 1)) s" } ?? ""
     }
 }

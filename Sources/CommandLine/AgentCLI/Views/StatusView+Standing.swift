@@ -54,11 +54,11 @@ extension Screen {
 
     /// The last end of a group, if it came after the last failure and had another reason: a restart of the transfer
     /// store, a changed plan, or an operator's order.
-    func text(of restart: RestartRecord?, after failure: ClusterStatus.Failure?) -> String? {
-        guard let restart, [.dependency, .planChanged, .byOperator].contains(restart.kind),
-            failure.map({ restart.ended.value > $0.generation }) ?? true
+    func text(of restart: RestartSummary?, after failure: ClusterStatus.Failure?) -> String? {
+        guard let restart, [.dependency, .planChanged, .byOperator].contains(restart.cause),
+            failure.map({ restart.endedGeneration.value > $0.generation }) ?? true
         else { return nil }
-        return "last restart: generation \(restart.ended), \(restart.why), "
+        return "last restart: generation \(restart.endedGeneration), \(restart.why), "
             + "\(age(of: restart.detectedAt)) ago; no failure of its own"
     }
 }

@@ -133,7 +133,7 @@ struct StatusView {
     private func past(of group: ClusterStatus.Group) -> [String] {
         if isBrief, group.state == .ready { return [] }
         // Only `why` shows a restart that an operator has ordered, because operators know their own orders.
-        let unordered = group.lastRestart?.kind == .byOperator ? nil : group.lastRestart
+        let unordered = group.lastRestart?.cause == .byOperator ? nil : group.lastRestart
         let restart = screen.text(of: unordered, after: group.lastFailure)
         return lastFailure(of: group) + [restart, repairText(of: group)].compactMap { $0 }
     }

@@ -70,7 +70,7 @@ struct DrainedGoal: Goal {
         let group: String
         let state: GroupCondition
         let generation: UInt64
-        let restart: RestartRecord?
+        let restart: RestartSummary?
     }
 
     func report(of status: ClusterStatus) -> (any Encodable)? {

@@ -135,13 +135,16 @@ import WireProtocol
         let bench = try ControlBench()
         bench.agent.plan()
         let group = RememberingAgent.group
-        let cause = EndCause(.failure, why: "rank 0 ended", node: NodeID("a"), rank: .master)
+        let cause = EndCause(
+            .rankFailed(
+                RankProblem(RankPlace(.master, on: NodeID("a")), .exited, .exited(.code(1))))
+        )
         func time(_ seconds: Int64) -> WallTime { WallTime(millisecondsSinceEpoch: seconds * 1000) }
         let history: [(Command.Action, Int64)] = [
-            (.launch(group, Generation(1), why: "first"), 1),
+            (.launch(group, Generation(1)), 1),
             (.serves(group.name, Generation(1)), 5),
             (.end(group.name, Generation(1), cause, isTerminal: false, failedAt: time(10)), 11),
-            (.launch(group, Generation(2), why: "again", stoppedAt: time(13)), 20),
+            (.launch(group, Generation(2), stoppedAt: time(13)), 20),
             (.serves(group.name, Generation(2)), 40),
         ]
         for (action, seconds) in history {

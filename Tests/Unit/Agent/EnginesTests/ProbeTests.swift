@@ -67,7 +67,7 @@ extension EnginesTests {
 
         @Test func `a router that has lost its workers is idle`() throws {
             let answer = try ask(.routerWorkers, status: .serviceUnavailable).answer
-            #expect(answer == .idle("has no engine to send requests to: HTTP 503 loading weights"))
+            #expect(answer == .idle("HTTP 503 loading weights"))
         }
 
         @Test func `a probe of a closed port reports a refused connection`() throws {
@@ -79,7 +79,7 @@ extension EnginesTests {
             let probe = EngineProbe(try HTTPClient(loop), timeLimit: .seconds(5))
             probe.probe(.readiness, endpoint) { answer = $0 }
             #expect(loop.run(within: patience) { answer != nil })
-            #expect(answer == .unreachable("does not listen yet"))
+            #expect(answer == .refused)
         }
 
         @Test func `the process that holds a port is named`() throws {

@@ -34,7 +34,7 @@ extension EnginesTests {
             victim.identity.send(signal: SIGKILL)
             #expect(bench.run { bench.findings.last?.ended.isEmpty == false })
             let told = try #require(bench.findings.last)
-            #expect(told.ended == ["PP1 TP0 (die 6)"] && told.running == 3)
+            #expect(told.ended == [SchedulerID("PP1 TP0", die: 6)] && told.running == 3)
             #expect(told.endedAt != nil, "the kernel tells when")
             #expect(bench.end == nil, "the main process goes on")
             bench.host.stop(bench.shard, grace: .seconds(5))
@@ -47,17 +47,16 @@ extension EnginesTests {
             start(bench)
             let victim = try #require(bench.schedulers.first { $0.title.hasSuffix("_PP1_TP0") })
             victim.identity.send(signal: SIGSTOP)
-            #expect(bench.run { bench.findings.last?.still.isEmpty == false })
+            #expect(bench.run { bench.findings.last?.blocked != nil })
             let told = try #require(bench.findings.last)
             #expect(
-                told.still == [
-                    StillProcess(
-                        name: "scheduler PP1 TP0 (die 6)", processID: victim.identity.processID,
-                        isStopped: true)
-                ])
+                told.blocked
+                    == BlockedProcesses(stopped: [
+                        .init(victim.identity.processID, scheduler: SchedulerID("PP1 TP0", die: 6))
+                    ]))
             #expect(told.ended.isEmpty && told.running == 4)
             victim.identity.send(signal: SIGCONT)
-            #expect(bench.run { bench.findings.last?.still.isEmpty == true })
+            #expect(bench.run { bench.findings.last?.blocked == nil })
             bench.host.stop(bench.shard, grace: .seconds(5))
             #expect(bench.runToEnd())
         }
@@ -70,7 +69,7 @@ extension EnginesTests {
             victim.identity.send(signal: SIGKILL)
             try bench.replaceHost()
             #expect(try bench.host.adoptAll().count == 1)
-            #expect(bench.run { bench.findings.last?.ended == ["PP0 TP1 (die 5)"] })
+            #expect(bench.run { bench.findings.last?.ended == [SchedulerID("PP0 TP1", die: 5)] })
             bench.host.stop(bench.shard, grace: .seconds(5))
             #expect(bench.runToEnd())
         }

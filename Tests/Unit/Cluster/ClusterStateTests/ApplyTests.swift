@@ -9,8 +9,7 @@ import Testing
 
 @Suite struct ApplyTests {
     private static let prefill = GroupName("prefill-0")
-    private static let failure = EndCause(
-        .failure, why: "rank 1 ended", node: NodeID("node-2"), rank: NodeRank(1))
+    private static let failure = Fixture.cause(.failure)
 
     /// A state after these commands. Each of them must be accepted.
     private static func state(_ actions: Command.Action...) -> ReplicatedState {
@@ -23,7 +22,7 @@ import Testing
     }
 
     private static func launch(_ generation: UInt64) -> Command.Action {
-        .launch(Fixture.group("prefill-0"), Generation(generation), why: "because")
+        .launch(Fixture.group("prefill-0"), Generation(generation))
     }
 
     private static func end(_ generation: UInt64, isTerminal: Bool = false) -> Command.Action {
@@ -100,7 +99,7 @@ import Testing
         Refusal(
             name: "a launch on other nodes than planned", state: state(),
             action: .launch(
-                Fixture.group("prefill-0", nodes: ["node-9"]), Generation(1), why: ""),
+                Fixture.group("prefill-0", nodes: ["node-9"]), Generation(1)),
             reason: .wrongPlan(Epoch(1))),
         Refusal(
             name: "a launch of an old generation", state: state(launch(1), end(1)),
@@ -198,7 +197,7 @@ import Testing
         kind: EndCause.Kind, counts: Bool
     ) {
         let end = Command.Action.end(
-            Self.prefill, Generation(1), EndCause(kind, why: "why"), isTerminal: false)
+            Self.prefill, Generation(1), Fixture.cause(kind), isTerminal: false)
         let state = Self.state(Self.launch(1), end, Self.launch(2))
         #expect(state.record(of: Self.prefill).restarts == (counts ? 1 : 0))
         let ordered = Self.state(Self.launch(1), .restart(Self.prefill), Self.launch(2))
@@ -214,13 +213,13 @@ import Testing
         for action in [
             Self.launch(2), .settle(Self.prefill, Generation(2)),
             .end(
-                Self.prefill, Generation(2), EndCause(.planChanged, why: ""), isTerminal: false),
+                Self.prefill, Generation(2), EndCause(.planChanged), isTerminal: false),
             Self.launch(3), .restart(Self.prefill), Self.launch(4), .stop(Self.prefill),
         ] {
             state.take(action)
             #expect(state.record(of: Self.prefill).lastFailure == first, "after \(action)")
         }
-        let loss = EndCause(.nodeLost, why: "node-2 is gone", node: NodeID("node-2"))
+        let loss = Fixture.cause(.nodeLost)
         state.take(.end(Self.prefill, Generation(4), loss, isTerminal: false))
         #expect(state.record(of: Self.prefill).lastFailure?.cause == loss)
         #expect(state.record(of: Self.prefill).lastFailure?.generation == Generation(4))
@@ -343,7 +342,7 @@ import Testing
         (EndCause.Kind.failure, 1), (.nodeLost, 0), (.planChanged, 0), (.byOperator, 0),
     ])
     func `only failures of the engine are counted`(kind: EndCause.Kind, failures: Int) {
-        let cause = EndCause(kind, why: "why")
+        let cause = Fixture.cause(kind)
         let state = Self.state(
             Self.launch(1), .end(Self.prefill, Generation(1), cause, isTerminal: false))
         #expect(state.record(of: Self.prefill).failures == failures)
@@ -367,10 +366,10 @@ import Testing
             } else {
                 #expect(
                     record.phase
-                        == .ended(EndCause(.byOperator, why: "restarted by the operator")))
+                        == .ended(EndCause(.restarted)))
             }
             state.take(
-                .launch(Fixture.group("prefill-0"), record.generation.next, why: "again"))
+                .launch(Fixture.group("prefill-0"), record.generation.next))
         }
     }
 
@@ -412,9 +411,9 @@ import Testing
 
     @Test func `records are sorted by name and remain after their groups are gone`() {
         var state = Self.state(
-            .launch(Fixture.group("prefill-0"), Generation(1), why: ""),
-            .launch(Fixture.group("decode-0"), Generation(1), why: ""),
-            .launch(Fixture.group("router"), Generation(1), why: ""))
+            .launch(Fixture.group("prefill-0"), Generation(1)),
+            .launch(Fixture.group("decode-0"), Generation(1)),
+            .launch(Fixture.group("router"), Generation(1)))
         #expect(state.groups.map(\.name.name) == ["decode-0", "prefill-0", "router"])
         state.take(.plan(Plan(epoch: Epoch(2), groups: [], spares: [])))
         #expect(state.record(of: Self.prefill).generation == Generation(1))

@@ -82,7 +82,7 @@ import Testing
         moving nodes: [String], cordoned: NodeID? = nil, isThere: Bool = true
     ) -> [String] {
         var state = state
-        state.take(.launch(Fixture.group("prefill-0"), Generation(1), why: "x"))
+        state.take(.launch(Fixture.group("prefill-0"), Generation(1)))
         let groups = [
             Fixture.group("prefill-0", nodes: nodes), Fixture.group("decode-0"),
             Fixture.group("router", nodes: ["node-3"]),
@@ -117,7 +117,7 @@ import Testing
     }
 
     @Test mutating func `a drain of the only group of a role warns that no request is answered`() {
-        state.take(.launch(Fixture.group("prefill-0"), Generation(1), why: "x"))
+        state.take(.launch(Fixture.group("prefill-0"), Generation(1)))
         #expect(
             state.consequence(of: .cordon(second, .drain)).text
                 == "node-2: drain agreed; prefill-0 rank 1 moves to a spare; prefill-0 is the only "
@@ -129,7 +129,7 @@ import Testing
     }
 
     @Test mutating func `a forced drain names the ranks that no spare node can take`() {
-        state.take(.launch(Fixture.group("prefill-0"), Generation(1), why: "x"))
+        state.take(.launch(Fixture.group("prefill-0"), Generation(1)))
         let order = Command.Action.cordon(second, .force)
         #expect(
             state.consequence(of: order, unmoved: []).text.contains(
@@ -147,7 +147,7 @@ import Testing
     @Test mutating func `a command that ends the only group of a role warns of the outage`() {
         let (prefill, router) = (GroupName("prefill-0"), GroupName("router"))
         #expect(state.outage(restarting: prefill) == nil, "it does not run")
-        state.take(.launch(Fixture.group("prefill-0"), Generation(1), why: "x"))
+        state.take(.launch(Fixture.group("prefill-0"), Generation(1)))
         let sole = "prefill-0 is the only prefill group that runs: no request is answered"
         #expect(
             state.consequence(of: .restart(prefill)).text.contains(
@@ -172,12 +172,12 @@ import Testing
     }
 
     @Test mutating func `a restart because of a drain counts as ordered by the operator`() {
-        state.take(.launch(Fixture.group("prefill-0"), Generation(1), why: "x"))
+        state.take(.launch(Fixture.group("prefill-0"), Generation(1)))
         state.take(.cordon(second, .drain))
         state.take(
             .end(
                 GroupName("prefill-0"), Generation(1),
-                EndCause(.planChanged, why: "node-2 is drained"), isTerminal: false))
-        #expect(state.restartLedger.records.last?.asker == "operator")
+                EndCause(.planChanged), isTerminal: false))
+        #expect(state.restartLedger.records.last?.isOrdered == true)
     }
 }

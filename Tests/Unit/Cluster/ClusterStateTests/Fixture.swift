@@ -3,12 +3,25 @@
 import Base
 import ClusterState
 import Planning
+import Supervision
 import Profiles
 import Testing
 
 enum Fixture {
     static let time = WallTime(millisecondsSinceEpoch: 1_795_547_128_120)
     static let groups = ["prefill-0", "decode-0", "router"]
+
+    /// A cause of that kind. Rank 1 on node-2 has failed or is lost.
+    static func cause(_ kind: EndCause.Kind) -> EndCause {
+        let place = RankPlace(NodeRank(1), on: NodeID("node-2"))
+        return switch kind {
+        case .failure: EndCause(.rankFailed(RankProblem(place, .exited, nil)))
+        case .nodeLost: EndCause(.nodeLost(place))
+        case .planChanged: EndCause(.planChanged)
+        case .byOperator: EndCause(.stopped)
+        case .dependency: EndCause(.storeLost(owner: GroupName("prefill-0"), ended: nil))
+        }
+    }
 
     static func deployment(_ name: String) -> Deployment {
         Deployment(

@@ -23,7 +23,7 @@ import Testing
                 continue
             }
             check(state, after: before, place)
-            if case .launch(let group, let generation, _, _) = action {
+            if case .launch(let group, let generation, _) = action {
                 let isNew = launched.insert(Launch(group: group.name, generation: generation))
                 #expect(isNew.inserted, place)
             }
@@ -90,7 +90,7 @@ import Testing
         let near = Generation(current.value + shift)
         let causes = EndCause.Kind.allCases
         let kind = causes[Int.random(in: 0..<causes.count, using: &generator)]
-        let cause = EndCause(kind, why: "it happened")
+        let cause = Fixture.cause(kind)
         let nodes = (1...4).map { NodeID("node-\($0)") }.filter { _ in generator.chance(0.3) }
         switch Int.random(in: 0..<20, using: &generator) {
         case 0: return .deploy(Fixture.deployment(generator.chance(0.5) ? "a" : "b"))
@@ -99,7 +99,7 @@ import Testing
             return .plan(Fixture.plan(state.epoch.value + shift, nodes: nodes))
         case 3, 4, 5, 6, 7:
             let planned = state.plan?.group(group) ?? Fixture.group(name)
-            return .launch(planned, generator.chance(0.7) ? current.next : near, why: "why")
+            return .launch(planned, generator.chance(0.7) ? current.next : near)
         case 8, 9, 10, 11:
             let generation = generator.chance(0.7) ? current : near
             return .end(group, generation, cause, isTerminal: generator.chance(0.1))

@@ -9,8 +9,7 @@ import Testing
 
 @Suite struct RestartLedgerTests {
     private static let prefill = GroupName("prefill-0")
-    private static let failure = EndCause(
-        .failure, why: "rank 1 ended", node: NodeID("node-2"), rank: NodeRank(1))
+    private static let failure = Fixture.cause(.failure)
 
     private var state = ReplicatedState()
 
@@ -30,7 +29,7 @@ import Testing
     private mutating func launch(_ generation: UInt64, stopped: Int64? = nil, at time: Int64) {
         take(
             .launch(
-                Fixture.group("prefill-0"), Generation(generation), why: "because",
+                Fixture.group("prefill-0"), Generation(generation),
                 stoppedAt: stopped.map { WallTime(millisecondsSinceEpoch: $0) }), at: time)
     }
 
@@ -60,10 +59,8 @@ import Testing
         #expect(state.restartLedger.records.count == 1)
         #expect(record?.ended == Generation(1))
         #expect(record?.launched == Generation(2))
-        #expect(record?.kind == .failure)
-        #expect(record?.node == NodeID("node-2"))
-        #expect(record?.rank == NodeRank(1))
-        #expect(record?.asker == "leader node-1")
+        #expect(record?.reason == Self.failure.reason)
+        #expect(record.map(RestartSummary.init)?.askedBy == "leader node-1")
         #expect(record?.epoch == Epoch(1))
         let parts = RestartRecord.Part.allCases.map { seconds($0) }
         #expect(parts == [0.3, 0.1, 1.6, 4.5])
@@ -95,7 +92,7 @@ import Testing
         launch(2, at: 6000)
         serves(2, at: 7000)
         let record = state.restartLedger.last(of: Self.prefill)
-        #expect(record?.asker == "operator")
+        #expect(record.map(RestartSummary.init)?.askedBy == "operator")
         #expect(record?.kind == .byOperator)
         #expect(seconds(.detect) == nil)
         #expect(seconds(.ready) == 1)

@@ -15,23 +15,23 @@ import Testing
     init() {
         state.take(.deploy(a))
         state.take(.plan(Fixture.plan(1)))
-        state.take(.launch(Fixture.group("prefill-0"), Generation(1), why: "x"))
+        state.take(.launch(Fixture.group("prefill-0"), Generation(1)))
     }
 
     @Test
     mutating func `the previous deployment is kept, and older ones while one of their groups runs`()
     {
         state.take(.deploy(b))
-        state.take(.launch(Fixture.group("decode-0"), Generation(1), why: "x"))
+        state.take(.launch(Fixture.group("decode-0"), Generation(1)))
         state.take(.deploy(c))
         #expect(state.rollout.past.map(\.serial) == [1, 2])
         #expect(state.deployment(ofSerial: 1) == a)
         #expect(state.deployment(ofSerial: 3) == c)
         state.take(
             .end(
-                GroupName("prefill-0"), Generation(1), EndCause(.planChanged, why: ""),
+                GroupName("prefill-0"), Generation(1), EndCause(.planChanged),
                 isTerminal: false))
-        state.take(.launch(Fixture.group("prefill-0"), Generation(2), why: "x"))
+        state.take(.launch(Fixture.group("prefill-0"), Generation(2)))
         #expect(state.rollout.past.map(\.serial) == [2])
     }
 

@@ -109,10 +109,10 @@ import Testing
         state.take(.plan(Fixture.plan(1)))
         state.take(.dismiss(NodeID("node-2")))
         let launch = Command.Action.launch(
-            Fixture.group("prefill-0"), Generation(1), why: "")
+            Fixture.group("prefill-0"), Generation(1))
         #expect(refusal(state, launch) == .notMember(NodeID("node-2")))
         #expect(refusal(state, .plan(Fixture.plan(2))) == .notMember(NodeID("node-2")))
-        state.take(.launch(Fixture.group("decode-0"), Generation(1), why: ""))
+        state.take(.launch(Fixture.group("decode-0"), Generation(1)))
     }
 
     @Test

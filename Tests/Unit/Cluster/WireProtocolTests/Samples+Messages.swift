@@ -13,6 +13,7 @@ extension Sample {
         ("request", request),
         ("answer", answer), ("command", command), ("state", state), ("findings", findings),
         ("inventory", inventory), ("roster", roster), ("memory", memory), ("reports", reports),
+        ("reasons", reasons),
     ]
 
     static let all = files.flatMap(\.samples)

@@ -13,13 +13,13 @@ import WireProtocol
 extension Sample {
     private static func shard(
         _ state: ShardState, process: Int32? = nil, since: Int64 = 1_795_547_128_120,
-        exit: ExitStatus? = nil, why: String = "", logTail: [String] = [], endedAt: Int64? = nil
+        exit: ExitStatus? = nil, logTail: [String] = [], endedAt: Int64? = nil
     ) -> ShardReport {
         ShardReport(
             shard: ShardID(
                 group: GroupName("prefill-0"), generation: Generation(3), rank: .master),
             state: state, processID: process, since: WallTime(millisecondsSinceEpoch: since),
-            exit: exit, why: why, logTail: logTail,
+            reason: exit.map { .exited($0) }, logTail: logTail,
             endedAt: endedAt.map { EndTime(microsecondsSinceEpoch: $0) })
     }
 
@@ -61,7 +61,7 @@ extension Sample {
             "report of every shard state",
             .report(
                 nodeReport([
-                    shard(.waiting, why: "port 8000 is held by python3 (4711)"),
+                    shard(.waiting),
                     shard(.starting), shard(.loading, process: 4711),
                     shard(.ready, process: .max), shard(.unresponsive, process: 1),
                     shard(.stopping, process: 4711), shard(.exited, exit: .unknown),
@@ -71,7 +71,7 @@ extension Sample {
             "report of every exit",
             .report(
                 nodeReport([
-                    shard(.exited, exit: .code(.min), why: "exit code", logTail: [""]),
+                    shard(.exited, exit: .code(.min), logTail: [""]),
                     shard(.exited, exit: .code(.max)),
                     shard(.exited, exit: .signal(9), logTail: ["first line", "显存不足 🙂", "\t\"\\"]),
                     shard(.exited, exit: .notStarted("no such file: python3")),
@@ -108,7 +108,7 @@ extension Sample {
                     ].map { progress in
                         var report = shard(.loading, process: 4711)
                         report.progress = progress
-                        report.hasFailedProbe = true
+                        report.blocked = BlockedProcesses(inKernel: [.init(4711)])
                         return report
                     }))),
         Sample(
@@ -145,14 +145,23 @@ extension Sample {
                     ]))),
     ]
 
+    private static var limitedWait: GroupSummary {
+        var group = GroupSummary(group: GroupName("decode-0"), condition: .degraded)
+        (group.until, group.then) = (time, .noPlan)
+        return group
+    }
+
     static let view: [Sample] = [
+        Sample(
+            "view of a limited wait",
+            .view(LeaderView(groups: [limitedWait], reports: [], voters: 3))),
         Sample(
             "view of a group that the launch gate holds back",
             .view(
                 LeaderView(
                     groups: [
                         GroupSummary(
-                            group: GroupName("decode-0"), condition: .waiting, why: "for node-4",
+                            group: GroupName("decode-0"), condition: .waiting,
                             gate: [
                                 GateFinding(
                                     .blocks, .holders, node: NodeID("node-4"),
@@ -168,16 +177,16 @@ extension Sample {
                 LeaderView(
                     groups: [
                         GroupSummary(
-                            group: GroupName("decode-0"), condition: .degraded, why: "away",
+                            group: GroupName("decode-0"), condition: .degraded,
                             serves: true),
                         GroupSummary(
-                            group: GroupName("decode-1"), condition: .backoff, why: "failure",
+                            group: GroupName("decode-1"), condition: .backoff,
                             serves: false, launchAt: WallTime(millisecondsSinceEpoch: 1_000)),
                         GroupSummary(
-                            group: GroupName("decode-2"), condition: .waiting, why: "",
+                            group: GroupName("decode-2"), condition: .waiting,
                             launchAt: WallTime(millisecondsSinceEpoch: -1)),
                         GroupSummary(
-                            group: GroupName("decode-3"), condition: .waiting, why: "for node-4",
+                            group: GroupName("decode-3"), condition: .waiting,
                             gate: [
                                 GateFinding(.unknown, .hostName, node: nil, evidence: "x")
                             ], serves: false),
@@ -197,7 +206,7 @@ extension Sample {
                 LeaderView(
                     groups: GroupCondition.allCases.map {
                         GroupSummary(
-                            group: GroupName("decode-0"), condition: $0, why: "because: \($0)")
+                            group: GroupName("decode-0"), condition: $0)
                     },
                     reports: [nodeReport([shard(.ready, process: 4711)]), nodeReport([])],
                     voters: 4))),

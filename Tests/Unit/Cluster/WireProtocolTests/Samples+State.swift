@@ -81,8 +81,9 @@ extension Sample {
     }
 
     private static let failure = EndCause(
-        .failure, why: "rank 1 on node-2 ended: killed by signal 9", node: NodeID("node-2"),
-        rank: NodeRank(1), logTail: ["loading shard 7", "显存不足"])
+        .rankFailed(
+            RankProblem(RankPlace(NodeRank(1), on: NodeID("node-2")), .exited, .exited(.signal(9)))),
+        logTail: ["loading shard 7", "显存不足"])
 
     private static let diagnosis = FailureDiagnosis(
         kind: "npu-memory", rank: NodeRank(1), node: NodeID("node-2"), worldRank: 19, die: 3,
@@ -97,7 +98,7 @@ extension Sample {
         ])
 
     private static let diagnosedFailure = EndCause(
-        .failure, why: failure.why, node: failure.node, rank: failure.rank, logTail: [],
+        failure.reason,
         diagnosis: diagnosis)
 
     private static let generation = Generation(3)
@@ -118,9 +119,9 @@ extension Sample {
         Sample(
             "plan of nothing",
             .plan(Plan(epoch: Epoch(largest), groups: [], spares: [])), at: .min),
-        Sample("launch a prefill group", .launch(prefill, generation, why: "first launch")),
-        Sample("launch a router", .launch(router, Generation(1), why: "")),
-        Sample("launch a group at the edges", .launch(mixed, Generation(largest), why: "x")),
+        Sample("launch a prefill group", .launch(prefill, generation)),
+        Sample("launch a router", .launch(router, Generation(1))),
+        Sample("launch a group at the edges", .launch(mixed, Generation(largest))),
         Sample(
             "end after a failure",
             .end(GroupName("prefill-0"), generation, failure, isTerminal: false)),
@@ -131,18 +132,16 @@ extension Sample {
             "end with a lost node",
             .end(
                 GroupName("decode-0"), generation,
-                EndCause(
-                    .nodeLost, why: "node-3, which held rank 0, is gone", node: NodeID("node-3"),
-                    rank: .master), isTerminal: false)),
+                EndCause(.nodeLost(RankPlace(.master, on: NodeID("node-3")))), isTerminal: false)),
         Sample(
             "end with a changed plan",
             .end(
-                GroupName("decode-0"), generation, EndCause(.planChanged, why: "changed"),
+                GroupName("decode-0"), generation, EndCause(.planChanged),
                 isTerminal: false)),
         Sample(
             "end by the operator",
             .end(
-                GroupName("decode-0"), generation, EndCause(.byOperator, why: ""),
+                GroupName("decode-0"), generation, EndCause(.stopped),
                 isTerminal: false)),
         Sample("settle", .settle(GroupName("prefill-0"), generation)),
         Sample("stop everything", .stop(nil)),
@@ -166,11 +165,9 @@ extension Sample {
             "end with the owner of its store",
             .end(
                 GroupName("decode-0"), generation,
-                EndCause(
-                    endOf: GroupName("prefill-0"),
-                    why: "shares the transfer store of prefill-0, which has a new one"),
+                EndCause(.storeLost(owner: GroupName("prefill-0"), ended: nil)),
                 isTerminal: false)),
-        Sample("launch a store", .launch(store, generation, why: "")),
+        Sample("launch a store", .launch(store, generation)),
         Sample(
             "end with a diagnosis",
             .end(GroupName("prefill-0"), generation, diagnosedFailure, isTerminal: false)),
@@ -196,7 +193,7 @@ extension Sample {
         Sample(
             "launch with the end of the generation before",
             .launch(
-                decode, generation, why: "again",
+                decode, generation,
                 stoppedAt: WallTime(millisecondsSinceEpoch: 1_795_547_128_120))),
         Sample(
             "end with the time of the failure",
@@ -252,7 +249,7 @@ extension Sample {
             .deployed(profile: "glm-5.1-mixed", isOrdered: true, atOnce: false),
             .hastened(profile: "glm-5.1-mixed"),
             .planned(Epoch(4), [.init(group: group, nodes: [node])]),
-            .launched(group, generation, why: "again"), .adopted(group, generation, runs: true),
+            .launched(group, generation, after: .stopped), .adopted(group, generation, runs: true),
             .ended(group, generation, failure, isTerminal: false),
             .diagnosed(group, generation, diagnosis),
             .ready(
@@ -332,13 +329,14 @@ extension Sample {
         let at = { WallTime(millisecondsSinceEpoch: $0) }
         let cause = diagnosedFailure
         let open = RestartRecord(
-            group: prefill.name, ended: generation, epoch: Epoch(4), kind: cause.kind,
-            why: cause.why, node: cause.node, rank: cause.rank, failure: cause.diagnosis?.kind,
+            group: prefill.name, ended: generation, epoch: Epoch(4), reason: cause.reason,
+            failure: cause.diagnosis?.kind,
             die: cause.diagnosis?.die,
             isOrdered: false, leader: NodeID("节点-1"), failedAt: nil, detectedAt: at(.max))
         let whole = RestartRecord(
             group: decode.name, ended: Generation(1), launched: Generation(2), epoch: Epoch(1),
-            kind: .dependency, why: "", node: nil, rank: nil, isOrdered: true, leader: nil,
+            reason: .storeLost(owner: prefill.name, ended: Generation(1)), isOrdered: true,
+            leader: nil,
             failedAt: at(0), detectedAt: at(1), stoppedAt: at(2), launchedAt: at(3),
             readyAt: at(4))
         return ReplicatedState(
@@ -362,7 +360,7 @@ extension Sample {
         owner.storeGeneration = owner.generation
         owner.launchedAt = WallTime(millisecondsSinceEpoch: 1)
         var sharer = record(
-            decode, .ended(EndCause(endOf: prefill.name, why: "shares the transfer store")))
+            decode, .ended(EndCause(.storeLost(owner: prefill.name, ended: nil))))
         sharer.storeGeneration = Generation(largest)
         sharer.launchedAt = WallTime(millisecondsSinceEpoch: 0)
         return ReplicatedState(

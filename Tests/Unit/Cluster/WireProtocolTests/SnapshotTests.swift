@@ -49,11 +49,15 @@ import WireProtocol
         case .running where generator.chance(0.2): return .settle(group.name, record.generation)
         case .running:
             let cause = EndCause(
-                .failure, why: "rank 0 ended 🙂", node: NodeID("node-\(number)"), rank: .master,
+                .rankFailed(
+                    RankProblem(
+                        RankPlace(.master, on: NodeID("node-\(number)")), .exited,
+                        .launchFailed("🙂")
+                    )),
                 logTail: ["one", "two"])
             return .end(
                 group.name, record.generation, cause, isTerminal: record.failures >= 4)
-        case .idle, .ended: return .launch(group, record.generation.next, why: "")
+        case .idle, .ended: return .launch(group, record.generation.next)
         case .failed: return generator.chance(0.5) ? .restart(group.name) : .stop(group.name)
         }
     }

@@ -65,7 +65,8 @@ import Testing
     ) -> WhyAnswer {
         WhyAnswer(
             group: "a", state: state, generation: 2, why: why, waitsFor: nil, serving: nil,
-            nextLaunch: nil, restarts: 0, lastFailure: failure, lastRestart: restart, ranks: ranks,
+            nextLaunch: nil, restarts: 0, lastFailure: failure,
+            lastRestart: restart.map(RestartSummary.init), ranks: ranks,
             outage: .init(restart: nil, stop: nil))
     }
 
@@ -122,8 +123,8 @@ import Testing
         var failure = StatusSamples.failure
         failure.diagnosis = StatusSamples.diagnosis()
         let restart = RestartRecord(
-            group: GroupName("a"), ended: Generation(4), epoch: Epoch(1), kind: .byOperator,
-            why: "restarted by the operator", node: nil, rank: nil, isOrdered: true, leader: nil,
+            group: GroupName("a"), ended: Generation(4), epoch: Epoch(1), reason: .restarted,
+            isOrdered: true, leader: nil,
             failedAt: nil, detectedAt: StatusSamples.start)
         let text = text(of: why(state, failure, restart: restart))
         #expect(text.contains("last restart: generation 4, restarted by the operator"), "\(text)")
@@ -140,8 +141,9 @@ import Testing
         var failure = StatusSamples.failure
         failure.diagnosis = StatusSamples.diagnosis()
         let restart = RestartRecord(
-            group: GroupName("a"), ended: Generation(3), epoch: Epoch(1), kind: .failure, why: "",
-            node: nil, rank: nil, isOrdered: false, leader: nil, failedAt: nil,
+            group: GroupName("a"), ended: Generation(3), epoch: Epoch(1),
+            reason: .rankFailed(RankProblem(RankPlace(.master, on: NodeID("a")), .exited, nil)),
+            isOrdered: false, leader: nil, failedAt: nil,
             detectedAt: StatusSamples.start, readyAt: hasServed ? StatusSamples.start : nil)
         let text = text(of: why(state, failure, restart: restart))
         #expect(text.contains("What failed first") == isReason, "\(text)")

@@ -140,14 +140,14 @@ enum StatusSamples {
         status.groups[0].ranks[1].why = "the agent of node-2 is out of reach"
         let record = RestartRecord(
             group: GroupName("decode-0"), ended: Generation(1), launched: Generation(2),
-            epoch: Epoch(1), kind: .dependency,
-            why: "shares the transfer store of prefill-0, whose generation 1 ended",
-            node: nil, rank: nil, isOrdered: false, leader: NodeID("node-1"), failedAt: nil,
+            epoch: Epoch(1),
+            reason: .storeLost(owner: GroupName("prefill-0"), ended: Generation(1)),
+            isOrdered: false, leader: NodeID("node-1"), failedAt: nil,
             detectedAt: start)
         status.groups[1].generation = 2
         status.groups[1].restarts = 1
         status.groups[1].repairs = RepairSummary(RepairTally(group: record.group))
-        status.groups[1].lastRestart = record
+        status.groups[1].lastRestart = RestartSummary(record)
         status.ready = false
         status.reasons = ["prefill-0 serves, but is degraded: \(status.groups[0].why)"]
         return status

@@ -48,12 +48,10 @@ import Testing
         var group = absent(hostAnswers: true)
         let decision = group.decide()
         #expect(
-            decision.why
-                == "the agent of node-2 is gone, but its host answers; the group waits for "
-                + "the load while it makes progress")
+            decision.reason == .nodeAbsent(NodeID("node-2"), .loadProgress))
         #expect(decision.until == group.now + policy.loadStall)
         group = absent(hostAnswers: false)
-        #expect(group.decide().why.hasPrefix("node-2 does not answer while the engine loads"))
+        #expect(group.decide().reason == .nodeAbsent(NodeID("node-2"), .hostSilent))
         #expect(group.decide().until == group.now + policy.unresponsiveAfter)
     }
 
@@ -87,8 +85,8 @@ import Testing
         group.hostAnswers(1)
         let cause = group.decide(after: .seconds(1)).end
         #expect(
-            cause?.why
-                == "the agent of node-2, which held rank 1, is out of reach and no rank has made progress for 600 s"
+            cause?.reason
+                == .nodeLost(rankPlace(1), hostAnswers: true, stalledFor: policy.loadStall)
         )
     }
 

@@ -88,9 +88,7 @@ private func run(
             requests += call.routes.count
             next = canary.answered(answer, suspects: suspects)
         }
-        let ended = engines.filter {
-            if case .failure = canary.findings[$0] { true } else { false }
-        }
+        let ended = engines.filter { canary.findings[$0]?.endsGeneration == true }
         if !ended.isEmpty { return (ended.map(\.group.name), requests) }
     }
     return ([], requests)

@@ -24,7 +24,7 @@ import Testing
         case 1: group.engineAnswers(generator.chance(0.5) ? .answers : .failing("no"))
         case 2: group.view.phase = [.running, .idle, .ended(cause), .failed(cause)][rank]
         case 3: group.view.generation = group.view.generation.next
-        case 4: group.view.leftovers = generator.chance(0.3) ? ["x"] : []
+        case 4: group.view.leftovers = generator.chance(0.3) ? [.sample] : []
         case 5: group.view.isWanted = generator.chance(0.9)
         default:
             let state = Self.states[Int.random(in: 0..<Self.states.count, using: &generator)]
@@ -32,7 +32,7 @@ import Testing
         }
     }
 
-    private let cause = EndCause(.failure, why: "it broke")
+    private let cause = EndCause(.crash)
 
     private func check(_ decision: GroupDecision, of group: GroupDriver, _ place: String) {
         let view = group.view
@@ -42,7 +42,7 @@ import Testing
             #expect(view.ranks.allSatisfy { $0.absentSince == nil && $0.hasReported }, "\(place)")
         case .end(let cause, _):
             #expect(view.phase == .running, "\(place)")
-            #expect(!cause.why.isEmpty, "\(place)")
+            #expect(decision.reason == .ending(cause.reason), "\(place)")
         case .settle:
             #expect(view.phase == .running && view.ranks[0].report?.state == .ready, "\(place)")
         case nil: break

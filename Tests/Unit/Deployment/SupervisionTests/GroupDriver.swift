@@ -32,33 +32,34 @@ struct GroupDriver {
 
     static func rank(
         _ index: Int, _ state: ShardState?, since: Int64 = wallStart, absentSince: Instant? = nil,
-        hostAnsweredAt: Instant? = nil, hasReported: Bool = true, why: String = "",
+        hostAnsweredAt: Instant? = nil, hasReported: Bool = true, reason: ShardReason? = nil,
         logTail: [String] = [],
-        endedAt: EndTime? = nil, progress: LoadingProgress? = nil, still: LogFinding? = nil,
+        endedAt: EndTime? = nil, progress: LoadingProgress? = nil, blocked: BlockedProcesses? = nil,
         clockAhead: Duration = .zero
     ) -> RankView {
         let shard = ShardID(
             group: GroupName("prefill-0"), generation: Generation(3), rank: NodeRank(index))
-        let report = state.map {
+        var report = state.map {
             ShardReport(
                 shard: shard, state: $0, processID: 1,
-                since: WallTime(millisecondsSinceEpoch: since), why: why, logTail: logTail,
+                since: WallTime(millisecondsSinceEpoch: since), reason: reason, logTail: logTail,
                 endedAt: endedAt, progress: progress)
         }
+        report?.blocked = blocked
         return RankView(
             node: NodeID("node-\(index + 1)"), rank: NodeRank(index), absentSince: absentSince,
             hostAnsweredAt: hostAnsweredAt, hasReported: hasReported, report: report,
-            still: still, clockAhead: clockAhead)
+            clockAhead: clockAhead)
     }
 
     mutating func set(
         _ index: Int, _ state: ShardState?, after: Duration = .zero, hasReported: Bool = true,
-        why: String = "", logTail: [String] = [], endedAfterMicroseconds: Int64? = nil,
+        reason: ShardReason? = nil, logTail: [String] = [], endedAfterMicroseconds: Int64? = nil,
         progress: LoadingProgress? = nil, clockAhead: Duration = .zero
     ) {
         view.ranks[index] = Self.rank(
             index, state, since: Self.wallStart + after.nanoseconds / 1_000_000,
-            hasReported: hasReported, why: why, logTail: logTail,
+            hasReported: hasReported, reason: reason, logTail: logTail,
             endedAt: endedAfterMicroseconds.map {
                 EndTime(microsecondsSinceEpoch: Self.wallStart * 1000 + $0)
             }, progress: progress, clockAhead: clockAhead)
@@ -116,4 +117,24 @@ extension GroupDecision {
     var isLaunch: Bool {
         if case .launch = proposal { true } else { false }
     }
+}
+
+/// The place of a rank in the driver's group.
+func rankPlace(_ rank: Int) -> RankPlace {
+    RankPlace(NodeRank(rank), on: NodeID("node-\(rank + 1)"))
+}
+
+extension ShardReason {
+    static let crash = exited(.code(1))
+    static let silence = probesFail(for: .seconds(25), .failing("timed out"))
+}
+
+extension EndReason {
+    static let crash = rankFailed(RankProblem(rankPlace(1), .exited, .crash))
+}
+
+extension Leftover {
+    static let sample = Leftover(
+        ShardID(group: GroupName("prefill-0"), generation: Generation(2), rank: NodeRank(1)),
+        on: NodeID("node-2"))
 }

@@ -29,7 +29,7 @@ import Testing
         group.sleep(stableView * 3)
         #expect(group.decide().proposal == nil)
         #expect(group.decide(after: .seconds(4)).probesMaster)
-        group.engineAnswers(.unreachable("refused"))
+        group.engineAnswers(.refused)
         #expect(group.decide(after: stableView).end?.kind == .nodeLost)
     }
 
@@ -50,11 +50,11 @@ import Testing
         group.set(0, .loading)
         group.lose(1)
         let asking = group.decide()
-        #expect(asking.proposal == nil && asking.why.contains("the engine is being probed"))
-        group.engineAnswers(.unreachable("refused"))
+        #expect(asking.proposal == nil && asking.reason == .nodeAbsent(NodeID("node-2"), .probing))
+        group.engineAnswers(.refused)
         let waiting = group.decide()
         #expect(waiting.proposal == nil && waiting.until == group.now + stableView)
-        #expect(waiting.why.contains("the engine does not answer"))
+        #expect(waiting.reason == .nodeAbsent(NodeID("node-2"), .engineSilent))
         let cause = group.decide(after: stableView).end
         #expect(cause?.kind == .nodeLost && cause?.node == NodeID("node-2"))
         #expect(cause?.rank == NodeRank(1))
@@ -98,7 +98,7 @@ import Testing
         var ended: Duration?
         let silent = group.now
         while ended == nil, group.now - silent < .seconds(60) {
-            group.engineAnswers(.unreachable("refused"))
+            group.engineAnswers(.refused)
             if group.decide(after: .seconds(1)).end?.kind == .nodeLost {
                 ended = group.now - silent
             }
@@ -185,7 +185,7 @@ import Testing
         #expect(group.decide(after: .seconds(1)).condition == .degraded)
         group.set(0, .loading)
         _ = group.decide(after: .seconds(3600))
-        group.engineAnswers(.unreachable("refused"))
+        group.engineAnswers(.refused)
         #expect(group.decide(after: stableView).end?.kind == .nodeLost)
     }
 
@@ -214,6 +214,8 @@ import Testing
         var group = GroupDriver(.running)
         group.set(0, nil, hasReported: false)
         let decision = group.decide()
-        #expect(decision.condition == .waiting && decision.why == "for the first report of node-1")
+        #expect(
+            decision.condition == .waiting
+                && decision.reason == .waits(.firstReport(NodeID("node-1"))))
     }
 }

@@ -5,20 +5,13 @@ import Supervision
 import Testing
 
 @Suite struct GroupLaunchTests {
-    private static let failure = EndCause(.failure, why: "rank 1 on node-2 ended: exit code 1")
-    private static let lost = EndCause(.nodeLost, why: "node-2, which held rank 1, is gone")
+    private static let failure = EndCause(.crash)
+    private static let lost = EndCause(.nodeLost(rankPlace(1)))
 
     @Test func `a group without a launch obstacle is launched`() {
         var group = GroupDriver(.idle)
-        #expect(group.decide().proposal == .launch(why: "first launch"))
+        #expect(group.decide().proposal == .launch)
         #expect(group.decide().condition == .starting)
-    }
-
-    @Test func `a launch after an end names the reason of the end`() {
-        var group = GroupDriver(.ended(Self.lost))
-        #expect(
-            group.decide().proposal
-                == .launch(why: "launched again. The last end: \(Self.lost.why)"))
     }
 
     enum Hindrance: CaseIterable {
@@ -27,36 +20,36 @@ import Testing
 
     @Test(
         arguments: [
-            (.leftovers, .stopping, "prefill-0.g2.r1 on node-2 must still end"),
-            (.unwanted, .stopped, ""),
-            (.absentNode, .waiting, "for node-2, which holds rank 1"),
-            (.silentNode, .waiting, "for the first report of node-2"),
-            (.prerequisite, .waiting, "for a prefill group that serves"),
-            (.failed, .failed, "failed 0 times in a row: node-2, which held rank 1, is gone"),
-        ] as [(Hindrance, GroupCondition, String)])
+            (.leftovers, .stopping, .waits(.leftovers([.sample]), lastEnd: lost.reason)),
+            (.unwanted, .stopped, nil),
+            (.absentNode, .waiting, .waits(.absentRank(rankPlace(1), nil), lastEnd: lost.reason)),
+            (.silentNode, .waiting, .waits(.firstReport(NodeID("node-2")), lastEnd: lost.reason)),
+            (.prerequisite, .waiting, .waits(.role(.prefill))),
+            (.failed, .failed, .gaveUp(failures: 0, lastEnd: lost.reason)),
+        ] as [(Hindrance, GroupCondition, GroupReason?)])
     func `each launch obstacle delays the launch and is named`(
-        hindrance: Hindrance, condition: GroupCondition, why: String
+        hindrance: Hindrance, condition: GroupCondition, reason: GroupReason?
     ) {
         var group = GroupDriver(.ended(Self.lost))
         switch hindrance {
-        case .leftovers: group.view.leftovers = ["prefill-0.g2.r1 on node-2"]
+        case .leftovers: group.view.leftovers = [.sample]
         case .unwanted: group.view.isWanted = false
         case .absentNode: group.lose(1)
         case .silentNode: group.set(1, nil, hasReported: false)
-        case .prerequisite: group.view.prerequisite = "for a prefill group that serves"
+        case .prerequisite: group.view.prerequisite = .role(.prefill)
         case .failed: group.view.phase = .failed(Self.lost)
         }
         for _ in 0..<3 {
             let decision = group.decide(after: .seconds(3600))
             #expect(decision.proposal == nil && decision.condition == condition)
-            #expect(decision.why.hasPrefix(why), "\(decision.why)")
+            #expect(decision.reason == reason)
         }
     }
 
     @Test func `a stopped group still waits until its last processes have ended`() {
         var group = GroupDriver(.ended(Self.lost))
         group.view.isWanted = false
-        group.view.leftovers = ["prefill-0.g2.r1 on node-2"]
+        group.view.leftovers = [.sample]
         #expect(group.decide().condition == .stopping)
     }
 
@@ -68,7 +61,7 @@ import Testing
             var group = GroupDriver(.ended(Self.failure), failures: failures, seed: seed)
             let decision = group.decide()
             #expect(decision.condition == .backoff && decision.proposal == nil)
-            #expect(decision.why.hasPrefix("failure \(failures) of 5: rank 1"))
+            #expect(decision.reason == .backoff(failures: failures, budget: 5, lastEnd: .crash))
             let deadline = (group.nextDeadline ?? group.now) - group.now
             // During a long backoff the machine checks the nodes again before the launch is due.
             let wait = decision.isLaunchNear ? deadline : deadline + .seconds(10)
@@ -89,7 +82,7 @@ import Testing
     }
 
     @Test func `an end without a failure causes no backoff`() {
-        for cause in [Self.lost, EndCause(.byOperator, why: ""), EndCause(.planChanged, why: "")] {
+        for cause in [Self.lost, EndCause(.stopped), EndCause(.planChanged)] {
             var group = GroupDriver(.ended(cause))
             #expect(group.decide().isLaunch)
         }
@@ -99,7 +92,7 @@ import Testing
         var group = GroupDriver(.ended(Self.failure), failures: 4)
         #expect(group.decide().condition == .backoff)
         group.view.failures = 0
-        group.view.phase = .ended(EndCause(.byOperator, why: "restarted by the operator"))
+        group.view.phase = .ended(EndCause(.restarted))
         #expect(group.decide().isLaunch)
     }
 
@@ -108,8 +101,7 @@ import Testing
         let decision = group.decide()
         #expect(decision.condition == .failed)
         #expect(
-            decision.why == "failed 5 times in a row: rank 1 on node-2 ended: exit code 1; "
-                + "an operator must restart the group")
+            decision.reason == .gaveUp(failures: 5, lastEnd: .crash))
         #expect(group.nextDeadline == nil)
     }
 }

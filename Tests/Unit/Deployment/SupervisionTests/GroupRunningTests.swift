@@ -7,10 +7,10 @@ import Testing
 @Suite struct GroupRunningTests {
     @Test func `an engine that does not answer is reported long before its generation ends`() {
         var group = GroupDriver.serving(failures: 1)
-        group.set(0, .ready, why: "has not answered for 25 s: timed out")
+        group.set(0, .ready, reason: .silence)
         let decision = group.decide(after: .seconds(3600))
         #expect(decision.condition == .degraded && decision.proposal == nil)
-        #expect(decision.why == "rank 0 on node-1 has not answered for 25 s: timed out")
+        #expect(decision.reason == .rank(RankProblem(rankPlace(0), .ready, .silence)))
     }
 
     /// One row of the decision table: the states of the two ranks and the expected decision.
@@ -42,10 +42,11 @@ import Testing
 
     @Test func `a rank that waits is named while the group starts`() {
         var group = GroupDriver(.running)
-        group.set(0, .loading, why: "loading weights")
-        #expect(group.decide().why == "loading weights")
-        group.set(1, .waiting, why: "port 8000 is held")
-        #expect(group.decide().why == "rank 1 on node-2 waits: port 8000 is held")
+        group.set(0, .loading, reason: .notServingYet(.refused))
+        #expect(group.decide().reason == .loading(.notServingYet(.refused)))
+        group.set(1, .waiting, reason: .portInUse("held"))
+        #expect(
+            group.decide().reason == .rank(RankProblem(rankPlace(1), .waiting, .portInUse("held"))))
     }
 
     @Test func `a group that the operator stopped is ended`() {
@@ -60,24 +61,26 @@ import Testing
         isWanted: Bool
     ) {
         var group = GroupDriver.serving()
-        group.view.launchDiffers = true
+        group.view.change = .planChanged
         group.view.isWanted = isWanted
         #expect(group.decide().end?.kind == .planChanged)
     }
 
     @Test func `the rank that failed first is named even if its report arrives last`() {
         var group = GroupDriver.serving(ranks: 4)
-        group.set(3, .exited, after: .milliseconds(1250), why: "exit code 1")
+        group.set(3, .exited, after: .milliseconds(1250), reason: .crash)
         #expect(group.decide().proposal == nil)
         #expect(group.nextDeadline == group.now + GroupDriver.policy.collectWindow)
-        group.set(2, .exited, after: .milliseconds(1000), why: "killed by signal 9", logTail: ["x"])
+        group.set(
+            2, .exited, after: .milliseconds(1000), reason: .exited(.signal(9)), logTail: ["x"])
         #expect(group.decide(after: .milliseconds(200)).proposal == nil)
         let cause = group.decide(after: .milliseconds(100)).end
         #expect(
             cause
                 == EndCause(
-                    .failure, why: "rank 2 on node-3 ended: killed by signal 9",
-                    node: NodeID("node-3"), rank: NodeRank(2), logTail: ["x"]))
+                    .rankFailed(RankProblem(rankPlace(2), .exited, .exited(.signal(9)))),
+                    logTail: ["x"]
+                ))
     }
 
     /// For each rank, the time of its agent's report and the end of its process.
@@ -126,19 +129,20 @@ import Testing
 
     @Test func `if a rank ends after a node became unreachable, the lost node is the cause`() {
         var group = GroupDriver.serving()
-        group.set(0, .exited, why: "exit code 1")
+        group.set(0, .exited, reason: .crash)
         group.lose(1)
         let cause = group.decide().end
         #expect(cause?.kind == .nodeLost && cause?.node == NodeID("node-2"))
         #expect(
-            cause?.why == "node-2, which held rank 1, is gone; rank 0 on node-1 ended: exit code 1")
+            cause?.reason
+                == .failedAfterLoss(of: rankPlace(1), RankProblem(rankPlace(0), .exited, .crash)))
     }
 
     @Test func `if an engine hangs after a node became unreachable, the lost node is the cause`() {
         var group = GroupDriver.serving()
         group.lose(1)
         _ = group.decide()
-        group.set(0, .unresponsive, why: "has not answered")
+        group.set(0, .unresponsive, reason: .silence)
         #expect(group.decide(after: GroupDriver.policy.unresponsiveAfter).end?.kind == .nodeLost)
     }
 
@@ -153,12 +157,11 @@ import Testing
         _ = group.decide()
         _ = group.decide(after: .seconds(absence.seconds))
         if absence.hostAnswers { group.hostAnswers(1) }
-        group.set(0, state, why: "out of memory", logTail: ["last words"])
-        let cause = group.decide().end
-        #expect(cause?.kind == .failure && cause?.rank == .master, "\(cause?.why ?? "")")
-        #expect(cause?.logTail == ["last words"])
-        let more = "the agent of node-2 (rank 1) is out of reach for \(absence.seconds) s"
-        #expect(cause?.why.hasSuffix(more) == true, "\(cause?.why ?? "")")
+        group.set(0, state, reason: .crash, logTail: ["last words"])
+        let absent = AbsentRank(rankPlace(1), for: .seconds(absence.seconds))
+        let reason = EndReason.rankFailed(
+            RankProblem(rankPlace(0), state, .crash), absent: [absent])
+        #expect(group.decide().end == EndCause(reason, logTail: ["last words"]))
     }
 
     @Test(arguments: [(3, false), (4, true), (5, true)])

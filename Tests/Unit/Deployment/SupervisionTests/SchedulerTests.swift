@@ -5,11 +5,14 @@ import Supervision
 import Testing
 
 @Suite struct SchedulerTests {
+    private static let loss = ShardDamage.schedulersLost(
+        [SchedulerID("TP3")], running: 15, expected: 16)
+
     private static func finding(
         running: Int, ended: [String] = [], at time: Int64? = nil
     ) -> SchedulerReport {
         SchedulerReport(
-            expected: 16, running: running, ended: ended,
+            expected: 16, running: running, ended: ended.map { SchedulerID($0) },
             endedAt: time.map { EndTime(microsecondsSinceEpoch: $0) })
     }
 
@@ -21,19 +24,19 @@ import Testing
     }
 
     @Test(arguments: [
-        (15, ["TP19 (die 3)"], "has lost scheduler TP19 (die 3); 15 of 16 run"),
-        (14, ["PP1 TP0", "PP1 TP1"], "has lost schedulers PP1 TP0, PP1 TP1; 14 of 16 run"),
-        (11, ["a", "b", "c", "d", "e"], "has lost schedulers a, b, c and 2 more; 11 of 16 run"),
+        (15, ["TP19"]), (14, ["PP1 TP0", "PP1 TP1"]),
         // It was killed during loading, before all schedulers had started.
-        (4, ["TP2 (die 2)"], "has lost scheduler TP2 (die 2); 4 of 16 run"),
+        (4, ["TP2"]),
     ])
     func `a lost scheduler is named and makes the shard unresponsive`(
-        running: Int, ended: [String], why: String
+        running: Int, ended: [String]
     ) {
+        let loss = ShardDamage.schedulersLost(
+            ended.map { SchedulerID($0) }, running: running, expected: 16)
         for rank in [0, 1] {
             var shard = ShardDriver.loading(rank: rank)
             shard.take(.schedulers(Self.finding(running: running, ended: ended, at: 7)))
-            #expect(shard.state == .unresponsive && shard.report.why == why)
+            #expect(shard.state == .unresponsive && shard.report.reason == .broken(loss))
             #expect(shard.report.endedAt == EndTime(microsecondsSinceEpoch: 7))
             #expect(shard.report.processID == 4711, "it runs")
         }
@@ -57,8 +60,7 @@ import Testing
         shard.take(.exited(.signal(9), at: end, logTail: ["last"]))
         #expect(shard.state == .exited && shard.report.logTail == ["last"])
         #expect(
-            shard.report.why
-                == "killed by signal 9 (SIGKILL), after it has lost scheduler TP3; 15 of 16 run")
+            shard.report.reason == .exited(.signal(9), after: Self.loss))
         #expect(shard.report.endedAt == EndTime(microsecondsSinceEpoch: 7))
     }
 
@@ -72,22 +74,25 @@ import Testing
 
     @Test func `a lost scheduler ends the generation, and its rank is named`() {
         var group = GroupDriver.serving()
-        let why = "has lost scheduler TP19 (die 3); 15 of 16 run"
-        group.set(1, .unresponsive, why: why, endedAfterMicroseconds: 100)
+        group.set(1, .unresponsive, reason: .broken(Self.loss), endedAfterMicroseconds: 100)
         #expect(group.decide().end == nil, "others may have fallen before it")
         let decision = group.decide(after: GroupDriver.policy.collectWindow)
         #expect(decision.end?.kind == .failure && decision.end?.rank == NodeRank(1))
-        #expect(decision.end?.why == "rank 1 on node-2 \(why)")
+        #expect(
+            decision.end?.reason
+                == .rankFailed(RankProblem(rankPlace(1), .unresponsive, .broken(Self.loss))))
     }
 
     @Test func `the rank that lost a scheduler is named, not a rank that ended because of it`() {
         var group = GroupDriver.serving(ranks: 3)
-        group.set(2, .exited, why: "killed by signal 9", endedAfterMicroseconds: 900)
+        group.set(2, .exited, reason: .crash, endedAfterMicroseconds: 900)
         group.set(
-            1, .unresponsive, why: "has lost scheduler TP19", endedAfterMicroseconds: 100)
+            1, .unresponsive, reason: .broken(Self.loss), endedAfterMicroseconds: 100)
         _ = group.decide()
         let decision = group.decide(after: GroupDriver.policy.collectWindow)
         #expect(decision.end?.rank == NodeRank(1))
-        #expect(decision.end?.why.contains("has lost scheduler TP19") == true)
+        #expect(
+            decision.end?.reason
+                == .rankFailed(RankProblem(rankPlace(1), .unresponsive, .broken(Self.loss))))
     }
 }

@@ -25,14 +25,14 @@ import Testing
         #expect(shard.state == .stopping)
         shard.take(.stopped(.code(0)))
         #expect(shard.state == .stopped && shard.machine.isGone)
-        #expect(shard.report.processID == nil && shard.report.exit == .code(0))
+        #expect(shard.report.processID == nil && shard.report.reason == nil)
         #expect(shard.machine.nextDeadline == nil)
     }
 
     @Test func `an engine that answers with "starting" is in its warm-up, whatever its log says`() {
         var shard = ShardDriver.loading()
         let graphs = LoadingProgress(phase: .graphs, moves: 40)
-        shard.take(.progressed(graphs), .tick, .probed(.unreachable("does not listen yet")))
+        shard.take(.progressed(graphs), .tick, .probed(.refused))
         #expect(shard.report.progress == graphs)
         shard.wait(.seconds(1))
         shard.take(.probed(.starting("HTTP 503")))
@@ -61,13 +61,13 @@ import Testing
         var shard = ShardDriver()
         shard.take(.begin, .portsChecked(conflict: "port 8000 is held by python3 (99)"))
         #expect(shard.state == .waiting)
-        #expect(shard.report.why == "port 8000 is held by python3 (99)")
+        #expect(shard.report.reason == .portInUse("port 8000 is held by python3 (99)"))
         shard.take(.tick)
         #expect(shard.wanted.isEmpty)
         shard.wait(ShardDriver.policy.portRetry)
         #expect(shard.wanted == [.checkPorts])
         shard.take(.portsChecked(conflict: nil))
-        #expect(shard.state == .starting && shard.report.why.isEmpty)
+        #expect(shard.state == .starting && shard.report.reason == nil)
     }
 
     @Test func `a shard that is ended before its launch has no process to stop`() {
@@ -100,19 +100,19 @@ import Testing
 
     @Test(
         arguments: [
-            (ShardInput.exited(.code(1), logTail: ["last"]), "exit code 1", ["last"]),
-            (.exited(.signal(9), logTail: []), "killed by signal 9 (SIGKILL)", []),
-            (.exited(.unknown, logTail: []), "exit status unknown", []),
-            (.failed("no shim"), "no shim", []),
-            (.stopped(.signal(15)), "stopped by somebody else, killed by signal 15 (SIGTERM)", []),
-        ] as [(ShardInput, String, [String])])
+            (ShardInput.exited(.code(1), logTail: ["last"]), .exited(.code(1)), ["last"]),
+            (.exited(.signal(9), logTail: []), .exited(.signal(9)), []),
+            (.exited(.unknown, logTail: []), .exited(.unknown), []),
+            (.failed("no shim"), .launchFailed("no shim"), []),
+            (.stopped(.signal(15)), .stoppedByOther(.signal(15)), []),
+        ] as [(ShardInput, ShardReason, [String])])
     func `an unexpected end is reported with its reason`(
-        input: ShardInput, why: String, logTail: [String]
+        input: ShardInput, reason: ShardReason, logTail: [String]
     ) {
         var shard = ShardDriver.ready()
         shard.take(input)
         #expect(shard.state == .exited && shard.machine.isGone)
-        #expect(shard.report.why == why)
+        #expect(shard.report.reason == reason)
         #expect(shard.report.logTail == logTail)
         #expect(shard.machine.nextDeadline == nil)
     }
@@ -163,7 +163,7 @@ import Testing
         let limit = ShardDriver.policy.loadLimit
         #expect(shard.answer(result, for: limit - .seconds(5)) == [.loading])
         #expect(shard.answer(result, for: .seconds(10)) == [.loading, .unresponsive])
-        #expect(shard.report.why.hasPrefix("does not serve"))
+        #expect(shard.report.reason == .loadTimedOut(after: limit, result))
     }
 
     /// For example, the engine hangs while its agent restarts.
@@ -174,8 +174,7 @@ import Testing
         #expect(shard.answer(.failing("503"), for: limit - .seconds(5)) == [.loading])
         #expect(shard.answer(.failing("503"), for: .seconds(10)) == [.loading, .unresponsive])
         #expect(
-            shard.report.why
-                == "its log says that it serves, but its probes have failed for 60 s: 503")
+            shard.report.reason == .servesOnlyInLog(for: limit, .failing("503")))
         #expect(shard.answer(.answers, for: .seconds(10)) == [.unresponsive, .ready])
     }
 
@@ -183,22 +182,19 @@ import Testing
         var shard = ShardDriver.loading()
         _ = shard.answer(.starting("slow disk"), for: ShardDriver.policy.loadLimit + .seconds(5))
         #expect(shard.answer(.answers, for: .seconds(10)) == [.unresponsive, .ready])
-        #expect(shard.report.why.isEmpty)
+        #expect(shard.report.reason == nil)
     }
 
-    @Test(arguments: [
-        (ProbeResult.failing("timeout"), "has not answered for"),
-        (.starting("HTTP 503"), "answers with errors for"),
-    ])
+    @Test(arguments: [ProbeResult.failing("timeout"), .starting("HTTP 503")])
     func `a serving engine is unresponsive only after it failed for the whole limit`(
-        result: ProbeResult, why: String
+        result: ProbeResult
     ) {
         var shard = ShardDriver.ready()
         let limit = ShardDriver.policy.unresponsiveAfter
         #expect(shard.answer(result, for: limit) == [.ready])
         let interval = ShardDriver.policy.livenessInterval
         #expect(shard.answer(result, for: interval) == [.ready, .unresponsive])
-        #expect(shard.report.why.hasPrefix(why))
+        #expect(shard.report.reason == .probesFail(for: limit, result))
     }
 
     @Test func `the limit counts from the first failed probe, however long that probe took`() {
@@ -207,7 +203,7 @@ import Testing
         shard.wait(.seconds(25))
         shard.take(.probed(.failing("timed out")))
         #expect(shard.state == .ready)
-        #expect(shard.report.why == "has not answered for 25 s: timed out")
+        #expect(shard.report.reason == .probesFail(for: .seconds(25), .failing("timed out")))
         shard.wait(ShardDriver.policy.readinessInterval)
         shard.wait(.seconds(25))
         shard.take(.probed(.failing("timed out")))
@@ -215,7 +211,7 @@ import Testing
         shard.wait(ShardDriver.policy.readinessInterval)
         shard.wait(.seconds(8))
         #expect(shard.state == .unresponsive, "60 s after the first question, with one under way")
-        #expect(shard.report.why == "has not answered for 60 s: timed out")
+        #expect(shard.report.reason == .probesFail(for: .seconds(60), .failing("timed out")))
     }
 
     @Test func `a single short failure of a probe does not make an engine unresponsive`() {
@@ -228,7 +224,7 @@ import Testing
         shard.wait(.seconds(3))
         #expect(shard.wanted == [.probe(.liveness)] && shard.state == .ready)
         shard.take(.probed(.answers))
-        #expect(shard.state == .ready && shard.report.why.isEmpty)
+        #expect(shard.state == .ready && shard.report.reason == nil)
     }
 
     @Test func `a single failed probe is enough if it took longer than the limit`() {
@@ -243,12 +239,12 @@ import Testing
 
     @Test func `a router without workers is ready, and its report says that it has none`() {
         var shard = ShardDriver.ready()
-        let none = ProbeResult.idle("has no engine to send requests to")
+        let none = ProbeResult.idle("HTTP 503")
         #expect(shard.answer(none, for: .seconds(3600)) == [.ready])
-        #expect(shard.report.why == "has no engine to send requests to")
+        #expect(shard.report.reason == .noWorkers("HTTP 503"))
         // New workers are reported within a second.
         #expect(shard.answer(.answers, for: .seconds(1)) == [.ready])
-        #expect(shard.report.why.isEmpty)
+        #expect(shard.report.reason == nil)
     }
 
     @Test func `a suspended agent does not declare its engine failed`() {
@@ -314,8 +310,10 @@ import Testing
     @Test func `an adopted shard with only leftover processes never becomes ready again`() {
         var shard = ShardDriver()
         shard.take(.adopted(processID: 4711))
-        shard.take(.lingers(why: "left process 4711 behind"))
-        #expect(shard.state == .unresponsive && shard.report.why == "left process 4711 behind")
+        shard.take(.lingers(processIDs: [4711]))
+        #expect(
+            shard.state == .unresponsive
+                && shard.report.reason == .broken(.unkillable(processIDs: [4711])))
         shard.take(.tick)
         shard.take(.probed(.answers))
         #expect(shard.state == .unresponsive, "whoever answers there is not it")
@@ -337,7 +335,7 @@ import Testing
             #expect(shard.state == .loading)
         }
         #expect(shard.now >= end)
-        #expect(shard.report.why == "its deployment is not known yet")
+        #expect(shard.report.reason == .deploymentUnknown)
         // Now the address is known, and the usual limits apply.
         let limit =
             saysReady ? ShardDriver.policy.unresponsiveAfter : ShardDriver.policy.loadLimit

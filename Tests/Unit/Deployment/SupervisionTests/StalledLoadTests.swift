@@ -31,8 +31,8 @@ import Testing
         let decision = group.decide(after: .seconds(1))
         #expect(decision.end?.kind == .failure && decision.end?.rank == NodeRank(1))
         #expect(
-            decision.end?.why == "rank 1 on node-2 is stuck while loading: weights 13/29, "
-                + "and no rank has made progress for 600 s")
+            decision.end?.reason
+                == .loadStalled(rankPlace(1), Self.weights(13, moves: 14), nil, for: Self.stall))
     }
 
     @Test func `after half the limit, the group says what it waits for and until when`() {
@@ -41,7 +41,7 @@ import Testing
         #expect(group.decide(after: Self.stall / 2 - .seconds(1)).condition == .starting)
         let decision = group.decide(after: .seconds(1))
         #expect(decision.condition == .degraded && decision.until == limit)
-        #expect(decision.why.contains("waits for rank 1 on node-2 (weights 13/29)"))
+        #expect(decision.reason == .stalled(rankPlace(1), Self.weights(13, moves: 14)))
         group.set(0, .loading, progress: LoadingProgress(phase: .memory, moves: 41))
         #expect(group.decide().condition == .starting)
     }
@@ -75,7 +75,7 @@ import Testing
         case .nothingTold: group = loading(nil, nil)
         case .rankWaits:
             group = loading(Self.weights(1, moves: 1), nil)
-            group.set(1, .waiting, why: "port 8000 is held")
+            group.set(1, .waiting, reason: .portInUse("held"))
         case .warmup:
             group = loading(LoadingProgress(phase: .warmup, moves: 90), Self.weights(29, moves: 30))
         }

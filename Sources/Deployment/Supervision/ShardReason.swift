@@ -1,0 +1,76 @@
+// Why a shard is in its state. Texts in these cases are foreign: an HTTP response, or an error of the system.
+
+public import Base
+public import Diagnosis
+
+/// Why a shard is in its state, if the state alone does not say it. Durations are whole seconds, so that a repeated
+/// report does not change with every step.
+public enum ShardReason: Hashable, Sendable {
+    /// The port check found that another program uses a port.
+    case portInUse(String)
+    /// The shim could not be started or reached.
+    case launchFailed(String)
+    /// The shard cannot be probed, because its node does not know yet what it serves.
+    case deploymentUnknown
+    /// The shard loads, and its last probe showed that it does not serve yet.
+    case notServingYet(ProbeResult)
+    /// The shard does not serve after the load limit.
+    case loadTimedOut(after: Duration, ProbeResult)
+    /// The log says that the engine serves, but no probe has succeeded since.
+    case servesOnlyInLog(for: Duration, ProbeResult)
+    /// The engine has served, and its probes fail.
+    case probesFail(for: Duration, ProbeResult)
+    /// The router is healthy but has no workers. The text is its response.
+    case noWorkers(String)
+    case blocked(BlockedProcesses)
+    case broken(ShardDamage)
+    /// The process ended by itself. `after`: the damage that the shard had before.
+    case exited(ExitStatus, after: ShardDamage? = nil)
+    /// The shim was told to stop, but not by this agent.
+    case stoppedByOther(ExitStatus)
+
+    /// The kind of failure if a shard ends for this reason.
+    public var failureKind: FailureKind {
+        switch self {
+        case .exited(let status, _), .stoppedByOther(let status): status.failureKind
+        case .launchFailed: .notStarted
+        default: .ended
+        }
+    }
+}
+
+/// A permanent fault of a shard that still has processes.
+public enum ShardDamage: Hashable, Sendable {
+    case schedulersLost([SchedulerID], running: Int, expected: Int)
+    /// The shim is gone, and SIGKILL does not end these processes.
+    case unkillable(processIDs: [Int32])
+}
+
+/// A rank of a group, and the node that holds it.
+public struct RankPlace: Hashable, Sendable {
+    public let rank: NodeRank
+    public let node: NodeID
+
+    public init(_ rank: NodeRank, on node: NodeID) {
+        self.rank = rank
+        self.node = node
+    }
+}
+
+/// What a rank reports about its shard.
+public struct RankProblem: Hashable, Sendable {
+    public let place: RankPlace
+    public let state: ShardState
+    public let reason: ShardReason?
+
+    public init(_ place: RankPlace, _ state: ShardState, _ reason: ShardReason?) {
+        self.place = place
+        self.state = state
+        self.reason = reason
+    }
+}
+
+extension Duration {
+    /// The duration without its fraction of a second.
+    var flooredToSeconds: Duration { .seconds(components.seconds) }
+}

@@ -1,0 +1,112 @@
+// The sentences about the end of a generation, and about test requests.
+
+import Base
+import Diagnosis
+
+extension EndCause {
+    /// What happened, and the diagnosis in one line.
+    public var summary: String {
+        let summary = diagnosis?.summary ?? ""
+        return summary.isEmpty ? reason.text : "\(reason.text); first: \(summary)"
+    }
+}
+
+extension EndReason {
+    public var text: String {
+        switch self {
+        case .rankFailed(let problem, let hindered, let absent):
+            ([problem.text] + (hindered.map { [$0.text] } ?? []) + absent.map(\.text))
+                .joined(separator: "; ")
+        case .loadStalled(let place, _, let blocked?, let time):
+            "\(place.text): \(blocked.text), and \(Self.stall(time))"
+        case .loadStalled(let place, let progress, nil, let time):
+            "\(place.text) is stuck while loading: \(progress.text), and \(Self.stall(time))"
+        case .canaryFailed(_, let finding): finding.text
+        case .accused(let place, let seen):
+            "\(place.text) failed first, according to the other ranks. What was seen: \(seen.text)"
+        case .nodeLost(let place, let hostAnswers, let time?):
+            "\(Self.loss(place, hostAnswers)) and \(Self.stall(time))"
+        case .nodeLost(let place, let hostAnswers, nil):
+            Self.loss(place, hostAnswers) + (hostAnswers ? ", and the engine does not answer" : "")
+        case .failedAfterLoss(let place, let problem): "\(Self.loss(place, false)); \(problem.text)"
+        case .planChanged: "the plan has changed"
+        case .deploymentChanged: "its deployment has changed"
+        case .drained(let place, let successor):
+            "\(place.node) is drained: \(successor) takes rank \(place.rank)"
+        case .launchLost: "its launch was lost when nodes lost their state"
+        case .stopped: "stopped by the operator"
+        case .restarted: "restarted by the operator"
+        case .forcedOut(let place): "\(place.holder), is drained by force, and no spare can take it"
+        case .revoked(let place): "\(place.holder), is revoked"
+        case .storeLost(let owner, let ended):
+            "shares the transfer store\(owner.isStore ? "" : " of \(owner)"), "
+                + (ended.map { "whose generation \($0) ended" } ?? "which has lost its content")
+        }
+    }
+
+    private static func stall(_ time: Duration) -> String {
+        "no rank has made progress for \(time.wholeSeconds)"
+    }
+
+    private static func loss(_ place: RankPlace, _ hostAnswers: Bool) -> String {
+        let held = "\(place.node), which held rank \(place.rank), is"
+        return hostAnswers ? "the agent of \(held) out of reach" : "\(held) gone"
+    }
+}
+
+extension AbsentRank {
+    fileprivate var text: String {
+        "the agent of \(place.node) (rank \(place.rank)) is out of reach for \(duration.wholeSeconds)"
+    }
+}
+
+extension LoadingProgress? {
+    var text: String { map(\.text) ?? "no progress reported" }
+}
+
+extension GroupName {
+    /// Whether the group is a transfer store in a process of its own.
+    var isStore: Bool { name == Role.store.rawValue }
+}
+
+extension CanaryFinding {
+    var text: String {
+        let through = "through \(route.map(\.name).joined(separator: " and ")) failed"
+        let seen =
+            switch symptom {
+            case .error(let group, let response): "(\(group): \(response))"
+            case .timeout(let limit): "(no answer within \(limit.wholeSeconds))"
+            }
+        let one = "a test request \(through) \(seen)"
+        let all = "\(Canary.missLimit) test requests \(through) in a row \(seen)"
+        return switch verdict {
+        case .counted(let count): "\(one); failures in a row: \(count)"
+        case .excused(let group, let excuse):
+            "\(one); it does not count, because \(group) \(excuse.text)"
+        case .blamed(let group, let evidence): "\(all); \(group) is to blame: \(evidence.text)"
+        case .unexplained: "\(all); nothing shows which side is to blame"
+        }
+    }
+}
+
+extension CanaryFinding.Excuse {
+    fileprivate var text: String {
+        switch self {
+        case .refused: "did not take it"
+        case .loadUnknown: "does not report its load and may be busy"
+        case .busy: "is busy"
+        }
+    }
+}
+
+extension CanaryFinding.Evidence {
+    fileprivate var text: String {
+        switch self {
+        case .noOtherWork: "it does no other work"
+        case .otherServes: "the other group serves other requests"
+        case .otherAnswered: "the other group has answered"
+        case .namedInLogs: "the logs name it"
+        case .neverScheduled: "the request never reached its scheduler"
+        }
+    }
+}

@@ -1,0 +1,140 @@
+// The sentences about the condition of a group, for the status and the log.
+
+public import Base
+
+extension GroupReason {
+    public var text: String {
+        switch self {
+        case .waits(let wait, let lastEnd): wait.text + clause(". The last end: ", lastEnd?.text)
+        case .obstructed(let wait, let limit):
+            "\(wait.text); this does not end by itself, an operator must act "
+                + "(it has lasted for more than \(limit.wholeSeconds))"
+        case .backoff(let failures, let budget, let lastEnd):
+            "failure \(failures) of \(budget)"
+                + clause(
+                    lastEnd?.kind == .failure ? ": " : ". The last end was not a failure: ",
+                    lastEnd?.text)
+        case .gaveUp(let failures, let lastEnd):
+            "failed \(failures) times in a row: \(lastEnd.text); an operator must restart the group"
+        case .loading(let reason): reason.text
+        case .stalled(let place, let progress):
+            "no rank has made progress for a while; the group waits for \(place.text) (\(progress.text))"
+        case .rank(let problem, let hindered): problem.text + clause("; ", hindered?.text)
+        case .agentsAbsent(let nodes, let master):
+            "the agent of \(list(nodes)) is out of reach" + clause("; rank 0 ", master?.text)
+        case .nodeAbsent(let node, let wait): wait.text(for: node)
+        case .serving(let heldBack, let canary):
+            [heldBack.map { "its change waits: \($0.text)" }, canary?.text].compactMap { $0 }
+                .joined(separator: "; ")
+        case .collectingEnds: "a rank has ended; the others are being checked"
+        case .ending(let reason): reason.text
+        }
+    }
+
+    /// The reason, the end of the wait, and what happens then.
+    public func text(until limit: WallTime?, then takeover: Takeover?) -> String {
+        guard let limit else { return text }
+        return "\(text), until \(limit.secondText) at most" + clause("; then ", takeover?.text)
+    }
+}
+
+extension AbsenceWait {
+    fileprivate func text(for node: NodeID) -> String {
+        let load =
+            "the agent of \(node) is gone, but its host answers; the group waits for the load"
+        let waits = "the group waits for the node"
+        return switch self {
+        case .probing: "\(node) is out of reach, and the engine is being probed; \(waits)"
+        case .engineSilent: "\(node) is out of reach, and the engine does not answer; \(waits)"
+        case .hostSilent: "\(node) does not answer while the engine loads; \(waits)"
+        case .loadLimit: load
+        case .loadProgress: "\(load) while it makes progress"
+        }
+    }
+}
+
+extension GroupWait {
+    /// The words that follow "waiting".
+    public var text: String {
+        switch self {
+        case .leftovers(let shards):
+            "\(list(shards.map { "\($0.shard) on \($0.node)" })) must still end"
+        case .absentRank(let place, let takeover):
+            "for \(place.holder)" + clause("; ", takeover?.text)
+        case .firstReport(let node): "for the first report of \(node)"
+        case .staleReport(let node): "for \(node) to end what it runs"
+        case .removedNode(let node): "for a node in place of \(node), which was removed"
+        case .spare(let place): "for a spare: \(place.holder), is drained"
+        case .decodeTimeout(let time):
+            "until decode has noticed that the previous generation is gone, "
+                + "\(time.wholeSeconds) after its end"
+        case .store(let owner, let isStopped):
+            "for \(owner.isStore ? "" : "\(owner), which has ")the transfer store that it shares"
+                + (isStopped ? "; \(owner) is stopped by the operator" : "")
+        case .storeSharer(let group): "for \(group) to end, which shares its transfer store"
+        case .role(let role): "for a \(role.rawValue) group that serves"
+        case .examination(let isRepeated):
+            "for its nodes to be examined\(isRepeated ? " again" : "")"
+        case .gateFinding(let check, let node, let evidence, let more):
+            (node.map { "for \($0): " } ?? "because ")
+                + "\(evidence)\(more > 0 ? ", and \(more) more" : "") "
+                + "(check \(check); `glm-agent doctor` shows what to do)"
+        case .lostLaunch(let group, let generation, let wait): wait.text(of: group, generation)
+        case .turn(let group): "\(group) comes before it"
+        case .service(let group): "until \(group) serves"
+        case .move(let group): "until \(group) has moved"
+        }
+    }
+}
+
+extension AdoptionWait {
+    fileprivate func text(of group: GroupName, _ generation: Generation) -> String {
+        let name = "\(group) generation \(generation)"
+        let lost = "was lost when nodes lost their state"
+        return switch self {
+        case .firstPlan: "for the first plan"
+        case .number: "for the number of its last generation, which \(lost)"
+        case .startOrder:
+            "for an operator. \(name) runs, and its launch \(lost). The last order that is known "
+                + "is to stop. `glm-agent start` takes it over"
+        case .holders(let nodes):
+            "for \(list(nodes)): \(name) runs, its launch \(lost), and not all of its ranks are found"
+        case .storeOwner(let owner):
+            "for \(owner) to be taken over first, which has the transfer store of \(group)"
+        case .placement: "for a plan with \(name) where it runs"
+        case .agreement: "for \(name) to be taken over, whose launch \(lost)"
+        }
+    }
+}
+
+extension Takeover {
+    fileprivate var text: String {
+        switch self {
+        case .successor(let place, let time):
+            "\(place.node) takes rank \(place.rank)" + clause(" at ", time?.secondText)
+        case .noPlan: "no other node can take it"
+        case .noSpare(let spares): "no other node can take it: \(spares.text)"
+        }
+    }
+}
+
+extension [RejectedSpare] {
+    /// Why no other node can take a rank.
+    public var text: String {
+        guard !isEmpty else { return "every other node holds a rank" }
+        let reasons = map { spare -> String in
+            switch spare.reason {
+            case .absent: "\(spare.node) is out of reach"
+            case .unfit: "\(spare.node) cannot run a rank (see `glm-agent doctor`)"
+            case .cordoned: "\(spare.node) is cordoned"
+            case .noRoom: "\(spare.node) has no room, or is of another super pod"
+            }
+        }
+        return list(reasons)
+    }
+}
+
+extension WallTime {
+    /// For example `2026-11-24T19:05:28Z`.
+    public var secondText: String { "\(description.prefix(19))Z" }
+}

@@ -1,0 +1,322 @@
+// Every reason of a shard and of a group, with its sentence. The sentence is also the name of its vector.
+
+import Base
+import CBOR
+import ClusterState
+import Diagnosis
+import Supervision
+import Testing
+import WireProtocol
+
+private let (node, spare) = (NodeID("n2"), NodeID("n5"))
+private let (prefill, decode) = (GroupName("prefill-0"), GroupName("decode-0"))
+private let (master, second) = (
+    RankPlace(.master, on: NodeID("n1")), RankPlace(NodeRank(1), on: node)
+)
+private let minute = Duration.seconds(60)
+private let weights = LoadingProgress(phase: .weights, steps: .init(done: 3, total: 9), moves: 4)
+private let scheduler = SchedulerID("TP19", die: 3)
+private let stopped = BlockedProcesses(stopped: [.init(77)])
+private let stuck = BlockedProcesses(
+    inKernel: (1...4).map { .init($0, scheduler: SchedulerID("TP\($0)")) })
+private let crash = RankProblem(second, .exited, .exited(.code(1)))
+private let silence = RankProblem(master, .ready, .probesFail(for: minute, .failing("timed out")))
+private let crashText = "rank 1 on n2 ended: exit code 1"
+private let silenceText = "rank 0 on n1 has not answered for 60 s: timed out"
+
+private let shardReasons: [(ShardReason?, String)] = [
+    (.portInUse("port 8000 is held"), "port 8000 is held"),
+    (.launchFailed("no shim"), "no shim"),
+    (.deploymentUnknown, "its deployment is not known yet"),
+    (.notServingYet(.refused), "does not listen yet"),
+    (.notServingYet(.unreachable("no route")), "accepts no connection: no route"),
+    (.notServingYet(.idle("HTTP 500")), "has no engine to send requests to: HTTP 500"),
+    (
+        .loadTimedOut(after: minute, .starting("HTTP 503")),
+        "does not serve 60 s after its start: HTTP 503"
+    ),
+    (
+        .servesOnlyInLog(for: minute, .failing("reset")),
+        "its log says that it serves, but its probes have failed for 60 s: reset"
+    ),
+    (.probesFail(for: minute, .refused), "has not answered for 60 s: does not listen any more"),
+    (.probesFail(for: minute, .erring("HTTP 500")), "answers with errors for 60 s: HTTP 500"),
+    (.probesFail(for: .zero, .starting("HTTP 503")), "answers with errors for 0 s: HTTP 503"),
+    (.noWorkers("HTTP 503"), "has no engine to send requests to: HTTP 503"),
+    (stopped.map(ShardReason.blocked), "the main process (process 77) is stopped (state T)"),
+    (
+        stuck.map(ShardReason.blocked),
+        "scheduler TP1 (process 1), scheduler TP2 (process 2), scheduler TP3 (process 3) and 1 more are stuck in the kernel (state D)"
+    ),
+    (
+        .broken(.schedulersLost([scheduler, SchedulerID("TP2")], running: 14, expected: 16)),
+        "has lost schedulers TP19 (die 3), TP2; 14 of 16 run"
+    ),
+    (
+        .broken(.unkillable(processIDs: [7, 8])),
+        "still has processes 7, 8, which SIGKILL cannot end"
+    ),
+    (
+        .exited(.signal(9), after: .schedulersLost([scheduler], running: 15, expected: 16)),
+        "killed by signal 9 (SIGKILL), after it has lost scheduler TP19 (die 3); 15 of 16 run"
+    ),
+    (.exited(.unknown), "exit status unknown"),
+    (.exited(.notStarted("no python3")), "not started: no python3"),
+    (.stoppedByOther(.code(0)), "stopped by somebody else, exit code 0"),
+]
+
+private let endReasons: [(EndReason, String)] = [
+    (
+        .rankFailed(crash, absent: [AbsentRank(master, for: minute)]),
+        "\(crashText); the agent of n1 (rank 0) is out of reach for 60 s"
+    ),
+    (
+        .rankFailed(
+            RankProblem(second, .loading, stopped.map(ShardReason.blocked)), hindered: silence),
+        "rank 1 on n2: the main process (process 77) is stopped (state T); \(silenceText)"
+    ),
+    (
+        .loadStalled(second, weights, nil, for: minute),
+        "rank 1 on n2 is stuck while loading: weights 3/9, and no rank has made progress for 60 s"
+    ),
+    (
+        .loadStalled(second, nil, stopped, for: minute),
+        "rank 1 on n2: the main process (process 77) is stopped (state T), and no rank has made progress for 60 s"
+    ),
+    (
+        .accused(master, seen: .rankFailed(crash)),
+        "rank 0 on n1 failed first, according to the other ranks. What was seen: \(crashText)"
+    ),
+    (.nodeLost(second), "n2, which held rank 1, is gone"),
+    (
+        .nodeLost(second, hostAnswers: true),
+        "the agent of n2, which held rank 1, is out of reach, and the engine does not answer"
+    ),
+    (
+        .nodeLost(second, stalledFor: minute),
+        "n2, which held rank 1, is gone and no rank has made progress for 60 s"
+    ),
+    (.failedAfterLoss(of: master, crash), "n1, which held rank 0, is gone; \(crashText)"),
+    (.planChanged, "the plan has changed"),
+    (.deploymentChanged, "its deployment has changed"),
+    (.drained(second, successor: spare), "n2 is drained: n5 takes rank 1"),
+    (.launchLost, "its launch was lost when nodes lost their state"),
+    (.stopped, "stopped by the operator"),
+    (.restarted, "restarted by the operator"),
+    (.forcedOut(second), "n2, which holds rank 1, is drained by force, and no spare can take it"),
+    (.revoked(second), "n2, which holds rank 1, is revoked"),
+    (
+        .storeLost(owner: prefill, ended: Generation(1)),
+        "shares the transfer store of prefill-0, whose generation 1 ended"
+    ),
+    (
+        .storeLost(owner: GroupName("store"), ended: nil),
+        "shares the transfer store, which has lost its content"
+    ),
+]
+
+private let verdicts: [(CanaryFinding.Verdict, String)] = [
+    (.counted(2), "failures in a row: 2"),
+    (.excused(decode, .refused), "it does not count, because decode-0 did not take it"),
+    (
+        .excused(decode, .loadUnknown),
+        "it does not count, because decode-0 does not report its load and may be busy"
+    ),
+    (.excused(decode, .busy), "it does not count, because decode-0 is busy"),
+    (.blamed(decode, .noOtherWork), "decode-0 is to blame: it does no other work"),
+    (.blamed(decode, .otherServes), "decode-0 is to blame: the other group serves other requests"),
+    (.blamed(decode, .otherAnswered), "decode-0 is to blame: the other group has answered"),
+    (.blamed(decode, .namedInLogs), "decode-0 is to blame: the logs name it"),
+    (
+        .blamed(decode, .neverScheduled),
+        "decode-0 is to blame: the request never reached its scheduler"
+    ),
+    (.unexplained, "nothing shows which side is to blame"),
+]
+
+private let adoptions: [(AdoptionWait, String)] = [
+    (.firstPlan, "for the first plan"),
+    (.number, "for the number of its last generation, which was lost when nodes lost their state"),
+    (
+        .startOrder,
+        "for an operator. decode-0 generation 4 runs, and its launch was lost when nodes lost their state. "
+            + "The last order that is known is to stop. `glm-agent start` takes it over"
+    ),
+    (
+        .holders([node, spare]),
+        "for n2, n5: decode-0 generation 4 runs, its launch was lost when nodes lost their state, "
+            + "and not all of its ranks are found"
+    ),
+    (
+        .storeOwner(prefill),
+        "for prefill-0 to be taken over first, which has the transfer store of decode-0"
+    ),
+    (.placement, "for a plan with decode-0 generation 4 where it runs"),
+    (
+        .agreement,
+        "for decode-0 generation 4 to be taken over, whose launch was lost when nodes lost their state"
+    ),
+]
+
+private let takeovers: [(Takeover, String)] = [
+    (
+        .successor(RankPlace(NodeRank(1), on: spare), at: Sample.time),
+        "n5 takes rank 1 at 2026-11-24T19:05:28Z"
+    ),
+    (.noPlan, "no other node can take it"),
+    (.noSpare([]), "no other node can take it: every other node holds a rank"),
+    (
+        .noSpare([RejectedSpare(node, .absent), RejectedSpare(spare, .unfit)]),
+        "no other node can take it: n2 is out of reach, n5 cannot run a rank (see `glm-agent doctor`)"
+    ),
+    (
+        .noSpare([RejectedSpare(node, .cordoned), RejectedSpare(spare, .noRoom)]),
+        "no other node can take it: n2 is cordoned, n5 has no room, or is of another super pod"
+    ),
+]
+
+private let waits: [(GroupWait, String)] = [
+    (
+        .leftovers([
+            Leftover(ShardID(group: decode, generation: Generation(2), rank: .master), on: node)
+        ]), "decode-0.g2.r0 on n2 must still end"
+    ),
+    (.absentRank(second, nil), "for n2, which holds rank 1"),
+    (.firstReport(node), "for the first report of n2"),
+    (.staleReport(node), "for n2 to end what it runs"),
+    (.removedNode(node), "for a node in place of n2, which was removed"),
+    (.spare(second), "for a spare: n2, which holds rank 1, is drained"),
+    (
+        .decodeTimeout(minute),
+        "until decode has noticed that the previous generation is gone, 60 s after its end"
+    ),
+    (
+        .store(owner: prefill, isStopped: true),
+        "for prefill-0, which has the transfer store that it shares; prefill-0 is stopped by the operator"
+    ),
+    (.store(owner: GroupName("store"), isStopped: false), "for the transfer store that it shares"),
+    (.storeSharer(decode), "for decode-0 to end, which shares its transfer store"),
+    (.role(.prefill), "for a prefill group that serves"),
+    (.examination(isRepeated: false), "for its nodes to be examined"),
+    (.examination(isRepeated: true), "for its nodes to be examined again"),
+    (
+        .gateFinding(check: 3, node: node, evidence: "die 5 is held", more: 2),
+        "for n2: die 5 is held, and 2 more (check 3; `glm-agent doctor` shows what to do)"
+    ),
+    (.turn(of: prefill), "prefill-0 comes before it"),
+    (.service(of: prefill), "until prefill-0 serves"),
+    (.move(of: prefill), "until prefill-0 has moved"),
+]
+
+private let groupReasons: [(GroupReason, String)] = [
+    (
+        .waits(.firstReport(node), lastEnd: .stopped),
+        "for the first report of n2. The last end: stopped by the operator"
+    ),
+    (
+        .obstructed(.examination(isRepeated: false), longerThan: minute),
+        "for its nodes to be examined; this does not end by itself, an operator must act "
+            + "(it has lasted for more than 60 s)"
+    ),
+    (.backoff(failures: 2, budget: 5, lastEnd: .rankFailed(crash)), "failure 2 of 5: \(crashText)"),
+    (
+        .backoff(failures: 1, budget: 5, lastEnd: .planChanged),
+        "failure 1 of 5. The last end was not a failure: the plan has changed"
+    ),
+    (
+        .gaveUp(failures: 5, lastEnd: .rankFailed(crash)),
+        "failed 5 times in a row: \(crashText); an operator must restart the group"
+    ),
+    (
+        .stalled(second, nil),
+        "no rank has made progress for a while; the group waits for rank 1 on n2 (no progress reported)"
+    ),
+    (.rank(RankProblem(second, .waiting, .portInUse("held"))), "rank 1 on n2 waits: held"),
+    (.rank(crash, hindered: silence), "\(crashText); \(silenceText)"),
+    (
+        .agentsAbsent([node], master: silence.reason),
+        "the agent of n2 is out of reach; rank 0 has not answered for 60 s: timed out"
+    ),
+    (
+        .nodeAbsent(node, .probing),
+        "n2 is out of reach, and the engine is being probed; the group waits for the node"
+    ),
+    (
+        .nodeAbsent(node, .engineSilent),
+        "n2 is out of reach, and the engine does not answer; the group waits for the node"
+    ),
+    (
+        .nodeAbsent(node, .hostSilent),
+        "n2 does not answer while the engine loads; the group waits for the node"
+    ),
+    (
+        .nodeAbsent(node, .loadLimit),
+        "the agent of n2 is gone, but its host answers; the group waits for the load"
+    ),
+    (
+        .nodeAbsent(node, .loadProgress),
+        "the agent of n2 is gone, but its host answers; the group waits for the load while it makes progress"
+    ),
+    (
+        .serving(
+            heldBack: .service(of: prefill),
+            canary: CanaryFinding(route: [decode], .timeout(minute), .counted(1))),
+        "its change waits: until prefill-0 serves; a test request through decode-0 failed "
+            + "(no answer within 60 s); failures in a row: 1"
+    ),
+    (.collectingEnds, "a rank has ended; the others are being checked"),
+]
+
+/// All of the above, each inside a reason of a group.
+private let sentences: [(reason: GroupReason, text: String)] = {
+    var all = groupReasons
+    all += shardReasons.compactMap { reason, text in reason.map { (.loading($0), text) } }
+    all += endReasons.map { (.ending($0), $1) }
+    all += waits.map { (.waits($0), $1) }
+    all += adoptions.map { (.waits(.lostLaunch(decode, Generation(4), $0)), $1) }
+    all += takeovers.map { (.waits(.absentRank(second, $0)), "for n2, which holds rank 1; \($1)") }
+    for (verdict, text) in verdicts {
+        let finding = CanaryFinding(route: [prefill, decode], .error(decode, "HTTP 500"), verdict)
+        let head =
+            finding.endsGeneration
+            ? "3 test requests through prefill-0 and decode-0 failed in a row"
+            : "a test request through prefill-0 and decode-0 failed"
+        all.append(
+            (.ending(.canaryFailed(master, finding)), "\(head) (decode-0: HTTP 500); \(text)"))
+    }
+    return all
+}()
+
+extension Sample {
+    static let reasons = sentences.map { reason, text in
+        let group = GroupSummary(group: decode, condition: .waiting, reason: reason)
+        return Sample(text, .view(LeaderView(groups: [group], reports: [], voters: 1)))
+    }
+}
+
+@Suite struct ReasonTests {
+    @Test func `every reason has its sentence`() {
+        for (reason, text) in sentences { #expect(reason.text == text) }
+    }
+
+    @Test func `a limited wait says until when it lasts, and what follows`() {
+        #expect(
+            GroupReason.waits(.firstReport(node)).text(
+                until: Sample.time, then: .successor(second, at: nil))
+                == "for the first report of n2, until 2026-11-24T19:05:28Z at most; then n2 takes rank 1"
+        )
+    }
+
+    @Test func `the reasons that a node reports cannot make a command large`() throws {
+        let long = String(repeating: "🙂", count: 30_000)
+        let lost = Array(repeating: SchedulerID(String(long.prefix(200))), count: 1000)
+        let sent = ShardReason.exited(
+            .notStarted(long), after: .schedulersLost(lost, running: 0, expected: 0))
+        #expect(try ShardReason(decoding: sent.encoded).encoded.count < 150_000)
+    }
+
+    @Test func `an accusation inside an accusation is refused`() {
+        let deep = EndReason.accused(master, seen: .accused(second, seen: .stopped))
+        #expect(throws: CBORError.self) { try EndReason(decoding: deep.encoded) }
+    }
+}
