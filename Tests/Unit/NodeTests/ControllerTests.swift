@@ -77,7 +77,7 @@ import WireProtocol
         let token = JoinToken(using: &generator, expires: WallTime(millisecondsSinceEpoch: 1))
         let new = ConfiguredNode(node: NodeID("new"), address: "10.2.0.1")
         let refusal = try #require(controller.refusal(of: .add(new), log.consensus))
-        #expect("\(refusal)".contains("the roster is full"))
+        #expect(refusal == .rosterFull(limit: 10_000))
         #expect(controller.refusal(of: .invite(others[0], token), log.consensus) == nil)
     }
 

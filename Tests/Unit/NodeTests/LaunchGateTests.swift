@@ -145,7 +145,7 @@ import Testing
         #expect(try cluster.nodes(of: group)[rank] == spare)
 
         let answer = try cluster.ask(0, .propose(.uncordon(drained)))
-        #expect("\(answer)".contains("it keeps \(group) rank \(rank)"), "\(answer)")
+        #expect(answer.text.contains("it keeps \(group) rank \(rank)"), "\(answer)")
         cluster.simulation.hosts[spare].obstacles = []
         cluster.pass(.seconds(600))
         #expect(cluster.processes == running)
