@@ -59,8 +59,34 @@ extension Profile {
         guard log.diagnostics.isEmpty else { return try log.result(nil) }
         var resolution = ProfileResolution(log: log)
         resolution.bases[base.location.file] = (name, overrides.node.location)
-        let merged = resolution.merge(base, overrides.node, field: "")
+        let merged = resolution.override(base, with: overrides.node)
         return try log.result(Self.read(merged, resolution))
+    }
+
+    /// The values that differ from those of `old`, in two forms: as the profiles are written, and as each role gets
+    /// them. The shorter form comes first.
+    private func changeLists(from old: Profile) -> [[TreeChange]] {
+        let ofRoles = [self, old].map {
+            ProfileResolution.roleParts.reduce($0.node) { $0.movingIntoRoles($1) }
+        }
+        let lists = [node.changes(from: old.node), ofRoles[0].changes(from: ofRoles[1])]
+        return lists.sorted { $0.count < $1.count }
+    }
+
+    /// The values that differ from those of `old`.
+    public func changes(from old: Profile) -> [TreeChange] { changeLists(from: old)[0] }
+
+    /// The overrides that make exactly this profile from `base`. Nil if overrides cannot do that.
+    public func overrides(of base: Profile) -> YAMLNode? {
+        changeLists(from: base).lazy.map { changes in
+            changes.reduce(YAMLNode(.map([]), at: YAMLNode.nowhere)) {
+                $0.setting($1.path, to: $1.new ?? .plain("null"))
+            }
+        }.first { tree in
+            ProfileOverrides(YAMLReader(tree, log: DiagnosticLog())).flatMap {
+                try? base.applying($0)
+            } == self
+        }
     }
 }
 

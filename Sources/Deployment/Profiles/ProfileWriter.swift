@@ -94,7 +94,7 @@ extension Argument: Entry {
     fileprivate var name: String { flag }
 
     var node: YAMLNode {
-        if values.isEmpty { return YAMLNode(.scalar(.init("true", isPlain: true)), at: nowhere) }
+        if values.isEmpty { return .plain("true") }
         return values.count == 1 ? values[0].node : values.node
     }
 }
@@ -135,4 +135,4 @@ extension YAMLNode: Writable {
     }
 }
 
-private let nowhere = SourceLocation(file: "profile", line: 1, column: 1)
+private let nowhere = YAMLNode.nowhere
