@@ -102,7 +102,8 @@ let deployment = join(
         "Profiles", in: "Deployment", ["Base", "CBOR", "YAML"],
         embedsFiles: true, settings: optimized),
     module(
-        "Planning", in: "Deployment", ["Base", "YAML", "Ascend", "Profiles"],
+        "Planning", in: "Deployment",
+        ["Base", "YAML", "Ascend", "Profiles", "Doctor", "Supervision"],
         testExclude: ["Published"],
         settings: optimized),
     module(
@@ -115,7 +116,7 @@ let cluster = join(
     module("Consensus", in: "Cluster", ["Base"], settings: optimized),
     module(
         "ClusterState", in: "Cluster",
-        ["Base", "CBOR", "YAML", "Ascend", "Diagnosis", "Profiles", "Planning", "Supervision"],
+        ["Base", "CBOR", "YAML", "Ascend", "Diagnosis", "Profiles", "Doctor", "Planning", "Supervision"],
         settings: optimized),
     module(
         "WireProtocol", in: "Cluster",

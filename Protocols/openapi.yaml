@@ -495,12 +495,19 @@ components:
         stop: {type: [string, "null"]}
     Deployment:
       type: object
-      required: [profile, profile_yaml, model_path, engine]
+      required: [profile, profile_yaml, model_path, engine, policy]
       properties:
         profile: {type: string}
         profile_yaml: {type: string, description: "The complete profile, with the overrides of the configuration."}
         model_path: {type: string}
         engine: {oneOf: [{enum: [sglang, rehearsal]}, {$ref: "#/components/schemas/OwnEngine"}, {$ref: "#/components/schemas/ImageEngine"}]}
+        policy:
+          type: object
+          description: The settings of `agent.yaml` with these names. A missing setting has its default value.
+          properties:
+            launch_gate: {type: [string, object]}
+            preflight: {enum: ["off", check]}
+            timing: {type: object}
     OwnEngine:
       type: object
       required: [command]

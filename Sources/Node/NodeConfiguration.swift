@@ -19,17 +19,16 @@ public struct NodeConfiguration: Sendable {
     public let nodes: [ConfiguredNode]
     /// Whether the node joins an existing cluster. It then sends nothing until a leader contacts it.
     public var joins = false
-    /// The deployment of this node's own configuration file.
+    /// The deployment of this node's own configuration file. It counts only until one is agreed.
     public let deployment: Deployment
     /// Identifies this deployment.
     let deploymentDigest: UInt64
     /// What the file allows a deployment to use.
     public var allowance: Allowance
+    /// The fixed limits of supervision. The agreed timing replaces the one in here.
     public var supervision = SupervisionPolicy()
     /// Heartbeats are most of the work of an idle agent. Four of them fit into the shortest election timeout.
     public var consensus = RaftConfiguration(heartbeatInterval: .milliseconds(250))
-    /// How long a new leader waits for absent nodes that the plan needs. After this time it plans without them.
-    public var planGrace: Duration = .seconds(30)
     /// How often a node sends its report, and a leader its view, even if nothing changed.
     public var reportInterval: Duration = .seconds(2)
     /// How long an operator's request may take before it is refused.
@@ -40,8 +39,6 @@ public struct NodeConfiguration: Sendable {
     public var voterTrial: Duration = .seconds(3)
     /// How often the nodes of a group are examined while a finding prevents its launch.
     public var gateInterval: Duration = .seconds(5)
-    /// Whether the launch gate also applies to an operator's own command.
-    public var gatesCommands = false
     /// The maximum age of an examination at a launch.
     public var gateAge: Duration = .seconds(15)
     /// How long a node may take to examine itself. It can be slow, because npu-smi handles one query at a time.

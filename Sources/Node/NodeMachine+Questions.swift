@@ -13,6 +13,9 @@ extension NodeMachine {
     /// The agreed state, as far as this node has applied it.
     public var state: ReplicatedState { agreed.state }
 
+    /// The agreed policy. Before the first deployment, that of this node's file.
+    public var policy: Policy { view.policy }
+
     /// The last index of the log that this node has applied.
     public var appliedIndex: LogIndex { agreed.index }
 

@@ -100,6 +100,9 @@ extension NodeView {
     /// The nodes that this node communicates with.
     var contacts: Contacts { nodes.contacts }
 
+    /// The agreed policy. Before the first deployment, that of this node's file.
+    var policy: Policy { agreed.state.deployment?.policy ?? configuration.deployment.policy }
+
     /// Since when a node is dead, has left, or is unreachable from this leader. Nil if it is present. This node itself
     /// is always present.
     func absentSince(_ node: NodeID) -> Instant? {
@@ -227,6 +230,13 @@ extension NodePart {
     var state: ReplicatedState { view.agreed.state }
     var members: [ConfiguredNode] { view.contacts.members }
     var leaderView: LeaderView { view.leaderView }
+    var timing: Timing { view.policy.timing }
+
+    var supervision: SupervisionPolicy {
+        var limits = configuration.supervision
+        limits.timing = timing
+        return limits
+    }
 
     func absentSince(_ node: NodeID) -> Instant? { view.absentSince(node) }
 }

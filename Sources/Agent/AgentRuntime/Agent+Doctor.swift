@@ -24,14 +24,14 @@ extension Agent {
     }
 
     /// Answers the doctor's question about this node. Before a launch the answer covers only the group's own shard, and
-    /// includes the findings that this node's configuration accepts. If the launch gate is off, the answer has no
+    /// includes the findings that the deployment accepts. If the launch gate is off, the answer has no
     /// examination.
     private func answerFacts(
         launchOf group: GroupName?, completion: @escaping (PeerAnswer) -> Void
     ) {
         var accepted: [AcceptedFinding] = []
         if group != nil {
-            guard case .check(let accepting, _) = configuration.launchGate else {
+            guard case .check(let accepting, _) = machine.policy.launchGate else {
                 return loop.soon { completion(.document(of: FactsAnswer())) }
             }
             accepted = accepting
@@ -60,7 +60,7 @@ extension Agent {
         _ group: GroupName, _ nodes: [NodeID], reaching served: [DialTarget], round: UInt64
     ) {
         let scope = DoctorRound.Scope(
-            group: group, served: served, hasPreflight: configuration.preflight == .check)
+            group: group, served: served, hasPreflight: machine.policy.hasPreflight)
         DoctorRound(survey(of: nodes) { _ in }, scope) { [weak self] diagnosis, accepted in
             self?.give(.groupExamined(group, round: round, diagnosis.gate(accepting: accepted)))
         }.start { [weak self] in self?.clockAhead(of: $0) }

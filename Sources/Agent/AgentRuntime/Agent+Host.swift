@@ -29,6 +29,7 @@ extension Agent {
     func launch(_ shard: ShardID, _ spec: LaunchSpec, _ engine: EngineKind) {
         // A doctor may have started to listen on the ports after they were checked.
         examiner.listeners.letGo()
+        shards?.grace = machine.policy.timing.stopGrace
         shards?.launch(
             shard, spec, engine, of: machine.consensus.participants.cluster, base: base(for: spec),
             root: configuration.root)

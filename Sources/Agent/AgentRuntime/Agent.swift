@@ -147,12 +147,9 @@ public final class Agent: ControlSource {
                 cluster: configuration.cluster, version: version, local: own.node,
                 interface: interface, nodes: configuration.nodes,
                 deployment: configuration.deployment)
-            node.supervision = configuration.supervision
-            node.planGrace = configuration.planGrace
             node.allowance = Allowance(own: node.deployment, lists: configuration.allowed)
             node.joins = configuration.joins
             node.settings = configuration.settings
-            node.gatesCommands = configuration.launchGate.gatesCommands
             var entropy = SystemRandomNumberGenerator()
             machine = NodeMachine(
                 configuration: node,
@@ -166,7 +163,7 @@ public final class Agent: ControlSource {
             canary = CanaryClient(loop, http)
             metrics = MetricsWatch(loop, http)
             probes = EngineProbe(
-                http, timeLimit: configuration.supervision.probeLimit)
+                http, timeLimit: node.supervision.probeLimit)
         } catch {
             throw AgentError(error)
         }
@@ -191,7 +188,7 @@ public final class Agent: ControlSource {
             if !configuration.webhooks.isEmpty { notifier = try Notifier(for: self) }
             let shards = try ShardHost(
                 loop, stateDirectory: configuration.stateDirectory, launcher: launcher,
-                grace: configuration.supervision.stopGrace, endsWithInput: endsWithInput
+                grace: machine.policy.timing.stopGrace, endsWithInput: endsWithInput
             ) { [weak self] in self?.shardEvent($0, $1) }
             self.shards = shards
             logs = LogWatch(

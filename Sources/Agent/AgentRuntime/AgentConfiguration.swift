@@ -6,14 +6,12 @@ public import Base
 public import ClusterState
 import Consensus
 import ControlAPI
-public import Doctor
 import EventLoop
 import Glibc
 public import Host
 public import Planning
 public import Profiles
 import Storage
-public import Supervision
 public import YAML
 
 /// The settings of an agent.
@@ -47,17 +45,10 @@ public struct AgentConfiguration: Sendable {
     /// The environment in which engines start, before the profile's variables are set.
     public var ascendEnvironment: AscendEnvironmentMode
     public var hostTuning: HostTuningMode
-    /// Whether the doctor's findings on this node can prevent the launch of its groups.
-    public var launchGate: LaunchGateMode
-    /// Whether the installed SGLang checks the commands before a launch.
-    public var preflight: PreflightMode
+    public var policy: Policy
     /// The root of the node's file system: `/`, except in tests.
     public var hostRoot: String
     public var root: HostRoot { HostRoot(hostRoot) }
-    public var supervision: SupervisionPolicy { timing.policy }
-    /// How long a new leader waits for nodes that the plan needs.
-    public var planGrace: Duration { timing.planGrace }
-    var timing: Timing
     var webhooks: [Webhook]
     var accessPolicy: AccessPolicy
     /// The positions of the fields in the file, by name. The empty name stands for the whole file.
@@ -80,9 +71,7 @@ public struct AgentConfiguration: Sendable {
 
     /// The operator's deployment in its replicated form.
     public var deployment: Deployment {
-        Deployment(
-            profile: profile, modelPath: modelPath,
-            engine: engine)
+        Deployment(profile: profile, modelPath: modelPath, engine: engine, policy: policy)
     }
 }
 
@@ -102,28 +91,6 @@ public enum HostTuningMode: String, Hashable, Sendable, CaseIterable {
     case check
     /// Change the settings before an engine starts. This requires root.
     case apply
-}
-
-/// What the agent does about the doctor's findings on this node before a launch.
-public enum LaunchGateMode: Hashable, Sendable {
-    /// Ignore them.
-    case off
-    /// The group waits, and `status` shows the reason. Findings in `accepting` are ignored, for example a die that
-    /// reports an old error but works. Engines with the operator's own command are only checked if `always` is true.
-    case check(accepting: [AcceptedFinding], always: Bool = false)
-
-    /// Whether the leader also checks groups with the operator's own command.
-    var gatesCommands: Bool {
-        guard case .check(_, let always) = self else { return false }
-        return always
-    }
-}
-
-/// Whether SGLang on each node checks the command of its shard before a launch.
-public enum PreflightMode: String, Hashable, Sendable, CaseIterable {
-    case off
-    /// A refused command prevents the launch of the group, like a finding of the launch gate.
-    case check
 }
 
 /// The content of a file that the configuration names.

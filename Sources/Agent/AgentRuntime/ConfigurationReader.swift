@@ -4,12 +4,10 @@ import Ascend
 import Base
 import ClusterState
 import ControlAPI
-import Doctor
 import Glibc
 import Node
 import Planning
 import Profiles
-import Supervision
 import YAML
 
 /// Reads one configuration document.
@@ -38,12 +36,10 @@ struct ConfigurationReader {
         let profile = self.profile(fields)
         let engine = fields["engine"].flatMap(self.engine) ?? .sglang
         let peerPort = fields["peer_port"]?.port() ?? 7600
-        let timing = timing(fields["timing"])
+        let policy = Policy(fields, nodes: nodes?.map(\.node))
         let modelPath = fields.required("model_path").flatMap(absolutePath)
         let ascendEnvironment = mode(fields["ascend_environment"], or: AscendEnvironmentMode.source)
         let hostTuning = mode(fields["host_tuning"], or: HostTuningMode.check)
-        let launchGate = launchGate(fields["launch_gate"], nodes)
-        let preflight = mode(fields["preflight"], or: PreflightMode.off)
         let listener = httpListener(fields["http_listen"])
         let webhooks = fields["notify"].map(Webhook.list) ?? []
         let allowed = allowed(fields["allow"])
@@ -68,8 +64,8 @@ struct ConfigurationReader {
                 ?? "/run/glm-agent/agent.sock",
             peerPort: peerPort, httpListen: listener, engine: engine, profile: profile,
             modelPath: modelPath, ascendEnvironment: ascendEnvironment, hostTuning: hostTuning,
-            launchGate: launchGate, preflight: preflight,
-            hostRoot: fields["host_root"].flatMap(absolutePath) ?? "/", timing: timing,
+            policy: policy,
+            hostRoot: fields["host_root"].flatMap(absolutePath) ?? "/",
             webhooks: webhooks, accessPolicy: access, places: places(fields))
     }
 
@@ -291,63 +287,6 @@ struct ConfigurationReader {
     private func httpListener(_ reader: YAMLReader?) -> Endpoint? {
         guard let reader else { return Endpoint(host: "127.0.0.1", port: 7601) }
         return parse(reader, "ADDRESS:PORT, or off", unless: "off", Endpoint.init(text:))
-    }
-
-    /// The durations in `timing`.
-    static let times = Timing.durations.map(\.key)
-
-    private func timing(_ reader: YAMLReader?) -> Timing {
-        var timing = Timing()
-        guard let fields = reader?.fields(Self.times + ["restart_budget", "canary_interval"]) else {
-            return timing
-        }
-        for (name, field) in Timing.durations {
-            if let duration = fields[name]?.duration() { timing[keyPath: field] = duration }
-        }
-        timing.policy.backoff = Backoff(initial: timing.backoffInitial, limit: timing.backoffLimit)
-        if timing.backoffLimit < timing.backoffInitial {
-            reader?.report("expected backoff_limit to be at least backoff_initial")
-        }
-        if let interval = fields["canary_interval"] {
-            timing.policy.canaryInterval = parse(interval, "at least 2s, or off", unless: "off") {
-                text -> Duration? in
-                Duration(shortForm: text[...]).flatMap { $0 >= .seconds(2) ? $0 : nil }
-            }
-        }
-        if let budget = fields["restart_budget"]?.integer(in: 1...1000) {
-            timing.policy.restartBudget = budget
-        }
-        return timing
-    }
-
-    // MARK: - The launch gate
-
-    private func launchGate(_ reader: YAMLReader?, _ nodes: [ConfiguredNode]?) -> LaunchGateMode {
-        guard reader?.node.members != nil, let fields = reader?.fields(["accept", "always"]) else {
-            return reader?.choice(of: ["check", "off"]) == "off" ? .off : .check(accepting: [])
-        }
-        let list = fields["always"] == nil ? fields.required("accept") : fields["accept"]
-        let entries = list?.list(of: "findings, each {check, node, die}") ?? []
-        return .check(
-            accepting: entries.compactMap { acceptedFinding($0, nodes) },
-            always: fields["always"]?.boolean() ?? false)
-    }
-
-    private func acceptedFinding(
-        _ reader: YAMLReader, _ nodes: [ConfiguredNode]?
-    ) -> AcceptedFinding? {
-        guard let fields = reader.fields(["check", "node", "die"]),
-            let number = fields.required("check")?.integer(in: 1...16),
-            let check = Check(rawValue: number)
-        else { return nil }
-        let node = fields["node"].flatMap { ownNode($0, among: nodes) }
-        let die = fields["die"]?.integer(in: 0...63)
-        if let die = fields["die"], fields["node"] == nil {
-            die.report(
-                "expected node together with die: without it, this die of every node would be accepted"
-            )
-        }
-        return AcceptedFinding(check: check, node: node, die: die.map { DieID($0) })
     }
 
     // MARK: - Helpers

@@ -17,7 +17,8 @@ public final class ShardHost {
     private let loop: Loop
     private let stateDirectory: String
     private let launcher: [String]
-    private let grace: Duration
+    /// The time between SIGTERM and SIGKILL if somebody else stops a shim that starts from now on.
+    public var grace: Duration
     private let logLimits: LogLimits
     private let endsWithInput: Bool
     private let onEvent: (ShardID, ShardEvent) -> Void

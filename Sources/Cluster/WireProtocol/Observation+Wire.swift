@@ -1,6 +1,6 @@
 // The encoding of the nodes' observations: reports to the leader, the leader's view, requests and answers.
 
-public import Ascend
+import Ascend
 import Base
 public import CBOR
 public import ClusterState
@@ -10,10 +10,8 @@ public import Doctor
 public import Supervision
 
 extension RequestID: WireNumber {}
-extension DieID: WireNumber {}
 extension GroupCondition: CBORWrapper {}
 extension GateFinding.Standing: CBORWrapper {}
-extension Check: CBORWrapper {}
 extension OrderConsequence: WireDocument {}
 
 extension EndTime: CBORWrapper {

@@ -148,7 +148,7 @@ public struct LeaderView: Hashable, Sendable {
     public subscript(group: GroupName) -> GroupSummary? { groups.first { $0.group == group } }
 }
 
-/// One setting of a configuration file: its name, such as `timing.stable_view`, and its value as text.
+/// One setting of a configuration file: its name, such as `notify`, and its value as text.
 public struct FileSetting: Hashable, Sendable {
     public let name: String
     public let value: String

@@ -11,15 +11,17 @@ public struct Deployment: Hashable, Sendable {
     /// The directory of the weights, the same on every node.
     public var modelPath: String
     public var engine: EngineKind
+    public var policy: Policy
 
-    public init(profile: Profile, modelPath: String, engine: EngineKind) {
+    public init(profile: Profile, modelPath: String, engine: EngineKind, policy: Policy = Policy()) {
         (self.profile, self.modelPath, self.engine) = (profile, modelPath, engine)
+        self.policy = policy
     }
 }
 
 /// In JSON, the profile is a text in the profile format. Decoding checks it like a file.
 extension Deployment: Codable {
-    enum CodingKeys: String, CodingKey { case profile, profileYAML, modelPath, engine }
+    enum CodingKeys: String, CodingKey { case profile, profileYAML, modelPath, engine, policy }
 
     public func encode(to encoder: any Encoder) throws {
         var fields = encoder.container(keyedBy: CodingKeys.self)
@@ -27,6 +29,7 @@ extension Deployment: Codable {
         try fields.encode(profile.yaml, forKey: .profileYAML)
         try fields.encode(modelPath, forKey: .modelPath)
         try fields.encode(engine, forKey: .engine)
+        try fields.encode(policy, forKey: .policy)
     }
 
     public init(from decoder: any Decoder) throws {
@@ -35,7 +38,8 @@ extension Deployment: Codable {
             profile: Profile.parse(
                 fields.decode(String.self, forKey: .profileYAML), file: "profile_yaml"),
             modelPath: fields.decode(String.self, forKey: .modelPath),
-            engine: fields.decode(EngineKind.self, forKey: .engine))
+            engine: fields.decode(EngineKind.self, forKey: .engine),
+            policy: fields.decode(Policy.self, forKey: .policy))
     }
 }
 

@@ -9,7 +9,7 @@ import Diagnosis
 /// What a leader remembers about one group. A new leader starts without this memory and learns from reports. Data that
 /// must survive a change of leader (generation, failures) is in the replicated state instead.
 public struct GroupMachine: Hashable, Sendable {
-    let policy: SupervisionPolicy
+    public var policy: SupervisionPolicy
     /// The generation to which the other fields belong.
     private var generation = Generation.none
     private var firstFailureSeen: Instant?

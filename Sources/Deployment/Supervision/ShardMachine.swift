@@ -71,7 +71,7 @@ public struct ShardMachine: Hashable, Sendable {
     public private(set) var report: ShardReport
     /// The last observation. Nil if the schedulers are not observed.
     public private(set) var schedulers: SchedulerReport?
-    private let policy: SupervisionPolicy
+    public var policy: SupervisionPolicy
     public private(set) var nextDeadline: Instant?
     /// When the engine's process started or was adopted.
     private var loadingSince: Instant?

@@ -52,16 +52,8 @@ extension ClusterSimulation {
         node.settings = hosts[index].settings
         node.voterGrace = .seconds(6)
         node.voterTrial = .seconds(1)
-        node.supervision.backoff = Backoff(initial: .milliseconds(500), limit: .seconds(4))
-        node.supervision.restartBudget = configuration.restartBudget
-        node.supervision.stableView = Self.stableView
         node.supervision.livenessInterval = .seconds(2)
         node.supervision.probeLimit = Self.probeLimit
-        node.supervision.unresponsiveAfter = .seconds(5)
-        node.supervision.loadLimit = Self.loadLimit
-        node.supervision.stopGrace = .seconds(3)
-        node.planGrace = .seconds(8)
-        node.gatesCommands = configuration.gatesCommands
         node.consensus.appendBytesLimit = configuration.appendBytesLimit
         node.consensus.tailEntriesLimit = configuration.tailEntriesLimit
         node.logLimit = configuration.logLimit

@@ -97,10 +97,10 @@ extension SimulationConfiguration {
         case "faults": faultPeriod = .milliseconds(number)
         case "converge": convergenceLimit = .milliseconds(number)
         case "dial": dialPatience = .milliseconds(max(number, 5))
-        case "append": appendBytesLimit = Int(max(number, 1))
+        case "append": appendBytesLimit = Int(min(max(number, 1), 1_000_000))
         case "hang": hangChance = Double(min(number, 100)) / 100
         case "obstacles": obstacleChance = Double(min(number, 100)) / 100
-        case "budget": restartBudget = Int(max(number, 1))
+        case "budget": restartBudget = Int(min(max(number, 1), 1_000_000))
         case "log": logLimit = UInt64(max(number, 1))
         default: return false
         }

@@ -4,6 +4,7 @@ import Base
 import Consensus
 import Node
 public import Planning
+import Supervision
 
 public struct SimulationConfiguration: Sendable {
     public var seed: UInt64
@@ -29,8 +30,6 @@ public struct SimulationConfiguration: Sendable {
     var tailEntriesLimit = RaftConfiguration.standard.tailEntriesLimit
     /// The longest delay before a node connects again.
     public var dialPatience = Duration.seconds(1)
-    /// Whether the launch gate also examines nodes for an operator's own command.
-    var gatesCommands = false
     /// The probability that an engine hangs forever when another rank of its generation has ended.
     public var hangChance = 0.15
     /// Whether the nodes have the published router. Nil if a test gives the answer itself.
@@ -41,7 +40,6 @@ public struct SimulationConfiguration: Sendable {
     public var obstacleChance = 0.0
     /// The probability that an examination takes seconds.
     var slowExaminationChance = 0.1
-    var restartBudget = 1_000_000
     /// Whether disks are lost after the cluster has converged.
     public var losesMemories = false
     /// The nodes whose agents never end, by index. They show the effects of a long run time.
@@ -50,12 +48,27 @@ public struct SimulationConfiguration: Sendable {
     /// Which shards end right after their start.
     var failsAtStart: (@Sendable (ShardID) -> Bool)?
 
+    var restartBudget: Int {
+        get { deployment.policy.timing.restartBudget }
+        set { deployment.policy.timing.restartBudget = newValue }
+    }
+
     var hostCount: Int { nodeCount + newcomerCount }
 
+    /// The deployment gets short time limits, so that a simulation of half a minute contains many launches.
     public init(seed: UInt64, nodeCount: Int, deployment: Deployment) {
         self.seed = seed
         self.nodeCount = nodeCount
         self.deployment = deployment
+        var timing = Timing()
+        timing.backoff = Backoff(initial: .milliseconds(500), limit: .seconds(4))
+        timing.restartBudget = Timing.budgetRange.upperBound
+        timing.stableView = ClusterSimulation.stableView
+        timing.unresponsiveAfter = .seconds(5)
+        timing.loadLimit = ClusterSimulation.loadLimit
+        timing.stopGrace = .seconds(3)
+        timing.planGrace = .seconds(8)
+        self.deployment.policy.timing = timing
     }
 }
 

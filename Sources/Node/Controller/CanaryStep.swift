@@ -10,7 +10,7 @@ import WireProtocol
 
 extension Controller {
     mutating func reconcileCanary() {
-        guard let interval = configuration.supervision.canaryInterval else { return }
+        guard let interval = timing.canaryInterval else { return }
         if let call = canary.tick(canaryEngines, every: interval, at: now) {
             act(.callCanary(call))
         }

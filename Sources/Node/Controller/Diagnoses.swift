@@ -129,7 +129,7 @@ extension Controller {
         }
         guard report.state == .unresponsive, record.servesSince != nil else { return nil }
         // A shard is reported as unresponsive only after this time without an answer.
-        return report.since + (behind - configuration.supervision.unresponsiveAfter)
+        return report.since + (behind - timing.unresponsiveAfter)
     }
 }
 

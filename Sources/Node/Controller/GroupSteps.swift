@@ -27,7 +27,8 @@ extension Controller {
         let forgotten = forgottenStep(of: name)
         var view = groupView(name)
         view.forgotten = forgotten?.wait
-        var machine = machines[name] ?? GroupMachine(policy: configuration.supervision)
+        var machine = machines[name] ?? GroupMachine(policy: supervision)
+        machine.policy.timing = timing
         let decision = machine.decide(view, at: now, using: &generator)
         machines[name] = machine
         var summary = GroupSummary(
@@ -185,7 +186,7 @@ extension Controller {
                 if held, report.applied < ended { return .staleReport(node) }
             } else {
                 let since = max(reportTimes.since, view.nodes.memberships[node]?.since ?? .zero)
-                if held || now < since + configuration.planGrace {
+                if held || now < since + timing.planGrace {
                     return .firstReport(node)
                 }
             }

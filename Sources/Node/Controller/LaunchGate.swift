@@ -70,7 +70,7 @@ extension Controller {
         switch engine {
         case .sglang, .container: return true
         case .rehearsal: return false
-        case .command: return configuration.gatesCommands
+        case .command: return view.policy.launchGate.gatesCommands
         }
     }
 
@@ -212,7 +212,7 @@ extension Controller {
     func isUnfit(_ node: NodeID) -> Bool {
         unfit.contains { key, unfitness in
             key.node == node && now - unfitness.seenAt < Self.unfitMemory
-                && unfitness.seenAt - unfitness.since >= configuration.supervision.unresponsiveAfter
+                && unfitness.seenAt - unfitness.since >= timing.unresponsiveAfter
         }
     }
 }

@@ -36,7 +36,7 @@ extension Controller {
     private mutating func enrol() {
         let others = configuration.nodes.map(\.node).filter { $0 != local }
         let isComplete = others.allSatisfy { absentSince($0) == nil }
-        guard isComplete || now >= reportTimes.since + configuration.planGrace else {
+        guard isComplete || now >= reportTimes.since + timing.planGrace else {
             participantsDue = now + configuration.reportInterval
             return
         }

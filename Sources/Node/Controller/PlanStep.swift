@@ -46,7 +46,7 @@ extension Controller {
         _ profile: Profile, _ candidates: [Candidate]
     ) -> (why: String, until: Instant)? {
         guard state.plan == nil else { return nil }
-        let graceEnd = reportTimes.since + configuration.planGrace
+        let graceEnd = reportTimes.since + timing.planGrace
         // Engines may already run, and the first plan must know them.
         let silent = view.contacts.names.first { absentSince($0) == nil && reports[$0] == nil }
         if let silent, now < graceEnd {
@@ -66,7 +66,7 @@ extension Controller {
     private mutating func proposePlan(_ profile: Profile, _ candidates: [Candidate]) {
         // An absent node becomes unusable after some time, even if nothing else happens.
         let gates = view.contacts.names.compactMap { absentSince($0) }
-            .map { $0 + configuration.supervision.stableView }
+            .map { $0 + timing.stableView }
         planAgainAt = gates.filter { $0 > now }.min()
         let held = state.planWithoutVoidMoves {
             absentSince($0) == nil && view.contacts.isMember($0)
@@ -109,7 +109,7 @@ extension Controller {
         // An absent node keeps its rank for a while, and gets no new one.
         return !running.isEmpty
             || !state.ranks(of: node).isEmpty
-                && now - absentSince < configuration.supervision.stableView
+                && now - absentSince < timing.stableView
     }
 
     // MARK: - Ranks of absent nodes
@@ -150,7 +150,7 @@ extension Controller {
         guard let ranks = plan.group(planned.name)?.ranks, ranks.indices.contains(lost),
             ranks[lost].node != node
         else { return .noSpare(rejectedSpares(for: node, in: plan)) }
-        let due = since + configuration.supervision.stableView
+        let due = since + timing.stableView
         let isTimed = record.phase != .running && due > now
         return .successor(
             RankPlace(NodeRank(lost), on: ranks[lost].node),

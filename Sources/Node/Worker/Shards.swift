@@ -56,14 +56,15 @@ extension Worker {
             switch input {
             case .begin, .adopted, .exited, .stopped:
                 shards[shard] = ShardMachine(
-                    shard: shard, policy: configuration.supervision, wall: wall)
+                    shard: shard, policy: supervision, wall: wall)
             default: return
             }
         }
         var effects: [ShardAction] = []
         let wasGone = shards[shard]?.isGone == true
         let blockedBefore = shards[shard]?.report.blocked
-        let (now, wall) = (now, wall)
+        let (now, wall, timing) = (now, wall, timing)
+        shards[shard]?.policy.timing = timing
         shards[shard]?.step(input, at: now, wall: wall, into: &effects)
         if !wasGone { foundEnd(of: shard) }
         if case .schedulers = input { foundProcesses(of: shard, blockedBefore: blockedBefore) }

@@ -26,7 +26,7 @@ extension Worker {
             return false
         }
         let limit =
-            stopLimits[shard] ?? now + configuration.supervision.stopGrace + Self.newsTime
+            stopLimits[shard] ?? now + timing.stopGrace + Self.newsTime
         stopLimits[shard] = now < limit ? limit : nil
         return now < limit
     }

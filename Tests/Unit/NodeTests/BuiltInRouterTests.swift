@@ -20,7 +20,7 @@ import Testing
             let old = configuration.deployment
             configuration.deployment = Deployment(
                 profile: old.profile,
-                modelPath: old.modelPath, engine: engine)
+                modelPath: old.modelPath, engine: engine, policy: old.policy)
             configuration.routerFinding = finding
         }
     }
@@ -69,7 +69,7 @@ import Testing
             profile.router?.arguments.append(Argument("--api-key", ["key"]))
             configuration.deployment = Deployment(
                 profile: profile,
-                modelPath: old.modelPath, engine: .sglang)
+                modelPath: old.modelPath, engine: .sglang, policy: old.policy)
             configuration.routerFinding = .missing
         }
         cluster.settle()

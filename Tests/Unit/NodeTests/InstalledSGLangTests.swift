@@ -20,7 +20,7 @@ import Testing
             let old = configuration.deployment
             configuration.deployment = Deployment(
                 profile: old.profile,
-                modelPath: old.modelPath, engine: engine)
+                modelPath: old.modelPath, engine: engine, policy: old.policy)
         }
         return cluster
     }
@@ -121,7 +121,7 @@ import Testing
             let old = configuration.deployment
             configuration.deployment = Deployment(
                 profile: old.profile,
-                modelPath: old.modelPath, engine: .sglang)
+                modelPath: old.modelPath, engine: .sglang, policy: old.policy)
             configuration.sglang = nil
         }
         cluster.wait { tells($0, "looks for the SGLang of decode-0.g1.r0") }

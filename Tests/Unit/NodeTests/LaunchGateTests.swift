@@ -20,11 +20,11 @@ import Testing
         engine: EngineKind = .sglang, gatesCommands: Bool = false
     ) throws -> Cluster {
         var cluster = try Cluster(shape, nodes: nodes, starts: false) {
-            $0.gatesCommands = gatesCommands
+            $0.deployment.policy.launchGate = .check(accepting: [], always: gatesCommands)
             let old = $0.deployment
             $0.deployment = Deployment(
                 profile: old.profile,
-                modelPath: old.modelPath, engine: engine)
+                modelPath: old.modelPath, engine: engine, policy: old.policy)
         }
         if let obstructed { cluster.simulation.hosts[obstructed].obstacles = [Self.held] }
         cluster.simulation.start()
@@ -201,7 +201,7 @@ import Testing
         let old = try cluster.machine(0).configuration.deployment
         let new = Deployment(
             profile: old.profile, modelPath: "/models/new",
-            engine: old.engine)
+            engine: old.engine, policy: old.policy)
         cluster.simulation.invariants.filesHaveChanged = true
         #expect(try cluster.ask(0, .propose(.apply(new, atOnce: true))).isAccepted)
         cluster.wait(.seconds(60)) { cluster in

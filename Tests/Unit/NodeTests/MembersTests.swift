@@ -312,7 +312,7 @@ import WireProtocol
         let index = cluster.spare
         for each in cluster.indices {
             cluster.simulation.hosts[each].settings = [
-                FileSetting("timing.stable_view", each == index ? "2m" : "15s"),
+                FileSetting("notify", each == index ? "off" : "checksum 1"),
                 FileSetting("preflight", "off"),
             ]
             cluster.simulation.crashAgent(each)
@@ -327,8 +327,8 @@ import WireProtocol
         }
         let leader = cluster.name(try #require(cluster.leader))
         let text =
-            "its file has other settings than that of \(leader), which leads: timing.stable_view is 2m "
-            + "here and 15s there; "
+            "its file has other settings than that of \(leader), which leads: notify is off "
+            + "here and checksum 1 there; "
         let asked = try #require(cluster.indices.first { $0 != index })
         cluster.wait {
             (try? $0.status(asked).members[index].fileDifferences?.hasPrefix(text)) == true
@@ -342,7 +342,7 @@ import WireProtocol
             cluster.leader == index
                 && cluster.indices.allSatisfy { each in
                     let told = try? cluster.status(each).members[each].fileDifferences
-                    let differs = told?.contains("15s here and 2m there") == true
+                    let differs = told?.contains("checksum 1 here and off there") == true
                     return differs == (each != index)
                 }
         }

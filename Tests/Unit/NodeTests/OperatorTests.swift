@@ -22,7 +22,7 @@ import WireProtocol
         let old = try cluster.machine(cluster.follower).configuration.deployment
         let new = Deployment(
             profile: old.profile, modelPath: "/models/new",
-            engine: old.engine)
+            engine: old.engine, policy: old.policy)
         for index in cluster.indices where index != gone {
             cluster.simulation.replaceFile(of: index, by: new)
         }
@@ -336,7 +336,7 @@ import WireProtocol
         let old = cluster.simulation.configuration.deployment
         let new = Deployment(
             profile: old.profile,
-            modelPath: "/models/another", engine: old.engine)
+            modelPath: "/models/another", engine: old.engine, policy: old.policy)
         for index in cluster.indices.dropLast() {
             cluster.simulation.replaceFile(of: index, by: new)
             cluster.pass(.seconds(10))

@@ -20,7 +20,7 @@ import WireProtocol
         let profile = try old.profile.applying(ProfileOverrides(overrides, file: "test"))
         return Deployment(
             profile: profile, modelPath: old.modelPath,
-            engine: old.engine)
+            engine: old.engine, policy: old.policy)
     }
 
     private func ownStore(_ configuration: inout SimulationConfiguration) {
@@ -203,7 +203,7 @@ import WireProtocol
         let old = log.configuration.deployment
         let new = Deployment(
             profile: old.profile, modelPath: old.modelPath,
-            engine: .command(["in-container"]))
+            engine: .command(["in-container"]), policy: old.policy)
         func preview() -> PeerAnswer {
             Controller(log.view, term: log.consensus.term, seed: 1).preview(of: new)
         }

@@ -136,7 +136,7 @@ import WireProtocol
         let old = try cluster.machine(0).configuration.deployment
         let new = Deployment(
             profile: old.profile, modelPath: "/models/new",
-            engine: old.engine)
+            engine: old.engine, policy: old.policy)
         for index in 0..<2 { cluster.simulation.replaceFile(of: index, by: new) }
         cluster.pass(.seconds(10))
         let before = try cluster.status(0).notes

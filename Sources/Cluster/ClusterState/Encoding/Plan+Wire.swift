@@ -8,13 +8,13 @@ import Profiles
 
 extension Deployment: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(profile, modelPath, engine)
+        output.record(profile, modelPath, engine, policy)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             profile: fields.next(), modelPath: fields.next(),
-            engine: fields.next())
+            engine: fields.next(), policy: fields.next())
     }
 
     /// Distinguishes deployments (FNV-1a over the encoding). It does not protect against deliberate collisions.

@@ -70,10 +70,10 @@ import YAML
         #expect(configuration.engine == .sglang)
         #expect(configuration.hostTuning == .check)
         #expect(configuration.ascendEnvironment == .source)
-        #expect(configuration.launchGate == .check(accepting: []))
-        #expect(configuration.preflight == .off)
+        #expect(configuration.policy.launchGate == .check(accepting: []))
+        #expect(!configuration.policy.hasPreflight)
         #expect(configuration.hostRoot == "/")
-        #expect(configuration.supervision == SupervisionPolicy())
+        #expect(configuration.policy == Policy())
         #expect(configuration.ownNode == nil)
         #expect(configuration.deployment.profile.name == Self.profile)
         #expect(configuration.deployment.modelPath == "/data/glm")
@@ -142,33 +142,21 @@ import YAML
         #expect(configuration.engine == .command(["/bin/wrap", "-x"]))
         #expect(configuration.hostTuning == .off)
         #expect(configuration.ascendEnvironment == .inherit)
-        #expect(configuration.preflight == .check)
-        #expect(configuration.launchGate == .off && configuration.hostRoot == "/srv/pretend")
-        #expect(configuration.supervision.loadLimit == .seconds(7200))
+        #expect(configuration.policy.hasPreflight)
+        #expect(configuration.policy.launchGate == .off && configuration.hostRoot == "/srv/pretend")
+        #expect(configuration.policy.timing.loadLimit == .seconds(7200))
         #expect(
-            configuration.supervision.backoff
+            configuration.policy.timing.backoff
                 == Backoff(initial: .milliseconds(500), limit: .seconds(60)))
-        #expect(configuration.supervision.restartBudget == 3)
-        #expect(configuration.supervision.stableView == .seconds(2))
-        #expect(configuration.supervision.canaryInterval == nil)
-        #expect(configuration.planGrace == .seconds(7))
-        let told = Dictionary(
-            uniqueKeysWithValues: configuration.settings.map { ($0.name, $0.value) })
-        #expect(told["timing.stable_view"] == "2s" && told["timing.load_limit"] == "7200s")
-        #expect(told["timing.backoff_initial"] == "500ms" && told["timing.restart_budget"] == "3")
-        #expect(told["preflight"] == "check" && told["launch_gate.always"] == "false")
+        #expect(configuration.policy.timing.restartBudget == 3)
+        #expect(configuration.policy.timing.stableView == .seconds(2))
+        #expect(configuration.policy.timing.canaryInterval == nil)
+        #expect(configuration.policy.timing.planGrace == .seconds(7))
     }
 
-    @Test func `every time in the configuration file is compared between the nodes`() throws {
-        let standard = try parse(Self.smallest).settings
-        for name in ConfigurationReader.times + ["restart_budget", "canary_interval"] {
-            let value = name == "restart_budget" ? "77" : "77s"
-            // Two limits that depend on each other are set together.
-            let pair = name == "backoff_initial" ? ", backoff_limit: 600s" : ""
-            let other = try parse(Self.smallest + "timing: {\(name): \(value)\(pair)}\n").settings
-            let changed = zip(standard, other).filter { $0 != $1 }.map { $0.1 }
-            #expect(changed == [FileSetting("timing.\(name)", value)])
-        }
+    @Test func `a time so short that a timer would spin is an error`() {
+        let found = complaints(Self.smallest + "timing: {stable_view: 0s}\n")
+        #expect("\(found)".contains("timing.stable_view: expected a duration from 100ms"))
     }
 
     @Test func `the tokens are compared between the nodes, and the status does not show them`()
@@ -197,7 +185,7 @@ import YAML
         let node = try parse(Self.smallest).nodes[0].node
         let gate = "launch_gate: {accept: [{check: 8, node: \(node), die: 5}, {check: 13}]}\n"
         #expect(
-            try parse(Self.smallest + gate).launchGate
+            try parse(Self.smallest + gate).policy.launchGate
                 == .check(accepting: [
                     AcceptedFinding(check: .dies, node: node, die: DieID(5)),
                     AcceptedFinding(check: .settings),
@@ -217,7 +205,7 @@ import YAML
     )
         throws
     {
-        #expect(try parse(Self.smallest + "launch_gate: \(text)\n").launchGate == mode)
+        #expect(try parse(Self.smallest + "launch_gate: \(text)\n").policy.launchGate == mode)
     }
 
     @Test func `the HTTP listener can be switched off`() throws {
@@ -473,7 +461,7 @@ import YAML
             #expect(!part.explanation.isEmpty || part.fields == ["timing"], "\(part)")
         }
         let timing = parts.first { $0.fields == ["timing"] }?.lines.joined() ?? ""
-        for name in ConfigurationReader.times + ["restart_budget", "canary_interval"] {
+        for name in Timing.durations.map(\.key) + ["restart_budget", "canary_interval"] {
             #expect(timing.contains(" \(name):"), "\(name)")
         }
     }
@@ -495,8 +483,7 @@ import YAML
         }
         let full = try parse(everything.joined(separator: "\n"))
         #expect(full.ownNode == NodeID("node-1"))
-        #expect(full.supervision == SupervisionPolicy())
-        #expect(full.planGrace == configuration.planGrace)
+        #expect(full.policy == Policy())
     }
 }
 

@@ -198,7 +198,7 @@ extension Sample {
                 LeaderView(
                     groups: [], reports: [], voters: 3,
                     settings: [
-                        FileSetting("timing.stable_view", "15s"), FileSetting("preflight", "off"),
+                        FileSetting("notify", "checksum 1a2b3c"), FileSetting("access.tokens", "off"),
                     ]))),
         Sample(
             "view of every condition",

@@ -4,6 +4,7 @@ import Ascend
 import Base
 @testable import ClusterState
 import Diagnosis
+import Doctor
 import Planning
 import Profiles
 import Supervision
@@ -41,7 +42,17 @@ extension Sample {
     private static func deployment(_ engine: EngineKind) -> Deployment {
         Deployment(
             profile: profile,
-            modelPath: "/data/GLM-5.1", engine: engine)
+            modelPath: "/data/GLM-5.1", engine: engine, policy: policy(for: engine))
+    }
+
+    private static func policy(for engine: EngineKind) -> Policy {
+        var policy = Policy()
+        if engine == .rehearsal { (policy.launchGate, policy.timing.canaryInterval) = (.off, nil) }
+        guard engine == .sglang else { return policy }
+        let finding = AcceptedFinding(check: .dies, node: NodeID("node-1"), die: DieID(5))
+        policy.launchGate = .check(accepting: [finding], always: true)
+        policy.hasPreflight = true
+        return policy
     }
 
     private static let prefill = PlannedGroup(

@@ -1,0 +1,66 @@
+// The encoding of the policy of a deployment. A reader refuses values that a file could not have.
+
+public import Ascend
+import Base
+public import CBOR
+public import Doctor
+public import Planning
+public import Supervision
+
+extension Policy: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        output.record(timing, launchGate, hasPreflight)
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        self.init()
+        timing = try fields.next()
+        launchGate = try fields.next()
+        hasPreflight = try fields.next()
+    }
+}
+
+extension Timing: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        output.record(Self.durations.map { self[keyPath: $0.value] }, canaryInterval, restartBudget)
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        self.init()
+        let durations: [Duration] = try fields.next()
+        for (field, duration) in zip(Self.durations, durations) { self[keyPath: field.value] = duration }
+        canaryInterval = try fields.next()
+        restartBudget = try fields.next()
+        guard durations.count == Self.durations.count, isValid else {
+            throw fields.invalid(Self.self)
+        }
+    }
+}
+
+extension LaunchGateMode: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        switch self {
+        case .off: output.record(1)
+        case .check(let accepted, let always): output.record(2, accepted, always)
+        }
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        switch try fields.choice() {
+        case 1: self = .off
+        case 2: self = try .check(accepting: fields.next(), always: fields.next())
+        default: throw fields.invalid(Self.self)
+        }
+    }
+}
+
+extension Check: CBORWrapper {}
+extension DieID: WireNumber {}
+
+extension AcceptedFinding: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(check, node, die) }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(check: fields.next(), node: fields.next(), die: fields.next())
+    }
+}

@@ -1,0 +1,175 @@
+// The part of a deployment that tells how groups are supervised. It is no part of a launch, so a change restarts no
+// group. This file also reads and writes its settings, which are the same in a file and in JSON.
+
+import Ascend
+public import Base
+public import Doctor
+public import Supervision
+public import YAML
+import Profiles
+
+/// The settings `timing`, `launch_gate` and `preflight`.
+public struct Policy: Hashable, Sendable {
+    public var timing = Timing()
+    public var launchGate = LaunchGateMode.check(accepting: [])
+    /// Whether the installed SGLang parses the command of each engine before its group starts.
+    public var hasPreflight = false
+
+    public init() {}
+}
+
+/// What the doctor's findings on the nodes of a group do to its launch.
+public enum LaunchGateMode: Hashable, Sendable {
+    /// Nothing.
+    case off
+    /// The group waits, and `status` shows the reason. Findings in `accepting` are ignored, for example a die that
+    /// reports an old error but works. Engines with the operator's own command are only checked if `always` is true.
+    case check(accepting: [AcceptedFinding], always: Bool = false)
+
+    /// Whether groups with the operator's own command are checked too.
+    public var gatesCommands: Bool {
+        guard case .check(_, let always) = self else { return false }
+        return always
+    }
+}
+
+// MARK: - Reading
+
+extension Policy {
+    public static let fields = ["launch_gate", "preflight", "timing"]
+
+    /// Reads the settings. A wrong value is reported and gets its default. `nodes` are the names that an accepted
+    /// finding may have; nil if they are not known.
+    public init(_ fields: YAMLFields, nodes: [NodeID]? = nil) {
+        if let reader = fields["timing"] { timing = reader.timing() }
+        if let reader = fields["launch_gate"] { launchGate = reader.launchGate(nodes) }
+        hasPreflight = fields["preflight"]?.choice(of: ["off", "check"]) == "check"
+    }
+}
+
+extension YAMLReader {
+    fileprivate func timing() -> Timing {
+        var timing = Timing()
+        let names = Timing.durations.map(\.key) + ["restart_budget", "canary_interval"]
+        guard let fields = fields(names) else { return timing }
+        for (name, field) in Timing.durations {
+            guard let duration = fields[name]?.duration() else { continue }
+            timing[keyPath: field] = duration
+            if !Timing.durationRange.contains(duration) {
+                fields[name]?.reportExpected("a duration from 100ms to one year")
+            }
+        }
+        if timing.backoffLimit < timing.backoffInitial {
+            report("expected backoff_limit to be at least backoff_initial")
+        }
+        if let interval = fields["canary_interval"] {
+            let text = interval.node.scalarText ?? ""
+            timing.canaryInterval = Duration(shortForm: text[...])
+            if text != "off", timing.canaryInterval.map(Timing.canaryRange.contains) != true {
+                interval.reportExpected("at least 2s, or off")
+            }
+        }
+        if let budget = fields["restart_budget"]?.integer(in: Timing.budgetRange) {
+            timing.restartBudget = budget
+        }
+        return timing
+    }
+
+    fileprivate func launchGate(_ nodes: [NodeID]?) -> LaunchGateMode {
+        guard node.members != nil, let fields = fields(["accept", "always"]) else {
+            return choice(of: ["check", "off"]) == "off" ? .off : .check(accepting: [])
+        }
+        let list = fields["always"] == nil ? fields.required("accept") : fields["accept"]
+        let entries = list?.list(of: "findings, each {check, node, die}") ?? []
+        return .check(
+            accepting: entries.compactMap { $0.acceptedFinding(nodes) },
+            always: fields["always"]?.boolean() ?? false)
+    }
+
+    private func acceptedFinding(_ nodes: [NodeID]?) -> AcceptedFinding? {
+        guard let fields = fields(["check", "node", "die"]),
+            let number = fields.required("check")?.integer(in: 1...16),
+            let check = Check(rawValue: number)
+        else { return nil }
+        let node = fields["node"]?.string(expected: "the name of a node")
+        if let node, let known = nodes?.map(\.name), !known.contains(node) {
+            fields["node"]?.report(
+                "there is no node \"\(node)\" in nodes\(suggestion(for: node, in: known))")
+        }
+        let die = fields["die"]?.integer(in: 0...63)
+        if let die = fields["die"], fields["node"] == nil {
+            die.report(
+                "expected node together with die: without it, this die of every node would be accepted"
+            )
+        }
+        return AcceptedFinding(
+            check: check, node: node.map { NodeID($0) }, die: die.map { DieID($0) })
+    }
+}
+
+// MARK: - Writing
+
+extension Policy: Codable {
+    /// All settings, including those that have their default value.
+    var settings: JSONValue {
+        let durations = Timing.durations.map {
+            JSONValue.Member($0.key, .string(timing[keyPath: $0.value].shortForm))
+        }
+        let others: [JSONValue.Member] = [
+            .init("canary_interval", .string(timing.canaryInterval?.shortForm ?? "off")),
+            .init("restart_budget", JSONValue(timing.restartBudget)),
+        ]
+        return [
+            "launch_gate": launchGate.setting, "preflight": hasPreflight ? "check" : "off",
+            "timing": .object(durations + others),
+        ]
+    }
+
+    public func encode(to encoder: any Encoder) throws { try settings.encode(to: encoder) }
+
+    public init(from decoder: any Decoder) throws {
+        let reader = YAMLReader(YAMLNode(try JSONValue(from: decoder)), log: DiagnosticLog())
+        self = try reader.log.result(reader.fields(Self.fields).map { Policy($0) })
+    }
+}
+
+extension LaunchGateMode {
+    fileprivate var setting: JSONValue {
+        guard case .check(let accepted, let always) = self else { return "off" }
+        guard always || !accepted.isEmpty else { return "check" }
+        let findings = accepted.map { finding in
+            let members: [JSONValue.Member] = [
+                .init("check", JSONValue(finding.check.number)),
+                .init("node", JSONValue(finding.node?.name)),
+                .init("die", JSONValue(finding.die?.value)),
+            ]
+            return JSONValue.object(members.filter { $0.value != .null })
+        }
+        return ["accept": .array(findings), "always": .bool(always)]
+    }
+}
+
+extension Duration {
+    /// The duration as in a file, in the largest unit that is exact: `45m`, `15s` or `300ms`.
+    fileprivate var shortForm: String {
+        let milliseconds = nanoseconds / 1_000_000
+        let units: [(name: String, size: Int64)] = [("h", 3_600_000), ("m", 60_000), ("s", 1000)]
+        let unit = units.first { milliseconds % $0.size == 0 } ?? ("ms", 1)
+        return "\(milliseconds / unit.size)\(unit.name)"
+    }
+}
+
+extension YAMLNode {
+    /// The same document as a tree whose values are ``nowhere``.
+    init(_ json: JSONValue) {
+        let place = Self.nowhere
+        switch json {
+        case .string(let text): self.init(.scalar(.init(text, isPlain: false)), at: place)
+        case .array(let elements): self.init(.list(elements.map(YAMLNode.init)), at: place)
+        case .object(let members):
+            self.init(
+                .map(members.map { YAMLMember($0.name, at: place, YAMLNode($0.value)) }), at: place)
+        default: self = .plain(json.compact)
+        }
+    }
+}

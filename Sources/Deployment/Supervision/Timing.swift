@@ -1,0 +1,64 @@
+// The time limits that an operator can set. They are part of the deployment, so every node and every leader uses the
+// same ones.
+
+public import Base
+
+/// The setting `timing`.
+public struct Timing: Hashable, Sendable {
+    /// How long a shard may take from its start until it serves.
+    public var loadLimit: Duration = .seconds(45 * 60)
+    /// How long loading may make no progress on any rank of the group, after it made some.
+    public var loadStall: Duration = .seconds(600)
+    /// How long a shard may take to end after SIGTERM. Then it gets SIGKILL.
+    public var stopGrace: Duration = .seconds(20)
+    /// How long a node must be unreachable before its group counts as broken, if there is no other evidence. A short
+    /// network problem or a restart of the agent must not restart the group.
+    public var stableView: Duration = .seconds(15)
+    /// How long liveness probes may fail without interruption.
+    public var unresponsiveAfter: Duration = .seconds(60)
+    /// How long dies and ports may prevent a launch before an operator is called. A driver needs some seconds to free
+    /// memory.
+    public var obstacleLimit: Duration = .seconds(300)
+    /// The delay before a launch after one failure, and the longest such delay.
+    public var backoffInitial: Duration = .seconds(5)
+    public var backoffLimit: Duration = .seconds(600)
+    /// How long a generation must serve until its earlier failures are forgotten.
+    public var settleAfter: Duration = .seconds(300)
+    /// How long a new leader waits for absent nodes that the plan needs. After this time it plans without them.
+    public var planGrace: Duration = .seconds(30)
+    /// How often to send a test request through groups that serve no user. Nil turns this off.
+    public var canaryInterval: Duration? = .seconds(60)
+    /// The number of failures in a row after which the group is not launched again.
+    public var restartBudget = 5
+
+    public init() {}
+
+    /// The delay before a launch after failures.
+    public var backoff: Backoff {
+        get { Backoff(initial: backoffInitial, limit: backoffLimit) }
+        set { (backoffInitial, backoffLimit) = (newValue.initial, newValue.limit) }
+    }
+
+    /// The durations that cannot be turned off, by their names in a file.
+    public static var durations: KeyValuePairs<String, WritableKeyPath<Timing, Duration>> {
+        [
+            "load_limit": \.loadLimit, "load_stall": \.loadStall, "stop_grace": \.stopGrace,
+            "stable_view": \.stableView, "unresponsive_after": \.unresponsiveAfter,
+            "obstacle_limit": \.obstacleLimit, "backoff_initial": \.backoffInitial,
+            "backoff_limit": \.backoffLimit, "settle_after": \.settleAfter,
+            "plan_grace": \.planGrace,
+        ]
+    }
+
+    /// A shorter time would let timers spin. A longer one could overflow an instant.
+    public static let durationRange = Duration.milliseconds(100)...(.seconds(365 * 86400))
+    public static let canaryRange = Duration.seconds(2)...durationRange.upperBound
+    public static let budgetRange = 1...1_000_000
+
+    /// Whether all values are in their ranges.
+    public var isValid: Bool {
+        Self.durations.allSatisfy { Self.durationRange.contains(self[keyPath: $0.value]) }
+            && canaryInterval.map(Self.canaryRange.contains) != false
+            && Self.budgetRange.contains(restartBudget) && backoffInitial <= backoffLimit
+    }
+}
