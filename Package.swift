@@ -116,7 +116,10 @@ let cluster = join(
     module("Consensus", in: "Cluster", ["Base"], settings: optimized),
     module(
         "ClusterState", in: "Cluster",
-        ["Base", "CBOR", "YAML", "Ascend", "Diagnosis", "Profiles", "Doctor", "Planning", "Supervision"],
+        [
+            "Base", "CBOR", "YAML", "Ascend", "Diagnosis", "Profiles", "Doctor", "Planning",
+            "Supervision",
+        ],
         settings: optimized),
     module(
         "WireProtocol", in: "Cluster",

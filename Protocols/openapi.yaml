@@ -141,6 +141,10 @@ paths:
       summary: The replicated deployment
       description: The environment of a profile may contain secrets. The answer is 404 if there is no such deployment yet.
       parameters:
+        - name: revision
+          in: query
+          schema: {type: integer, minimum: 1}
+          description: Return the deployment of this revision. The default is the one in force.
         - name: before
           in: query
           schema: {type: boolean}
@@ -151,6 +155,15 @@ paths:
         "200":
           description: The deployment.
           content: {application/json: {schema: {$ref: "#/components/schemas/Deployment"}}}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/revisions:
+    get:
+      x-role: read
+      summary: The history of the deployment
+      responses:
+        "200":
+          description: The revisions that the cluster keeps, oldest first. The last one is in force.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Revisions"}}}
         default: {$ref: "#/components/responses/Refused"}
   /v1/events:
     get:
@@ -310,8 +323,9 @@ paths:
     post:
       x-role: change
       summary: Run another deployment
-      description: The cluster then ignores configuration files that still contain a replaced deployment.
+      description: The deployment becomes the next revision, unless it is in force already.
       requestBody:
+        required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/DeploymentOrder"}}}
       responses:
         "200": {$ref: "#/components/responses/Accepted"}
@@ -325,6 +339,7 @@ paths:
         too. The change of a group is `none` if its launch is equal byte by byte at the same generation. A deployment that
         the file of this node does not allow is refused.
       requestBody:
+        required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/DeploymentOrder"}}}
       responses:
         "200":
@@ -508,6 +523,32 @@ components:
             launch_gate: {type: [string, object]}
             preflight: {enum: ["off", check]}
             timing: {type: object}
+    Revisions:
+      type: object
+      required: [revisions]
+      properties:
+        revisions:
+          type: array
+          items:
+            type: object
+            required: [revision, time, user, node, profile, changes, same_as]
+            properties:
+              revision: {type: integer}
+              time: {type: string}
+              user: {type: [string, "null"], description: "Who applied it. Null if a file seeded it."}
+              node: {type: [string, "null"], description: "The node that took the order, or whose file seeded it."}
+              profile: {type: string}
+              changes:
+                type: [array, "null"]
+                description: What differs from the revision before. Null if the cluster lacks that one. Secrets are hidden.
+                items:
+                  type: object
+                  required: [setting, old, new]
+                  properties:
+                    setting: {type: string}
+                    old: {type: [string, "null"]}
+                    new: {type: [string, "null"]}
+              same_as: {type: [integer, "null"], description: "The newest earlier revision with the same deployment."}
     OwnEngine:
       type: object
       required: [command]
@@ -622,10 +663,9 @@ components:
         lifetime_seconds: {type: integer, description: "Only for `invite`: how long the join token is valid. The default is 3600."}
     DeploymentOrder:
       type: object
+      required: [deployment]
       properties:
-        deployment:
-          $ref: "#/components/schemas/Deployment"
-          description: The default is the deployment in the file of the answering node.
+        deployment: {$ref: "#/components/schemas/Deployment"}
         at_once: {type: boolean, description: "Restart all groups that the given deployment changes together."}
     Acceptance:
       type: object

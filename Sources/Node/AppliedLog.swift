@@ -10,8 +10,6 @@ import WireProtocol
 /// The part of the log that this node has applied.
 struct AppliedLog: Sendable {
     private(set) var state = ReplicatedState()
-    /// The digest of the agreed deployment.
-    private(set) var deploymentDigest: UInt64?
     /// The plan before the current one. Nil if this node did not see the change.
     private(set) var previousPlan: Plan?
     private(set) var index = LogIndex.zero
@@ -69,7 +67,7 @@ struct AppliedLog: Sendable {
             return (nil, state.ledger.suffix(1))
         }
         let (sequence, plan) = (state.nextSequence, state.plan)
-        let serials = (state.roster.serial, state.deploymentSerial)
+        let serial = state.roster.serial
         let refusal = state.apply(command)
         switch command.action {
         case .end(let group, _, _, _, _), .restart(let group), .adopt(let group, _, _, _):
@@ -77,8 +75,7 @@ struct AppliedLog: Sendable {
         default: break
         }
         if state.plan != plan { previousPlan = plan }
-        if state.roster.serial != serials.0 { rosterChangedAt = entry.index }
-        if state.deploymentSerial != serials.1 { deploymentDigest = state.deployment?.digest }
+        if state.roster.serial != serial { rosterChangedAt = entry.index }
         return (refusal, Array(state.ledger.suffix(Int(state.nextSequence - sequence))))
     }
 
@@ -100,7 +97,6 @@ struct AppliedLog: Sendable {
         }
         if state.epoch != epoch { previousPlan = nil }
         rosterChangedAt = snapshot.index
-        deploymentDigest = state.deployment?.digest
         endings = Dictionary(
             state.groups.map { ($0.name, snapshot.index) }, uniquingKeysWith: { first, _ in first })
         advance(to: snapshot.index, of: snapshot.term)

@@ -31,11 +31,11 @@ struct LaunchComparison: Sendable {
         self.sglang = sglang
         // This runs in most steps. A search by index copies no record.
         for index in state.groups.indices
-        where state.groups[index].launchedSerial != state.deploymentSerial {
+        where state.groups[index].revision != state.revision {
             let record = state.groups[index]
             guard record.phase == .running, isSame(record, state) == nil else { continue }
             answers[record.name] = Answer(
-                generation: record.generation, serial: state.deploymentSerial,
+                generation: record.generation, serial: state.revision,
                 isSame: launchesSame(record, state))
         }
     }
@@ -44,7 +44,7 @@ struct LaunchComparison: Sendable {
     /// compared.
     func isSame(_ record: GroupRecord, _ state: ReplicatedState) -> Bool? {
         guard let answer = answers[record.name], answer.generation == record.generation,
-            answer.serial == state.deploymentSerial
+            answer.serial == state.revision
         else { return nil }
         return answer.isSame
     }
@@ -52,7 +52,7 @@ struct LaunchComparison: Sendable {
     /// Whether every rank would get exactly the same command and environment.
     private mutating func launchesSame(_ record: GroupRecord, _ state: ReplicatedState) -> Bool {
         guard let group = record.launched, let new = state.deployment,
-            let old = state.deployment(ofSerial: record.launchedSerial),
+            let old = state.deployment(ofRevision: record.revision),
             let before = try? specs(of: group, record.generation, old),
             let after = try? specs(of: group, record.generation, new)
         else { return false }

@@ -21,8 +21,8 @@ public struct NodeConfiguration: Sendable {
     public var joins = false
     /// The deployment of this node's own configuration file. It counts only until one is agreed.
     public let deployment: Deployment
-    /// Identifies this deployment.
-    let deploymentDigest: UInt64
+    /// The path of that file.
+    public var file = "agent.yaml"
     /// What the file allows a deployment to use.
     public var allowance: Allowance
     /// The fixed limits of supervision. The agreed timing replaces the one in here.
@@ -61,7 +61,6 @@ public struct NodeConfiguration: Sendable {
         self.interface = interface
         self.nodes = nodes
         self.deployment = deployment
-        deploymentDigest = deployment.digest
         allowance = Allowance(own: deployment)
     }
 

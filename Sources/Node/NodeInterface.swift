@@ -60,8 +60,6 @@ public enum NodeInput: Sendable {
 /// A request that an operator can send to any agent.
 public enum OperatorRequest: Hashable, Sendable {
     case propose(Command.Action)
-    /// Propose the deployment of this node's file, even if the files of other nodes differ.
-    case apply
     /// Change the nodes of the cluster, if the leader finds it safe.
     case members(MembersOrder)
     /// Show what a deployment would change, without changing anything. The answer is a document.

@@ -148,6 +148,7 @@ public final class Agent: ControlSource {
                 interface: interface, nodes: configuration.nodes,
                 deployment: configuration.deployment)
             node.allowance = Allowance(own: node.deployment, lists: configuration.allowed)
+            node.file = configuration.path
             node.joins = configuration.joins
             node.settings = configuration.settings
             var entropy = SystemRandomNumberGenerator()
@@ -460,7 +461,6 @@ public final class Agent: ControlSource {
 
     public var httpPort: UInt16? { configuration.httpListen?.port }
     public var planNotes: [String] { machine.planNotes }
-    public var ownDeployment: Deployment { configuration.deployment }
     public var planExplanation: PlanExplanation? { machine.planExplanation }
 
     public func operate(

@@ -60,6 +60,14 @@ public struct AgentConfiguration: Sendable {
     /// environment.
     var sources: [String] { ascendEnvironment == .source ? profile.source : [] }
 
+    /// The absolute path of the file.
+    var path: String {
+        let path = places[""]?.file ?? ""
+        guard let resolved = realpath(path, nil) else { return path }
+        defer { free(resolved) }
+        return String(cString: resolved)
+    }
+
     /// Opens the Raft state of this node.
     func openStore(of node: NodeID, on loop: Loop) throws -> DurableStore.Opened {
         let opened = try DurableStore.open(

@@ -16,8 +16,7 @@ extension ControlServer {
         let order: OperatorRequest
         switch (exchange.command, group, body.node.map { NodeID($0) }) {
         case ("apply", _, _):
-            let atOnce = body.atOnce ?? false
-            order = body.deployment.map { .propose(.apply($0, atOnce: atOnce)) } ?? .apply
+            order = .propose(.apply(try body.requiredDeployment, atOnce: body.atOnce ?? false))
         case ("record", _, _):
             guard let text = body.text else { throw Rejection(.badRequest, "\"text\" is missing") }
             order = .propose(.record(.external(text)))
@@ -108,8 +107,7 @@ extension ControlServer {
     /// Shows what a deployment would change. The answer contains the values of environment variables.
     func difference(_ exchange: Exchange) throws {
         let body: OrderBody = try exchange.body(help: "plan")
-        // Without a deployment in the body, the deployment in this node's file is compared, as for `apply`.
-        operate(.compare(body.deployment ?? source.ownDeployment), for: exchange) { answer in
+        operate(.compare(try body.requiredDeployment), for: exchange) { answer in
             if case .refused(let refusal) = answer {
                 throw Rejection(.badRequest, refusal.text, refusal.advice)
             }
@@ -183,5 +181,14 @@ extension ControlServer {
             let leaderAhead = source.clockAhead(of: NodeID(leader))
         else { return time }
         return time + (leaderAhead - ahead)
+    }
+}
+
+extension OrderBody {
+    fileprivate var requiredDeployment: Deployment {
+        get throws {
+            guard let deployment else { throw Rejection(.badRequest, "\"deployment\" is missing") }
+            return deployment
+        }
     }
 }

@@ -101,6 +101,7 @@ public final class ControlServer {
             "/v1/logs": (.read, logs),
             "/v1/doctor": (.read, doctor),
             "/v1/inventory": (.read, inventory),
+            "/v1/revisions": (.read, revisions),
             // A profile may contain secrets.
             "/v1/deployment": (.change, deployment),
         ]
@@ -219,29 +220,39 @@ public final class ControlServer {
         exchange.answer(WhyAnswer(found, status, source.state))
     }
 
+    private func revisions(_ exchange: Exchange) {
+        exchange.answer(RevisionsAnswer(source.state))
+    }
+
     private func deployment(_ exchange: Exchange) throws {
-        if exchange["before"] == "true" { return exchange.answer(try deploymentBefore()) }
-        guard let deployment = source.state.deployment else {
+        let state = source.state
+        guard state.revision > 0 else {
             throw Rejection(
                 .notFound, "no deployment is agreed on yet",
                 "`glm-agent status` shows what it waits for")
         }
+        let asked = try exchange["before"] == "true" ? "\(revisionBefore())" : exchange["revision"]
+        let number = asked ?? "\(state.revision)"
+        guard let deployment = UInt64(number).flatMap(state.deployment(ofRevision:)) else {
+            throw Rejection(
+                .notFound, "the cluster has no revision \(number)",
+                "`glm-agent deployment history` lists those that it keeps")
+        }
         exchange.answer(deployment)
     }
 
-    /// The deployment that `apply --undo` restores.
-    private func deploymentBefore() throws -> Deployment {
-        // While a rollout runs or has stopped, the pending groups still run the last good deployment.
-        let pending = (source.status.rollout?.pending ?? []).map {
-            source.state.record(of: GroupName($0)).launchedSerial
-        }
-        let past = source.state.rollout.past
-        guard let before = past.last(where: { pending.contains($0.serial) }) ?? past.last else {
+    /// The revision that `apply --undo` restores.
+    private func revisionBefore() throws -> UInt64 {
+        guard source.state.revision > 1 else {
             throw Rejection(
                 .notFound, "there is nothing to go back to: the deployment was never changed",
                 "`glm-agent apply FILE` runs another one")
         }
-        return before.deployment
+        // While a rollout runs or has stopped, the pending groups still run the last good deployment.
+        let pending = (source.status.rollout?.pending ?? []).map {
+            source.state.record(of: GroupName($0)).revision
+        }
+        return pending.filter { $0 < source.state.revision }.max() ?? source.state.revision - 1
     }
 
     private func events(_ exchange: Exchange) throws {

@@ -25,8 +25,6 @@ public protocol ControlSource: AnyObject {
     var state: ReplicatedState { get }
     /// Why this node and other nodes do not accept each other, with the remedies.
     var distrust: [String] { get }
-    /// The deployment in this node's configuration file.
-    var ownDeployment: Deployment { get }
     /// The reasons why there is no plan or no new plan. Empty if there is no problem.
     var planNotes: [String] { get }
     /// The reason for the place of every rank. Nil before the first plan.

@@ -9,7 +9,8 @@ public import Supervision
 /// One entry of the replicated log.
 public struct Command: Hashable, Sendable {
     public enum Action: Hashable, Sendable {
-        case deploy(Deployment)
+        /// The first deployment, from the file of that node. Takes effect only if there is none yet.
+        case seed(Deployment, from: NodeID)
         /// Takes effect only if its epoch follows the current one.
         case plan(Plan)
         /// Launches a group. Takes effect only if the generation follows the current one, the group does not run, and
@@ -56,7 +57,7 @@ public struct Command: Hashable, Sendable {
         /// The operator keeps a node out of future plans, or ends that.
         case cordon(NodeID, Cordon.Kind)
         case uncordon(NodeID)
-        /// The operator sets a deployment, whatever the nodes' configuration files say.
+        /// The operator changes the deployment.
         case apply(Deployment, atOnce: Bool)
         /// Records an order that changes no replicated state, such as a drill.
         case record(RecordedOrder)

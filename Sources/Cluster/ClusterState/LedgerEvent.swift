@@ -9,7 +9,7 @@ public import Supervision
 public struct LedgerEvent: Hashable, Sendable {
     /// What happened.
     public indirect enum Content: Hashable, Sendable {
-        case deployed(profile: String, isOrdered: Bool, atOnce: Bool)
+        case deployed(revision: UInt64, profile: String, atOnce: Bool)
         /// The remaining groups of the rollout change at once.
         case hastened(profile: String)
         case planned(Epoch, [GroupNodes])

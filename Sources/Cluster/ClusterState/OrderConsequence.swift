@@ -40,6 +40,8 @@ public enum OrderConsequence: Codable, Hashable, Sendable {
     case stopAll(running: [GroupName])
     case startAll
     case deploy(profile: String, atOnce: Bool, storeOwner: Group?, Outage?)
+    /// The new deployment differs only in its policy.
+    case changePolicy
     case cordon(NodeID, keeps: [HeldRank])
     /// No spare can take the ranks in `ending`. It is nil if this is not known. `restarts` is the outage while the
     /// other ranks move, and `stops` is the outage because of the groups that end.
@@ -69,7 +71,7 @@ extension ReplicatedState {
         case .start(let name?): .start(group(name))
         case .stop(nil): .stopAll(running: groups.filter { $0.phase == .running }.map(\.name))
         case .start(nil): .startAll
-        case .deploy(let new): rollingOut(new, atOnce: false)
+        case .apply(let new, atOnce: false) where launchesAsBefore(new): .changePolicy
         case .apply(let new, let atOnce): rollingOut(new, atOnce: atOnce)
         case .cordon(let node, .cordon): .cordon(node, keeps: ranks(of: node))
         case .cordon(let node, .drain): draining(node, unmoved: [])
@@ -80,7 +82,8 @@ extension ReplicatedState {
         case .seat(let node, let mayVote): .seat(node, mayVote: mayVote)
         case .invite(let node, let token): .invite(node.node, expires: token.expires)
         case .revoke(let node): .revoke(node)
-        case .plan, .launch, .adopt, .end, .settle, .elected, .joined, .lost, .serves, .amend,
+        case .seed, .plan, .launch, .adopt, .end, .settle, .elected, .joined, .lost, .serves,
+            .amend,
             .enrol, .recoverAlone, .record, .identify:
             .done
         }
@@ -89,8 +92,7 @@ extension ReplicatedState {
     /// The fact that an order asks for, if it holds already.
     public func holds(_ action: Command.Action) -> OrderConsequence.Fact? {
         switch action {
-        case .deploy(let new) where new == deployment: .deployed(profile: new.profile.name)
-        case .apply(let new, let atOnce) where new == deployment && (!atOnce || rollout.isAtOnce):
+        case .apply(let new, let atOnce) where new == deployment && (!atOnce || isRolloutAtOnce):
             .deployed(profile: new.profile.name)
         case .cordon(let node, let kind) where isCordoned(node, asMuchAs: kind):
             .cordon(node, cordon(of: node)?.kind)

@@ -16,10 +16,9 @@ extension ReplicatedState {
             return .invalid(error)
         }
         switch command.action {
-        case .deploy(let deployment):
-            return deploy(command, deployment, isOrdered: false, atOnce: false)
+        case .seed(let deployment, let node): return seed(command, deployment, from: node)
         case .apply(let deployment, let atOnce):
-            return deploy(command, deployment, isOrdered: true, atOnce: atOnce)
+            return apply(command, deployment, atOnce: atOnce)
         case .plan(let plan):
             guard plan.epoch == epoch.next else { return .wrongPlan(epoch) }
             if let stranger = plan.groups.lazy.compactMap(roster.stranger).first {
@@ -98,12 +97,11 @@ extension ReplicatedState {
         record.generation = generation
         record.phase = .running
         record.launched = group
-        record.launchedSerial = deploymentSerial
+        record.revision = revision
         record.launchedAt = command.time
         record.storeGeneration = store
         record.servesSince = nil
         groups.put(record, sortedBy: \.name)
-        forgetDeployments()
         restartLedger.launched(
             group.name, generation, epoch: epoch, stoppedAt: stoppedAt, at: command.time)
         note(command, .launched(group.name, generation, after: lastEnd))
@@ -135,7 +133,7 @@ extension ReplicatedState {
             ? .ended(EndCause(.launchLost))
             : .running
         record.launched = launched
-        record.launchedSerial = deploymentSerial
+        record.revision = revision
         record.launchedAt = nil
         record.servesSince = nil
         record.storeGeneration = store
@@ -191,7 +189,7 @@ extension ReplicatedState {
         let isOrdered =
             cause.kind == .byOperator
             || (cause.kind == .planChanged
-                && (record(of: group).launchedSerial != deploymentSerial
+                && (record(of: group).revision != revision
                     || cordonedRank(of: record(of: group).launched, .drain) != nil))
         let restart = RestartRecord(
             group: group, ended: generation, epoch: epoch, reason: cause.reason,

@@ -8,9 +8,8 @@ public import Supervision
 
 /// The replicated state of the cluster.
 public struct ReplicatedState: Hashable, Sendable {
-    public internal(set) var deployment: Deployment?
-    /// Increases with every change of the deployment. A group's record names the serial with which it was launched.
-    public internal(set) var deploymentSerial: UInt64
+    /// The history of the deployment, oldest first. The last revision is in force.
+    public internal(set) var revisions: [Revision]
     /// False while the operator has stopped the whole deployment.
     public internal(set) var isWanted = true
     public internal(set) var plan: Plan?
@@ -31,7 +30,8 @@ public struct ReplicatedState: Hashable, Sendable {
     public internal(set) var restartLedger = RestartLedger()
     /// The nodes that an operator keeps out of future plans, sorted.
     public internal(set) var cordons: [Cordon] = []
-    public internal(set) var rollout = Rollout()
+    /// Whether the operator wants all groups to change to the newest revision at once.
+    public internal(set) var isRolloutAtOnce = false
     public internal(set) var roster = Roster()
 
     /// The number of events that are kept.
@@ -44,11 +44,11 @@ public struct ReplicatedState: Hashable, Sendable {
 
 extension ReplicatedState {
     /// The state before the first command.
-    public init() { self.init(deploymentSerial: 0) }
+    public init() { self.init(revisions: []) }
 
     /// Whether there is no plan yet and no operator has given an order.
     public var isUntouched: Bool {
-        ledger.allSatisfy { $0.kind.isChatter || $0.kind == .deployed }
+        revision <= 1 && ledger.allSatisfy { $0.kind.isChatter || $0.kind == .deployed }
     }
 
     /// The record of a group; an empty one if the group was never launched.
@@ -79,8 +79,8 @@ public struct GroupRecord: Hashable, Sendable {
     public var phase = GroupPhase.idle
     /// The group as the newest generation was launched: nodes, ranks and ports.
     public var launched: PlannedGroup?
-    /// The serial of the deployment with which the group was launched.
-    public var launchedSerial: UInt64 = 0
+    /// The revision that the newest generation runs.
+    public var revision: UInt64 = 0
     /// The number of failed launches in a row. It determines the backoff and survives a change of leader.
     public var failures = 0
     /// The number of launches after a failure, a lost node or a changed plan. Restarts by the operator do not count.

@@ -34,7 +34,7 @@ extension Command.Action {
     /// Whether an operator may ask for this command. Only a leader decides on all others.
     public var isOrder: Bool {
         switch self {
-        case .deploy, .apply, .stop, .start, .restart, .cordon, .uncordon, .record: true
+        case .apply, .stop, .start, .restart, .cordon, .uncordon, .record: true
         default: false
         }
     }
@@ -44,7 +44,7 @@ extension ReplicatedState {
     /// Why this state cannot result from any commands. Nil if no such reason is known.
     public var validationError: ValidationError? {
         let counters =
-            [deploymentSerial, epoch.value, nextSequence, roster.serial]
+            revisions.map(\.number) + [epoch.value, nextSequence, roster.serial]
             + groups.flatMap { [$0.generation.value, UInt64($0.failures), UInt64($0.restarts)] }
         guard counters.allSatisfy({ $0 < countLimit }) else { return .counterTooHigh }
         let nodes = roster.nodes + roster.departures.map(\.node)

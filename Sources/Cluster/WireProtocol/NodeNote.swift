@@ -10,8 +10,9 @@ public import Doctor
 public enum NodeNote: WireDocument, Hashable, Sendable {
     /// This node is the leader and cannot make a plan, or a new plan, for this reason.
     case planFailure(String)
-    /// The node's file has another deployment than the committed one. The text lists the differences.
-    case deploymentDifference(String)
+    /// The node's file has another deployment than the agreed one. The first settings that differ are named, without
+    /// their values, which may be secrets. `more` counts the others.
+    case deploymentDifference(file: String, settings: [String], more: Int)
     /// The node's file lists other nodes than the committed roster. The text lists the differences.
     case nodesDifference(String)
     /// The node's file has other settings than the leader's file. The text lists the differences.

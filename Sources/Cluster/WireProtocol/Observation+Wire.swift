@@ -21,12 +21,12 @@ extension EndTime: CBORWrapper {
 
 extension NodeReport: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(node, applied, Bits(deploymentDigest), shards, notes, metrics)
+        output.record(node, applied, shards, notes, metrics)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
-            node: fields.next(), applied: fields.next(), deploymentDigest: fields.bits(),
+            node: fields.next(), applied: fields.next(),
             shards: fields.nextShortened(), notes: fields.nextShortened(),
             metrics: fields.nextShortened())
     }

@@ -55,8 +55,6 @@ public struct NodeReport: Hashable, Sendable {
     public let node: NodeID
     /// The last log index that the node has applied. Its report does not consider later entries.
     public var applied: LogIndex
-    /// The digest of the deployment in the node's configuration file. It shows whether the files differ.
-    public var deploymentDigest: UInt64
     /// Sorted by shard.
     public var shards: [ShardReport]
     /// Notes for operators about problems that do not prevent a launch.
@@ -65,12 +63,11 @@ public struct NodeReport: Hashable, Sendable {
     public var metrics: [ShardMetrics]
 
     public init(
-        node: NodeID, applied: LogIndex, deploymentDigest: UInt64, shards: [ShardReport],
+        node: NodeID, applied: LogIndex, shards: [ShardReport],
         notes: [NodeNote] = [], metrics: [ShardMetrics] = []
     ) {
         self.node = node
         self.applied = applied
-        self.deploymentDigest = deploymentDigest
         self.shards = shards
         self.notes = notes
         self.metrics = metrics

@@ -13,7 +13,8 @@ public struct Deployment: Hashable, Sendable {
     public var engine: EngineKind
     public var policy: Policy
 
-    public init(profile: Profile, modelPath: String, engine: EngineKind, policy: Policy = Policy()) {
+    public init(profile: Profile, modelPath: String, engine: EngineKind, policy: Policy = Policy())
+    {
         (self.profile, self.modelPath, self.engine) = (profile, modelPath, engine)
         self.policy = policy
     }

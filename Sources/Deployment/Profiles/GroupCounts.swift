@@ -9,6 +9,12 @@ extension Profile {
         roles.map { ($0.role, $0.groups) } + [(.router, router?.groups ?? 0)]
     }
 
+    /// The number of groups of a role. 0 if the profile lacks the role.
+    public func groups(of role: Role) -> Int {
+        guard role != .store else { return store?.process == .standalone ? 1 : 0 }
+        return counts.first { $0.role == role }?.groups ?? 0
+    }
+
     /// This profile with other numbers of groups. A role that the profile lacks is ignored, except the router.
     public func scaled(to counts: [Role: Int]) -> Profile {
         var scaled = self

@@ -1,10 +1,11 @@
 // Converts a complete profile to a YAML tree, for `Profile.yaml`.
 
 import Base
-import YAML
+public import YAML
 
 extension Profile {
-    var node: YAMLNode {
+    /// The complete profile.
+    public var node: YAMLNode {
         .fields([
             "profile": name, "summary": summary, "published": published, "model": model,
             "hardware": hardware, "cards": cards, "devices_per_card": devicesPerCard,

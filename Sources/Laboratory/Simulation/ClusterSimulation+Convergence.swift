@@ -48,12 +48,10 @@ extension ClusterSimulation {
         }
     }
 
-    /// Whether the newest file is committed and exactly the engines of the plan run, each on its node. No engine may
+    /// Whether exactly the engines of the plan run, each on its node. No engine may
     /// hang, and the router must know all workers.
     private var areEnginesAsPlanned: Bool {
-        guard let newest = newestMachine, let plan = newest.state.plan,
-            newest.state.deployment == hosts[0].file
-        else { return false }
+        guard let newest = newestMachine, let plan = newest.state.plan else { return false }
         var running = 0
         for group in plan.groups {
             let record = newest.state.record(of: group.name)

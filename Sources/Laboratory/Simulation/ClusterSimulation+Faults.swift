@@ -184,13 +184,17 @@ extension ClusterSimulation {
         }
     }
 
-    /// Every node gets a new configuration file, and every agent restarts to read it.
+    /// Most nodes get a new configuration file, and their agents restart to read it. Mostly an operator applies it too.
     private mutating func rollOut(_ fault: Fault) {
         var new = configuration.deployment
-        new.modelPath = "/models/glm-5.1-\(now.nanoseconds)"
         var generator = fault.generator
+        if generator.chance(0.8) { new.modelPath = "/models/glm-5.1-\(now.nanoseconds)" }
+        new.policy.timing.settleAfter += .seconds(Int.random(in: 0...2, using: &generator))
         let longest = generator.chance(0.5) ? fault.lasts : fault.lasts / 20
-        for index in nodes.indices {
+        if generator.chance(0.8) {
+            order(.apply(new, atOnce: false), after: generator.duration(in: .zero...longest))
+        }
+        for index in nodes.indices where generator.chance(0.8) {
             let delay = generator.duration(in: .zero...longest)
             repair(after: delay) { [new] in if $0.faultsOn { $0.replaceFile(of: index, by: new) } }
         }
@@ -226,8 +230,6 @@ extension ClusterSimulation {
         guard hosts[index].file != file else { return }
         note("\(nodes[index].node) has a new file")
         hosts[index].file = file
-        hosts[index].pastFiles.append(file)
-        invariants.filesHaveChanged = true
         restartAgent(index)
     }
 
@@ -246,7 +248,6 @@ extension ClusterSimulation {
             repair { $0.freeDisk(index) }
             repair { $0.replaceDisk(index) }
             repair { $0.boot(index) }
-            replaceFile(of: index, by: hosts[0].file)
         }
         faultsOn = false
         let cordoned = Set(configuration.faults.filter(\.kind.isMaintenance).flatMap(\.nodes))

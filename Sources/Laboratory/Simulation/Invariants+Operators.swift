@@ -20,8 +20,8 @@ extension Invariants {
     mutating func excusesNothingMore() {
         touched = []
         everythingTouched = false
-        oneFileIsEnough = false
-        filesHaveChanged = false
+        orderedDeployments = []
+        isApplyOrdered = false
         maintenance.drained = []
     }
 
@@ -38,8 +38,9 @@ extension Invariants {
     ) {
         questions[id] = Question(
             node: node, askedAt: now, request: request, after: highestAgreed)
-        if request == .apply { oneFileIsEnough = true }
-        if case .propose(.apply) = request { oneFileIsEnough = true }
+        guard case .propose(.apply(let deployment, _)) = request else { return }
+        orderedDeployments.append(deployment)
+        isApplyOrdered = true
     }
 
     /// A paused agent cannot answer. The time limit of its open requests counts from the end of the pause.
@@ -70,7 +71,7 @@ extension Invariants {
             checkCommitted(action, id, question)
         case (.members(let order), .accepted):
             if let action = order.action { checkCommitted(action, id, question) }
-        case (.apply, .accepted), (.examine, .document), (.inventory, .document),
+        case (.examine, .document), (.inventory, .document),
             (.compare, .document), (.refresh, .accepted):
             break
         case (.confirm, .confirmed(let index)):
@@ -78,7 +79,7 @@ extension Invariants {
             broken(
                 "request \(id.value) is confirmed up to \(index), and \(question.after) was agreed on "
                     + "when it was asked")
-        case (.log, _), (.propose, _), (.apply, _), (.examine, _), (.inventory, _), (.compare, _),
+        case (.log, _), (.propose, _), (.examine, _), (.inventory, _), (.compare, _),
             (.members, _), (.confirm, _), (.refresh, _):
             broken("request \(id.value) gets the answer to another request")
         }

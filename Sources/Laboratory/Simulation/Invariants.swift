@@ -24,7 +24,7 @@ struct Invariants {
     var asleep: Disturbances
     /// Nodes that cannot communicate with a majority of the voters.
     var alone: Disturbances
-    var filesHaveChanged = false
+    var isApplyOrdered = false
     private let indexOfNode: [NodeID: Int]
 
     // The committed data.
@@ -41,10 +41,10 @@ struct Invariants {
     /// The newest generation of each group whose end is committed.
     private var endedUpTo: [GroupName: Generation] = [:]
     private var histories: [Launch: History] = [:]
-    private var deploymentSerial: UInt64 = 0
+    private var revision: UInt64 = 0
     private var rosters = RosterWatch()
-    /// Whether an operator allowed a deployment that is not in all files.
-    var oneFileIsEnough = false
+    /// The deployments that operators have applied.
+    var orderedDeployments: [Deployment] = []
     /// The log index up to which the proposals of each leader have been checked.
     private var read: [LogIndex]
 
@@ -117,7 +117,7 @@ struct Invariants {
         new.questions = questions
         new.violation = violation
         new.everythingTouched = true
-        new.oneFileIsEnough = true
+        new.orderedDeployments = orderedDeployments
         self = new
     }
 
@@ -149,7 +149,7 @@ struct Invariants {
         if applied > highestAgreed { (agreedIn[term], highestAgreed) = (applied, applied) }
         rosters.note(machine.state.roster, at: now)
         checkState(machine.state, hosts: hosts, at: now)
-        checkDeployment(machine.state, hosts: hosts, at: now)
+        checkDeployment(machine.state)
     }
 
     /// A leader without contact to a majority must step down.
@@ -193,19 +193,12 @@ struct Invariants {
         read[index] = machine.consensus.lastIndex
     }
 
-    /// After the first one, a deployment may be committed only if it is in the files of all nodes or an operator orders
-    /// it.
-    private mutating func checkDeployment(
-        _ state: ReplicatedState, hosts: [SimulatedHost], at now: Instant
-    ) {
-        guard state.deploymentSerial > deploymentSerial, let deployment = state.deployment
-        else { return }
-        deploymentSerial = state.deploymentSerial
-        // A node that joined only recently may not have been asked.
-        if deploymentSerial > 1, !oneFileIsEnough, now - rosters.changedAt > .seconds(10),
-            !members(of: state).allSatisfy({ hosts[$0].pastFiles.contains(deployment) })
-        {
-            broken("a deployment is agreed on that is not in every node's file")
+    /// After the first one, a deployment may be committed only if an operator orders it.
+    private mutating func checkDeployment(_ state: ReplicatedState) {
+        guard state.revision > revision, let deployment = state.deployment else { return }
+        revision = state.revision
+        if revision > 1, !orderedDeployments.contains(deployment) {
+            broken("revision \(revision) is agreed on, and no operator has ordered it")
         }
     }
 
@@ -382,7 +375,7 @@ struct Invariants {
             let hasMoved = planned?.ranks != record.launched?.ranks
             // If a forgotten cluster launched the generation and it has ended since, the launch is unknown here.
             isJustified =
-                filesHaveChanged || record.launched == nil || !hasMoved || planned?.role == .router
+                isApplyOrdered || record.launched == nil || !hasMoved || planned?.role == .router
                 || record.launched?.ranks.contains { rosters.departed.contains($0.node) } ?? false
                 || maintenance.excuses(record.launched)
         }

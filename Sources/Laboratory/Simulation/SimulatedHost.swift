@@ -28,7 +28,6 @@ struct SimulatedHost {
 
     /// The deployment in the agent's configuration file. The agent reads it at its start.
     var file: Deployment
-    var pastFiles: [Deployment]
     /// The data on the disk. A write is either complete or missing.
     var disk = DurableState.empty
     /// The ID of the disk. A replaced disk has another ID.
@@ -89,7 +88,6 @@ struct SimulatedHost {
     init(file: Deployment, listed: [ConfiguredNode]) {
         self.file = file
         self.listed = listed
-        pastFiles = [file]
     }
 
     /// The running shard of the group with the lowest generation.

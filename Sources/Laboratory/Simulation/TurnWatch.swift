@@ -46,7 +46,6 @@ struct TurnWatch {
             }
             return wasServing ? overlap(of: group, plan) : nil
         case .restart(let group): serving.remove(group)
-        case .deploy: isAtOnce = false
         case .apply(_, let atOnce): isAtOnce = atOnce
         case .stop(let group?): stopped.insert(group)
         case .start(let group?): stopped.remove(group)

@@ -77,7 +77,7 @@ extension Controller {
         let running = record.phase == .running ? record.launched : nil
         var launches = view.launches
         var before: [LaunchSpec] = []
-        if let running, let old = state.deployment(ofSerial: record.launchedSerial) {
+        if let running, let old = state.deployment(ofRevision: record.revision) {
             before = try launches.specs(of: running, record.generation, old)
             let same = try launches.specs(of: group, record.generation, new)
             if running == group, before == same, old.engine == new.engine {

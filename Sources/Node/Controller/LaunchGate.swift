@@ -77,7 +77,7 @@ extension Controller {
     private func subject(of group: PlannedGroup) -> LaunchGate.Subject {
         LaunchGate.Subject(
             nodes: group.nodes, generation: state.record(of: group.name).generation,
-            deployment: state.deploymentSerial, isForMove: !newcomers(to: group).isEmpty)
+            deployment: state.revision, isForMove: !newcomers(to: group).isEmpty)
     }
 
     /// The nodes that the plan adds to a running group that has served.

@@ -19,7 +19,7 @@ extension Controller {
         case .cordon(let node, let kind):
             unknown(node, among: members) ?? (kind == .drain ? noSpare(for: node) : nil)
         case .uncordon(let node): unknown(node, among: members)
-        case .apply(let deployment, _), .deploy(let deployment):
+        case .apply(let deployment, _):
             tooLarge(action, limitBytes: 256 << 10) ?? notAllowed(deployment)
         case .record, .admit, .invite: tooLarge(action, limitBytes: 2000)
         case .restart(let group), .stop(let group?), .start(let group?): unknown(group)

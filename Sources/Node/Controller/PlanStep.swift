@@ -10,19 +10,10 @@ import WireProtocol
 extension Controller {
     // MARK: - The deployment
 
-    /// The first deployment is the leader's own. A changed deployment takes effect once the files of all nodes agree.
-    /// An edit that has reached only some nodes therefore restarts nothing.
+    /// The leader's file seeds the first deployment. After that, only an operator changes it.
     mutating func reconcileDeployment() {
-        guard state.deployment != nil else {
-            propose(.deploy(configuration.deployment), about: .deployment)
-            return
-        }
-        let digest = configuration.deploymentDigest
-        guard view.agreed.deploymentDigest != digest,
-            !state.rollout.setAside.contains(configuration.deployment)
-        else { return }
-        let isAgreed = members.allSatisfy { reports[$0.node]?.deploymentDigest == digest }
-        if isAgreed { propose(.deploy(configuration.deployment), about: .deployment) }
+        guard state.revisions.isEmpty else { return }
+        propose(.seed(configuration.deployment, from: local), about: .deployment)
     }
 
     // MARK: - The plan

@@ -13,7 +13,7 @@ extension Controller {
     /// Whether the plan or the deployment needs a different launch from the one that runs.
     func launchDiffers(_ record: GroupRecord) -> Bool {
         guard state.plan?.group(record.name) == record.launched else { return true }
-        guard record.launchedSerial != state.deploymentSerial else { return false }
+        guard record.revision != state.revision else { return false }
         // A generation that has not served yet loses nothing by a restart. Ranks that have not started yet could not
         // start any more.
         guard record.phase == .running, record.servesSince != nil,
@@ -31,8 +31,8 @@ extension Controller {
             let place = plan.groups.firstIndex(where: { $0.name == record.name }),
             !isInTheWay(record)
         else { return nil }
-        let isRollout = record.launchedSerial != state.deploymentSerial
-        if isRollout, state.rollout.isAtOnce { return obstacle(toMoving: record) }
+        let isRollout = record.revision != state.revision
+        if isRollout, state.isRolloutAtOnce { return obstacle(toMoving: record) }
         // Only a changed router waits for its turn. Otherwise the router restarts as soon as no worker has to wait.
         if !isRollout, plan.groups[place].role == .router { return stayingWorker(in: plan) }
         // All groups that share a store wait for it.

@@ -61,7 +61,7 @@ struct Directory: NodePart, Sendable {
     var shutOuts: [NodeID: ShutOut] = [:]
 
     /// How the deployment in this node's file differs from the agreed one. Nil if they are the same.
-    var deploymentDifference: String?
+    var deploymentDifference: NodeNote?
     /// How the nodes in this node's file differ from the agreed ones.
     var nodesDifference: String?
 
@@ -104,7 +104,7 @@ struct Directory: NodePart, Sendable {
     mutating func step(
         _ input: Input?, seeing view: NodeView, into actions: inout [NodeAction]
     ) -> [Change] {
-        let comparedDigest = self.view.agreed.deploymentDigest
+        let compared = (state.revision, state.revisions.last?.time)
         (self.view, now, wall) = (view, view.now, view.wall)
         switch input {
         case .membership(let input): handle(input)
@@ -116,7 +116,7 @@ struct Directory: NodePart, Sendable {
         }
         compareMemories()
         refreshContacts()
-        if view.agreed.deploymentDigest != comparedDigest { compareDeployments() }
+        if compared != (state.revision, state.revisions.last?.time) { compareDeployments() }
         defer { changes.removeAll(keepingCapacity: true) }
         actions += self.actions
         self.actions.removeAll(keepingCapacity: true)

@@ -2,13 +2,14 @@
 
 import Base
 import ClusterState
+import Planning
 import WireProtocol
 
 extension Directory {
     /// The differences that operators should know.
     var notes: [NodeNote] {
         [
-            deploymentDifference.map { .deploymentDifference($0) },
+            view.agreed.isCaughtUp ? deploymentDifference : nil,
             view.agreed.isCaughtUp ? nodesDifference.map { .nodesDifference($0) } : nil,
             settingsDifference,
         ].compactMap { $0 }
@@ -16,10 +17,13 @@ extension Directory {
 
     /// Compares the deployment in the file with the agreed one. This takes milliseconds.
     mutating func compareDeployments() {
-        deploymentDifference = state.deployment.flatMap { agreed in
-            view.agreed.deploymentDigest == configuration.deploymentDigest
-                ? nil : configuration.deployment.difference(from: agreed)
-        }
+        let changes = state.deployment.map(configuration.deployment.changes(from:)) ?? []
+        let named = changes.prefix(4).map(\.setting)
+        deploymentDifference =
+            changes.isEmpty
+            ? nil
+            : .deploymentDifference(
+                file: configuration.file, settings: named, more: changes.count - named.count)
     }
 
     /// Compares the nodes in the file with the agreed ones. This takes long in a large cluster.

@@ -5,7 +5,6 @@ import Base
 import ClusterState
 import Membership
 import Planning
-import Profiles
 import WireProtocol
 
 extension Requests {
@@ -14,15 +13,6 @@ extension Requests {
     ) -> [Output] {
         let forLeader: PeerRequest
         switch request {
-        case .apply:
-            let wanted = view.configuration.deployment
-            guard view.agreed.state.deployment != wanted else {
-                return [
-                    .act(
-                        .answer(id, .accepted(.unchanged(.deployed(profile: wanted.profile.name)))))
-                ]
-            }
-            forLeader = .propose(Command(.deploy(wanted), at: view.wall))
         case .propose(let action): forLeader = .propose(Command(action, at: view.wall))
         case .members(.revoke(let node)):
             if let refusal = view.refusal(toRevoke: node) {

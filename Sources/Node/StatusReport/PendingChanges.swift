@@ -1,9 +1,4 @@
-// Changes that were ordered but are not complete: a different deployment in the files of some nodes, a rollout, and
-// drained nodes.
-//
-// A changed file takes effect once every node has it. An edit that has reached only some nodes therefore restarts
-// nothing. Until then the status shows the difference and the nodes whose files are missing. A file with the previously
-// agreed deployment is only outdated, and nothing waits for it.
+// Changes that are not complete: files with another deployment, a rollout, and drained nodes.
 
 import Base
 import ClusterState
@@ -14,90 +9,21 @@ import Supervision
 import WireProtocol
 
 extension StatusReport {
-    /// The deployment that the files of some nodes want instead of the agreed one, and what its rollout waits for. Nil
-    /// if all files match the agreed deployment.
-    var pendingDeployment: String? {
-        guard let agreedDigest = view.agreed.deploymentDigest, let agreed = state.deployment else {
+    /// One note about all files that have another deployment than the agreed one. It describes the file of this node,
+    /// or else the first one.
+    var differingFiles: String? {
+        let files = view.contacts.names.compactMap { node in
+            report(of: node)?.notes.first {
+                if case .deploymentDifference = $0 { true } else { false }
+            }
+            .map { (node: node, note: $0) }
+        }
+        guard let shown = files.first(where: { $0.node == local }) ?? files.first else {
             return nil
         }
-        let digests = members.map { ($0.node, fileDigest(of: $0.node)) }
-        let changed = digests.filter { $0.1 != nil && $0.1 != agreedDigest }
-        guard let new = changed.first?.1 else { return nil }
-        let holders = changed.map(\.0)
-        guard changed.allSatisfy({ $0.1 == new }) else {
-            return "the files of \(holders.names) differ from what is agreed "
-                + "(\(agreed.profile.name)) and from one another: make them the same on every node, "
-                + "then restart the agents"
-        }
-        let what = difference(of: new, from: agreed)
-        if let replaced = howReplaced(new) {
-            return
-                "\(holders.names) still \(have(holders)) the file that \(replaced) (\(what)): "
-                + "copy the agreed one there and restart those agents (to go back: glm-agent apply, on one "
-                + "of them)"
-        }
-        let old = digests.filter { $0.1 == agreedDigest }.map(\.0)
-        let silent = digests.filter { $0.1 == nil }.map(\.0)
-        let waits = [
-            old.isEmpty ? nil : "\(old.names) with the file that is agreed",
-            silent.isEmpty ? nil : "\(silent.names), whose file is not known here",
-        ].compactMap { $0 }
-        let pending =
-            "\(holders.names) \(have(holders)) another deployment in the file than is agreed (\(what))"
-        return waits.isEmpty
-            ? "\(pending); it takes effect now"
-            : "\(pending); it waits for \(waits.joined(separator: " and for ")). To put it into "
-                + "effect without waiting, on a node with the new file: glm-agent apply"
-    }
-
-    /// How the deployment in the file of a node differs from the agreed one. Nil if it does not differ, or if it is not
-    /// known.
-    func deploymentDifference(of node: NodeID) -> String? {
-        guard let agreedDigest = view.agreed.deploymentDigest, let agreed = state.deployment,
-            let digest = fileDigest(of: node),
-            digest != agreedDigest
-        else { return nil }
-        let what = difference(of: digest, from: agreed)
-        guard let replaced = howReplaced(digest) else {
-            return "another deployment in the file than is agreed (\(what))"
-        }
         return
-            "still the file that \(replaced) (\(what)): copy the agreed one there and restart the agent"
-    }
-
-    /// How the deployment of an outdated file was replaced. Nil if the file is not outdated.
-    private func howReplaced(_ digest: UInt64) -> String? {
-        let rollout = state.rollout
-        if rollout.setAside.contains(where: { $0.digest == digest }) {
-            return "an operator has replaced"
-        }
-        return rollout.past.last?.deployment.digest == digest ? "was agreed before" : nil
-    }
-
-    private func have(_ nodes: [NodeID]) -> String { nodes.count == 1 ? "has" : "have" }
-
-    /// How the deployment with this digest differs from the agreed one. This node knows its own file and earlier
-    /// deployments. Every other node reports the difference of its own file.
-    private func difference(of digest: UInt64, from agreed: Deployment) -> String {
-        let known = state.rollout.past.suffix(1).map(\.deployment) + state.rollout.setAside
-        if digest != configuration.deploymentDigest,
-            let old = known.first(where: { $0.digest == digest })
-        {
-            return old.difference(from: agreed)
-        }
-        let reported: [NodeNote] =
-            digest == configuration.deploymentDigest
-            ? ownReport.notes
-            : view.knownReports.filter { $0.deploymentDigest == digest }.flatMap(\.notes)
-        for case .deploymentDifference(let difference) in reported { return difference }
-        return "its agent has not reported the differences yet"
-    }
-
-    /// The digest of the deployment in a node's file, according to its last report.
-    private func fileDigest(of node: NodeID) -> UInt64? {
-        if node == local { return configuration.deploymentDigest }
-        guard membership.state(of: node) == .alive else { return nil }
-        return view.reports[node]?.deploymentDigest
+            "\(files.map(\.node).names) started with a file that has no effect, because it differs "
+            + "from revision \(state.revision): \(shown.note.text(on: shown.node))"
     }
 
     // MARK: - The roll-out
@@ -107,7 +33,7 @@ extension StatusReport {
         guard let deployment = state.deployment, let plan = state.plan else { return nil }
         let pending = plan.groups.map(\.name).filter { name in
             let record = state.record(of: name)
-            return record.phase == .running && record.launchedSerial != state.deploymentSerial
+            return record.phase == .running && record.revision != state.revision
                 && view.launches.isSame(record, state) != true
         }
         guard !pending.isEmpty else { return nil }

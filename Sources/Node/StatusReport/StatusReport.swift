@@ -48,7 +48,7 @@ struct StatusReport: NodePart {
             wanted: state.isWanted ? .running : .stopped,
             members: memberStatus, groups: engines, router: router,
             ready: reasons.isEmpty, serving: serving(engines, router), reasons: reasons,
-            notes: [unagreedFile, pendingDeployment, rolloutNote].compactMap { $0 }
+            notes: [unagreedFile, rolloutNote, differingFiles].compactMap { $0 }
                 + unaskedNotes + probationNotes + nodeNotes + gateNotes + clockNotes
                 + connectionProblems.map(\.text),
             rollout: rolloutStatus, traffic: traffic)
@@ -128,8 +128,7 @@ struct StatusReport: NodePart {
             default: nil
             }
         }
-        let differences = reported + [deploymentDifference(of: node)].compactMap { $0 }
-        return differences.isEmpty ? nil : differences.joined(separator: "; ")
+        return reported.isEmpty ? nil : reported.joined(separator: "; ")
     }
 
     /// The notes of all nodes. A note that several nodes share appears once.
@@ -137,7 +136,7 @@ struct StatusReport: NodePart {
         let reported = view.contacts.names.map { node in
             let notes = notes(of: node).filter { note in
                 switch note {
-                // The reasons and the pending deployment already contain these notes.
+                // The reasons and `differingFiles` already contain these notes.
                 case .planFailure, .deploymentDifference: false
                 default: true
                 }

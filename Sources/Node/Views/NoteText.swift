@@ -30,8 +30,9 @@ extension NodeNote {
     public func text(on node: NodeID) -> String {
         switch self {
         case .planFailure(let why): "no new plan can be made: \(why)"
-        case .deploymentDifference(let differences):
-            "its file wants another deployment: \(differences)"
+        case .deploymentDifference(let file, let settings, let more):
+            "on \(node) in \(settings.joined(separator: ", "))\(more > 0 ? " and \(more) more" : ""). "
+                + "To apply that file, run there: glm-agent apply \(file)"
         case .nodesDifference(let differences):
             "its file differs from the cluster: it \(differences); the cluster uses the agreed nodes: make "
                 + "`nodes` the same, or use `glm-agent members add` and `remove`"

@@ -86,7 +86,7 @@ extension Worker {
         guard let group = launchedGroup(of: shard), let deployment else {
             return drive(shard, .failed("its generation was over before it could start"))
         }
-        guard state.record(of: shard.group).launchedSerial == state.deploymentSerial else {
+        guard state.record(of: shard.group).revision == state.revision else {
             return drive(shard, .failed("the deployment it was launched with has been replaced"))
         }
         do {

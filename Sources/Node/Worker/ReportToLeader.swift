@@ -65,7 +65,6 @@ extension Worker {
     var currentReport: NodeReport {
         NodeReport(
             node: local, applied: view.agreed.index,
-            deploymentDigest: configuration.deploymentDigest,
             shards: shards.keys.sorted().compactMap { report(of: $0) }, notes: notes,
             metrics: metrics)
     }
@@ -128,7 +127,7 @@ extension Worker {
         notes += (router?.notes ?? []).map { .router($0) }
         if let shard = builtInRouter, shards[shard]?.isGone == false,
             state.deployment?.engine.isSGLang == true,
-            state.record(of: shard.group).launchedSerial == state.deploymentSerial
+            state.record(of: shard.group).revision == state.revision
         {
             notes.insert(.builtInRouter, at: 0)
         }

@@ -94,7 +94,7 @@ extension Worker {
         }
         // The launch has already reported a profile that cannot be read or translated.
         if let deployment = state.deployment(
-            ofSerial: state.record(of: shard.group).launchedSerial),
+            ofRevision: state.record(of: shard.group).revision),
             let program = SGLang.known.routers.last(where: \.hasFixedWorkers),
             let profile = try? deployment.profile.withRouter(program.command)
         {

@@ -61,7 +61,7 @@ extension EndToEnd {
                 cluster.pause(.seconds(5))
                 let calm = try cluster.status(cluster.nodes[1])
                 #expect(calm.launches == after.launches)
-                #expect(calm.notes.contains { $0.contains("that an operator has replaced") })
+                #expect(calm.notes.contains { $0.contains("differs from revision 2") })
                 #expect(calm.notes.contains { $0.contains("GLM_TEST_MARK") }, "\(calm.notes)")
                 let again = try cluster.ask(cluster.nodes[1], ["plan", "--diff", file])
                 #expect(again.output.contains("nothing that runs would restart"))

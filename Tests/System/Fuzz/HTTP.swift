@@ -75,6 +75,7 @@ private func soundRequests() throws -> [String] {
     let deployment = OrderBody(deployment: ServingCluster.start.simulation.configuration.deployment)
     let questions = """
         /metrics /v1/status?confirmed=true /v1/members /v1/plan /v1/deployment?before=true /v1/restarts
+        /v1/deployment?revision=1 /v1/revisions
         /v1/events?after=3&follow=1 /v1/why?group=decode-0 /v1/doctor?preflight=1 /v1/inventory?node=node-2
         /v1/logs?shard=decode-0&lines=5&since=2026-11-24T19:05:28.000Z /v1/logs?shard=prefill-0.g1.r1&follow=1
         /v1/targets /v1/problems /readyz?local=1 /page.js
@@ -131,7 +132,6 @@ private final class SimulatedAgent: ControlSource {
     }
     var status: ClusterStatus { machine.status(at: cluster.simulation.now, wall: machine.wall) }
     var state: ReplicatedState { machine.state }
-    var ownDeployment: Deployment { machine.configuration.deployment }
     var planNotes: [String] { machine.planNotes }
     var planExplanation: PlanExplanation? { machine.planExplanation }
     let httpPort: UInt16? = 7601

@@ -131,7 +131,7 @@ private func repeated(_ text: String, _ count: Int) -> String {
         let shard = ShardID(
             group: GroupName("g"), generation: Generation(generation), rank: .master)
         let report = NodeReport(
-            node: sender.configuration.local, applied: sender.appliedIndex, deploymentDigest: 0,
+            node: sender.configuration.local, applied: sender.appliedIndex,
             shards: [ShardReport(shard: shard, state: .stopped, processID: nil, since: sender.wall)]
         )
         cluster.send(WireMessage.report(report).frame, from: 1, to: 0)
@@ -146,7 +146,7 @@ private func repeated(_ text: String, _ count: Int) -> String {
 
     @Test func `a report is read only up to its limits`() throws {
         let report = NodeReport(
-            node: NodeID("a"), applied: .zero, deploymentDigest: 0, shards: [],
+            node: NodeID("a"), applied: .zero, shards: [],
             notes: (0..<5000).map { .missingScript(path: "\($0)") })
         #expect(try NodeReport(decoding: report.encoded).notes.count == 256)
     }

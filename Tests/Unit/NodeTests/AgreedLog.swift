@@ -113,7 +113,7 @@ struct AgreedLog {
 
     /// Commits the deployment and a plan with all nodes.
     mutating func plan() throws -> Plan {
-        agree(.deploy(configuration.deployment))
+        agree(.seed(configuration.deployment, from: configuration.local))
         let plan = try Planner.plan(
             profile: profile, candidates: configuration.nodes.map { $0.candidate(isUsable: true) },
             previous: nil, epoch: applied.state.epoch.next

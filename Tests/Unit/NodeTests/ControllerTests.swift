@@ -40,8 +40,7 @@ import WireProtocol
     private mutating func report(from nodes: [ConfiguredNode]) {
         for node in nodes.map(\.node) {
             let report = NodeReport(
-                node: node, applied: log.applied.index,
-                deploymentDigest: log.configuration.deploymentDigest, shards: [])
+                node: node, applied: log.applied.index, shards: [])
             controller.hear(.report(report), from: node, at: log.now)
         }
     }

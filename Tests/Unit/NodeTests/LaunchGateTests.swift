@@ -202,7 +202,6 @@ import Testing
         let new = Deployment(
             profile: old.profile, modelPath: "/models/new",
             engine: old.engine, policy: old.policy)
-        cluster.simulation.invariants.filesHaveChanged = true
         #expect(try cluster.ask(0, .propose(.apply(new, atOnce: true))).isAccepted)
         cluster.wait(.seconds(60)) { cluster in
             cluster.processes(outside: "router").allSatisfy {

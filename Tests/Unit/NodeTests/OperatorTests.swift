@@ -12,50 +12,6 @@ import WireProtocol
 @testable import Simulation
 
 @Suite struct OperatorTests {
-    @Test func `a new file takes effect when every node has it, or when an operator applies it`()
-        throws
-    {
-        var cluster = try Cluster(.onePrefill, nodes: 5)
-        cluster.settle()
-        let gone = cluster.spare
-        cluster.simulation.crashHost(gone)
-        let old = try cluster.machine(cluster.follower).configuration.deployment
-        let new = Deployment(
-            profile: old.profile, modelPath: "/models/new",
-            engine: old.engine, policy: old.policy)
-        for index in cluster.indices where index != gone {
-            cluster.simulation.replaceFile(of: index, by: new)
-        }
-        cluster.pass(.seconds(20))
-        let asked = cluster.follower
-        let notes = try cluster.status(asked).notes
-        #expect(notes.first?.contains("it waits for \(cluster.name(gone)), whose file") == true)
-        #expect(notes.first?.contains("glm-agent apply") == true, "\(notes)")
-        #expect(try cluster.machine(asked).state.deployment == old)
-
-        #expect(try cluster.ask(asked, .apply).isAccepted)
-        for name in ["prefill-0", "decode-0"] {
-            cluster.wait { (try? $0.group(name, by: asked).generation) == 2 }
-            cluster.wait { (try? $0.group(name, by: asked).state) == .ready }
-        }
-        #expect(try cluster.machine(asked).state.deployment == new)
-        let serial = try cluster.machine(asked).state.deploymentSerial
-        #expect(try cluster.ask(asked, .apply).isAccepted, "once more changes nothing")
-        cluster.pass(.seconds(5))
-        #expect(try cluster.machine(asked).state.deploymentSerial == serial)
-
-        // A node that returns with the old file runs the committed deployment, and the difference is reported.
-        cluster.simulation.repair { $0.boot(gone) }
-        cluster.wait { (try? $0.status(asked).notes.first?.hasPrefix($0.name(gone))) == true }
-        let files = try cluster.status(asked).members.filter { $0.fileDifferences != nil }
-        #expect(files.map(\.node) == [cluster.name(gone)], "\(files)")
-        let told = try #require(files.first?.fileDifferences)
-        #expect(told.hasPrefix("still the file that was agreed before ("), "\(told)")
-        #expect(told.contains("model_path: "), "\(told)")
-        cluster.pass(.seconds(5))
-        #expect(try cluster.machine(asked).state.deployment == new)
-    }
-
     @Test func `an answer to a request from before a restart is ignored`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
@@ -329,27 +285,15 @@ import WireProtocol
         #expect(try #require(try cluster.status(follower).ageSeconds) > 10)
     }
 
-    @Test func `a changed file takes effect when every node has it`() throws {
+    @Test func `a changed file has no effect, even if every node has it`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
         let before = cluster.processes
-        let old = cluster.simulation.configuration.deployment
-        let new = Deployment(
-            profile: old.profile,
-            modelPath: "/models/another", engine: old.engine, policy: old.policy)
-        for index in cluster.indices.dropLast() {
-            cluster.simulation.replaceFile(of: index, by: new)
-            cluster.pass(.seconds(10))
-            #expect(cluster.processes == before, "after \(index + 1) files of 4")
-            #expect(try cluster.machine(3).state.deployment == old)
-        }
-        cluster.simulation.replaceFile(of: 3, by: new)
-        // The groups are changed one after the other.
+        var new = cluster.simulation.configuration.deployment
+        new.modelPath = "/models/another"
+        for index in cluster.indices { cluster.simulation.replaceFile(of: index, by: new) }
         cluster.pass(.seconds(60))
-        cluster.settle()
-        #expect(try cluster.machine(0).state.deployment == new)
-        // The command of the router does not contain the weights.
-        let engines = cluster.processes.filter { $0.shard.group.name != "router" }
-        #expect(engines.allSatisfy { $0.shard.generation.value == 2 })
+        #expect(try cluster.machine(0).state.revision == 1)
+        #expect(cluster.processes == before)
     }
 }

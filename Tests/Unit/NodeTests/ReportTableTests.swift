@@ -11,7 +11,7 @@ import WireProtocol
 @Suite struct ReportTableTests {
     private static func report(_ node: String, _ applied: UInt64) -> NodeReport {
         NodeReport(
-            node: NodeID(node), applied: LogIndex(applied), deploymentDigest: 1, shards: [])
+            node: NodeID(node), applied: LogIndex(applied), shards: [])
     }
 
     /// A reader and the leaders that it asks.

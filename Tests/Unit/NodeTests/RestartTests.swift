@@ -70,7 +70,7 @@ import WireProtocol
         }
         let applied = try cluster.machine(leader).appliedIndex
         let report = NodeReport(
-            node: NodeID(cluster.name(node)), applied: applied, deploymentDigest: 1, shards: shards)
+            node: NodeID(cluster.name(node)), applied: applied, shards: shards)
         for _ in 0..<20 {
             cluster.simulation.give(
                 .frame(WireMessage.report(report).frame, from: report.node), to: leader)
@@ -155,7 +155,7 @@ import WireProtocol
     private static func frames(of machine: NodeMachine) -> [[UInt8]] {
         let node = machine.configuration.local
         let report = NodeReport(
-            node: node, applied: machine.appliedIndex, deploymentDigest: 1,
+            node: node, applied: machine.appliedIndex,
             shards: [
                 ShardReport(
                     shard: ShardID(

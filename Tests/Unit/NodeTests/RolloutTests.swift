@@ -30,7 +30,6 @@ import WireProtocol
     private func apply(
         _ cluster: inout Cluster, _ deployment: Deployment, atOnce: Bool = false
     ) throws -> PeerAnswer {
-        cluster.simulation.invariants.filesHaveChanged = true
         return try cluster.ask(0, .propose(.apply(deployment, atOnce: atOnce)))
     }
 
@@ -39,7 +38,7 @@ import WireProtocol
         guard let leader = cluster.leader, let machine = try? cluster.machine(leader),
             let status = try? cluster.status(leader)
         else { return false }
-        return machine.state.deploymentSerial == serial && status.rollout == nil && status.ready
+        return machine.state.revision == serial && status.rollout == nil && status.ready
     }
 
     @Test func `groups change one after the other, and two are never down at the same time`() throws
@@ -142,22 +141,57 @@ import WireProtocol
         cluster.wait(.seconds(120)) { self.isDone($0, 2) }
     }
 
-    @Test func `old files do not replace the operator's deployment`() throws {
+    @Test func `a node that returns does not undo an apply with the file that all nodes have`()
+        throws
+    {
+        var cluster = try Cluster(.onePrefill, nodes: 5)
+        cluster.settle()
+        let gone = cluster.spare
+        let file = try changed(cluster, "roles: {decode: {environment: {GLM_TEST: x}}}")
+        let applied = try changed(cluster, "roles: {decode: {environment: {GLM_TEST: y}}}")
+        cluster.simulation.crashHost(gone)
+        for index in cluster.indices { cluster.simulation.replaceFile(of: index, by: file) }
+        cluster.pass(.seconds(20))
+        #expect(
+            try cluster.ask(cluster.follower, .propose(.apply(applied, atOnce: false))).isAccepted)
+        cluster.wait(.seconds(120)) { self.isDone($0, 2) }
+        let running = cluster.processes
+        cluster.simulation.repair { $0.boot(gone) }
+        cluster.pass(.seconds(60))
+        #expect(try cluster.machine(gone).state.deployment == applied)
+        #expect(cluster.processes == running)
+    }
+
+    @Test func `a group that was stopped, removed and added again serves`() throws {
+        var cluster = try Cluster(.twoPrefills, nodes: 6)
+        cluster.settle()
+        let both = try cluster.machine(0).configuration.deployment
+        var one = both
+        one.profile = both.profile.scaled(to: [.prefill: 1])
+        #expect(try cluster.ask(0, .propose(.stop(GroupName("prefill-1")))).isAccepted)
+        #expect(try apply(&cluster, one).isAccepted)
+        cluster.wait(.seconds(120)) { self.isDone($0, 2) }
+        #expect(try apply(&cluster, both).isAccepted)
+        cluster.wait(.seconds(120)) { (try? $0.group("prefill-1", by: 0).state) == .ready }
+    }
+
+    @Test func `a new policy restarts no group, and counts on every node at once`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
-        let old = try cluster.machine(0).configuration.deployment
-        for serial in 2...3 as ClosedRange<UInt64> {
-            let new = try changed(cluster, "environment: {GLM_TEST: \"\(serial)\"}")
-            #expect(try apply(&cluster, new).isAccepted)
-            cluster.wait(.seconds(120)) { self.isDone($0, serial) }
-            cluster.pass(.seconds(20))
-            #expect(try cluster.machine(0).state.deployment == new)
-            let notes = try cluster.status(0).notes
-            #expect(notes.first?.contains("that an operator has replaced") == true, "\(notes)")
-        }
-        #expect(try cluster.ask(0, .apply).isAccepted)
-        cluster.wait(.seconds(120)) { self.isDone($0, 4) }
-        #expect(try cluster.machine(0).state.deployment == old)
+        let running = cluster.processes
+        var new = try cluster.machine(0).configuration.deployment
+        new.policy.timing.restartBudget = 1
+        new.policy.timing.unresponsiveAfter = .seconds(40)
+        #expect(try apply(&cluster, new).isAccepted)
+        cluster.wait { self.isDone($0, 2) }
+        let hung = try #require(
+            cluster.processes(of: "decode-0").first { $0.shard.rank == .master })
+        cluster.simulation.wedge(cluster.index(hung.node), hung.shard)
+        // With the old time, the worker would have given up the engine by now.
+        cluster.pass(.seconds(30))
+        #expect(cluster.processes == running)
+        // With the old budget, the leader would launch the group again.
+        cluster.wait(.seconds(60)) { (try? $0.group("decode-0", by: 0).state) == .failed }
     }
 
     @Test func `a comparison shows every change and restarts nothing`() throws {

@@ -122,7 +122,7 @@ import WireProtocol
             }
             var report = try cluster.machine(leader).ownReport
             report = NodeReport(
-                node: liar, applied: report.applied, deploymentDigest: report.deploymentDigest,
+                node: liar, applied: report.applied,
                 shards: shards, notes: [], metrics: [])
             cluster.simulation.give(
                 .frame(WireMessage.report(report).frame, from: liar), to: leader)

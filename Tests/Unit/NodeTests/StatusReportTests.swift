@@ -12,7 +12,7 @@ import WireProtocol
 @Suite struct StatusReportTests {
     private func report(_ log: AgreedLog, notes: [NodeNote] = []) -> StatusReport {
         let own = NodeReport(
-            node: log.configuration.local, applied: .zero, deploymentDigest: 0, shards: [],
+            node: log.configuration.local, applied: .zero, shards: [],
             notes: notes)
         return StatusReport(
             view: log.view, consensus: log.consensus, membership: log.directory.membership,

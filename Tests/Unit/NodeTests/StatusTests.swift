@@ -130,34 +130,25 @@ import WireProtocol
                 ])
     }
 
-    @Test func `after an apply the status lists the nodes that still have the old file`() throws {
+    @Test func `all files that differ are one note, with the command that applies one`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
-        let old = try cluster.machine(0).configuration.deployment
-        let new = Deployment(
-            profile: old.profile, modelPath: "/models/new",
-            engine: old.engine, policy: old.policy)
+        var new = try cluster.machine(0).configuration.deployment
+        new.policy.timing.settleAfter = .seconds(77)
         for index in 0..<2 { cluster.simulation.replaceFile(of: index, by: new) }
         cluster.pass(.seconds(10))
-        let before = try cluster.status(0).notes
-        let holders = "\(cluster.name(0)), \(cluster.name(1))"
-        #expect(before.first?.hasPrefix("\(holders) have another deployment") == true, "\(before)")
-        let difference = "model_path: /models/new instead of \(old.modelPath)"
-        #expect(before.first?.contains(difference) == true, "\(before)")
-        // A node that has never read the new file learns of it from a node that has it.
-        let elsewhere = try cluster.status(3).notes
+        let status = try cluster.status(3)
         #expect(
-            elsewhere.count == 1 && elsewhere.first?.contains(difference) == true, "\(elsewhere)")
-        #expect(try cluster.ask(0, .apply).isAccepted)
+            status.notes == [
+                "node-1, node-2 started with a file that has no effect, because it differs from "
+                    + "revision 1: on node-1 in timing.settle_after. To apply that file, run there: "
+                    + "glm-agent apply agent.yaml"
+            ])
+        #expect(status.members.allSatisfy { $0.fileDifferences == nil })
+        #expect(try cluster.ask(0, .propose(.apply(new, atOnce: false))).isAccepted)
         cluster.pass(.seconds(10))
-        for index in cluster.indices {
-            let notes = try cluster.status(index).notes
-            let left =
-                "\(cluster.name(2)), \(cluster.name(3)) still have the file that was agreed before ("
-            #expect(notes.first?.hasPrefix(left) == true, "\(notes)")
-            #expect(notes.first?.contains("instead of /models/new") == true, "\(notes)")
-            #expect(notes.first?.contains("copy the agreed one there") == true, "\(notes)")
-        }
+        let notes = try cluster.status(0).notes
+        #expect(notes.count == 1 && notes[0].hasPrefix("node-3, node-4 started"), "\(notes)")
     }
 
     @Test func `without a leader the status says that the plan waits for the leader`() throws {

@@ -82,13 +82,9 @@ import WireProtocol
     @Test mutating func `a shard is not launched if its deployment was replaced meanwhile`() {
         launch()
         _ = step()
-        let old = log.configuration.deployment
-        log.agree(
-            .deploy(
-                Deployment(
-                    profile: old.profile,
-                    modelPath: old.modelPath + "-2",
-                    engine: old.engine)))
+        var new = log.configuration.deployment
+        new.modelPath += "-2"
+        log.agree(.apply(new, atOnce: false))
         #expect(step(.shard(shard, .portsChecked(conflict: nil))) == [])
         #expect(
             worker.currentReport[shard]?.reason

@@ -8,24 +8,24 @@ import Supervision
 extension ReplicatedState: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
-            deployment, deploymentSerial, isWanted, plan, epoch, groups, ledger, nextSequence,
-            electedTerm, present, unasked, restartLedger, cordons, rollout, roster)
+            revisions, isWanted, plan, epoch, groups, ledger, nextSequence,
+            electedTerm, present, unasked, restartLedger, cordons, isRolloutAtOnce, roster)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
-            deployment: fields.next(), deploymentSerial: fields.next(), isWanted: fields.next(),
+            revisions: fields.next(), isWanted: fields.next(),
             plan: fields.next(), epoch: fields.next(), groups: fields.next(), ledger: fields.next(),
             nextSequence: fields.next(), electedTerm: fields.next(), present: fields.next(),
             unasked: fields.next(), restartLedger: fields.next(), cordons: fields.next(),
-            rollout: fields.next(), roster: fields.next())
+            isRolloutAtOnce: fields.next(), roster: fields.next())
     }
 }
 
 extension GroupRecord: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
-            name, generation, phase, launched, launchedSerial, failures, restarts,
+            name, generation, phase, launched, revision, failures, restarts,
             isStoppedByOperator, launchedAt, servesSince, lastFailure, storeGeneration,
             formerCluster)
     }
@@ -35,7 +35,7 @@ extension GroupRecord: CBORRecord {
         generation = try fields.next()
         phase = try fields.next()
         launched = try fields.next()
-        launchedSerial = try fields.next()
+        revision = try fields.next()
         failures = try fields.next()
         restarts = try fields.next()
         isStoppedByOperator = try fields.next()
@@ -121,19 +121,32 @@ extension Cordon: CBORRecord {
     }
 }
 
-extension Rollout: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(past, setAside, isAtOnce) }
+extension Revision: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        output.record(number, time, author, deployment)
+    }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(past: fields.next(), setAside: fields.next(), isAtOnce: fields.next())
+        try self.init(
+            number: fields.next(), time: fields.next(), author: fields.next(),
+            deployment: fields.next())
     }
 }
 
-extension PastDeployment: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(serial, deployment) }
+extension Revision.Author: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        switch self {
+        case .file(let node): output.record(1, node)
+        case .order(let requester): output.record(2, requester)
+        }
+    }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(serial: fields.next(), deployment: fields.next())
+        switch try fields.choice() {
+        case 1: self = try .file(of: fields.next())
+        case 2: self = try .order(fields.next())
+        default: throw fields.invalid(Self.self)
+        }
     }
 }
 

@@ -25,7 +25,7 @@ extension Requester: CBORRecord {
 extension Command.Action: CBORRecord {
     public func write(to output: inout CBORWriter) {
         switch self {
-        case .deploy(let deployment): output.record(1, deployment)
+        case .seed(let deployment, let node): output.record(1, deployment, node)
         case .plan(let plan): output.record(2, plan)
         case .launch(let group, let generation, let stoppedAt):
             output.record(3, group, generation, stoppedAt)
@@ -61,7 +61,7 @@ extension Command.Action: CBORRecord {
 
     public init(fields: inout CBORReader) throws(CBORError) {
         switch try fields.choice() {
-        case 1: self = try .deploy(fields.next())
+        case 1: self = try .seed(fields.next(), from: fields.next())
         case 2: self = try .plan(fields.next())
         case 3:
             self = try .launch(

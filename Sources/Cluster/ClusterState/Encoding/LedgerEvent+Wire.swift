@@ -22,8 +22,8 @@ extension LedgerEvent: CBORRecord {
 extension LedgerEvent.Content: CBORRecord {
     public func write(to output: inout CBORWriter) {
         switch self {
-        case .deployed(let profile, let isOrdered, let atOnce):
-            output.record(1, profile, isOrdered, atOnce)
+        case .deployed(let revision, let profile, let atOnce):
+            output.record(1, revision, profile, atOnce)
         case .hastened(let profile): output.record(2, profile)
         case .planned(let epoch, let groups): output.record(3, epoch, groups)
         case .launched(let group, let generation, let lastEnd):
@@ -59,7 +59,7 @@ extension LedgerEvent.Content: CBORRecord {
         switch try fields.choice() {
         case 1:
             self = try .deployed(
-                profile: fields.next(), isOrdered: fields.next(), atOnce: fields.next())
+                revision: fields.next(), profile: fields.next(), atOnce: fields.next())
         case 2: self = try .hastened(profile: fields.next())
         case 3: self = try .planned(fields.next(), fields.next())
         case 4: self = try .launched(fields.next(), fields.next(), after: fields.next())

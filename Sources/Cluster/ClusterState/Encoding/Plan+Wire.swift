@@ -16,9 +16,6 @@ extension Deployment: CBORRecord {
             profile: fields.next(), modelPath: fields.next(),
             engine: fields.next(), policy: fields.next())
     }
-
-    /// Distinguishes deployments (FNV-1a over the encoding). It does not protect against deliberate collisions.
-    public var digest: UInt64 { encoded.fnv1a }
 }
 
 extension EngineKind: CBORRecord {

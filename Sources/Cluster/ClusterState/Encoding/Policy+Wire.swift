@@ -28,7 +28,9 @@ extension Timing: CBORRecord {
     public init(fields: inout CBORReader) throws(CBORError) {
         self.init()
         let durations: [Duration] = try fields.next()
-        for (field, duration) in zip(Self.durations, durations) { self[keyPath: field.value] = duration }
+        for (field, duration) in zip(Self.durations, durations) {
+            self[keyPath: field.value] = duration
+        }
         canaryInterval = try fields.next()
         restartBudget = try fields.next()
         guard durations.count == Self.durations.count, isValid else {

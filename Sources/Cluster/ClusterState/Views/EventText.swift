@@ -7,9 +7,8 @@ import Supervision
 extension LedgerEvent {
     public var text: String {
         switch content {
-        case .deployed(let profile, let isOrdered, let atOnce):
-            "deployment \(profile)" + (isOrdered ? ", by the operator" : "")
-                + (atOnce ? ", all groups at once" : "")
+        case .deployed(let revision, let profile, let atOnce):
+            "deployment \(profile), revision \(revision)" + (atOnce ? ", all groups at once" : "")
         case .hastened(let profile): "deployment \(profile): all remaining groups change at once"
         case .planned(let epoch, let groups):
             "plan of epoch \(epoch): " + groups.map(\.text).joined(separator: ", ")

@@ -2,6 +2,7 @@
 
 import Base
 import Node
+import Supervision
 
 struct RolloutGoal: Goal {
     func progress(at status: ClusterStatus) -> GoalState {
@@ -24,7 +25,12 @@ struct RolloutGoal: Goal {
                             + "glm-agent apply --undo")))
         }
         if status.wanted != .stopped {
-            progress.done = "done: every group runs the wanted deployment, and serves"
+            let stopped = status.allGroups.filter { $0.state == .stopped }.map(\.name)
+            progress.done =
+                stopped.isEmpty
+                ? "done: every group runs the wanted deployment, and serves"
+                : "done, except for what an operator has stopped: \(stopped.joined(separator: ", ")). "
+                    + "To start it: glm-agent start"
         }
         return progress
     }

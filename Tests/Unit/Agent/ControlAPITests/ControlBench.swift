@@ -63,8 +63,6 @@ final class ControlBench {
 final class RememberingAgent: ControlSource {
     var state = ReplicatedState()
     let distrust: [String] = []
-    let ownDeployment = Deployment(
-        profile: .named("own"), modelPath: "/m", engine: .rehearsal)
     var planNotes: [String] = []
     var planExplanation: PlanExplanation?
     var asked: [OperatorRequest] = []
@@ -109,7 +107,7 @@ final class RememberingAgent: ControlSource {
         record.phase = .running
         record.launched = group
         state = ReplicatedState(
-            deployment: nil, deploymentSerial: 1, isWanted: true,
+            revisions: [], isWanted: true,
             plan: Plan(epoch: Epoch(1), groups: [group], spares: []), epoch: Epoch(1),
             groups: [record], ledger: [], nextSequence: 1)
     }

@@ -9,9 +9,7 @@ import Testing
 import WireProtocol
 
 @Suite struct RolloutRequestTests {
-    @Test func `the previous deployment is available, and it can be compared with the own file`()
-        throws
-    {
+    @Test func `earlier revisions and their history are available`() throws {
         let bench = try ControlBench()
         let path = "/v1/deployment?before=true"
         let none = try bench.send(.get, path)
@@ -24,10 +22,17 @@ import WireProtocol
         }
         #expect(try JSONValue(parsing: bench.send(.get, path).body)["profile"] == "first")
 
-        bench.agent.answer = .document(Document(JSONValue.null))
-        #expect(try bench.send(.post, "/v1/diff", body: "{}").status == .ok)
-        #expect(bench.agent.asked == [.compare(bench.agent.ownDeployment)])
+        let first = try bench.send(.get, "/v1/deployment?revision=1")
+        #expect(try JSONValue(parsing: first.body)["profile"] == "first")
+        #expect(try bench.send(.get, "/v1/deployment?revision=3").status == .notFound)
+        let history = try JSONValue(parsing: bench.send(.get, "/v1/revisions").body)
         #expect(
-            try bench.send(.post, "/v1/diff", body: #"{"deployment": {}}"#).status == .badRequest)
+            history["revisions"]?[1]?["changes"]
+                == [["setting": "profile", "old": "first", "new": "second"]])
+    }
+
+    @Test(arguments: ["/v1/apply", "/v1/diff"], ["{}", #"{"deployment": {}}"#])
+    func `an order without a deployment is refused`(path: String, body: String) throws {
+        #expect(try ControlBench().send(.post, path, body: body).status == .badRequest)
     }
 }

@@ -14,7 +14,7 @@ import Testing
     /// A state after these commands. Each of them must be accepted.
     private static func state(_ actions: Command.Action...) -> ReplicatedState {
         var state = ReplicatedState()
-        for action in [.deploy(Fixture.deployment("a")), .plan(Fixture.plan(1))] + actions {
+        for action in [Fixture.seed, .plan(Fixture.plan(1))] + actions {
             let refusal = state.apply(Command(action, at: Fixture.time))
             precondition(refusal == nil, "\(action): \(String(describing: refusal))")
         }
@@ -83,7 +83,7 @@ import Testing
             action: .amend(prefill, Generation(1), verdict), reason: newest(2)),
         Refusal(
             name: "the deployment that is wanted already", state: state(),
-            action: .deploy(Fixture.deployment("a")), reason: .redundant),
+            action: Fixture.seed, reason: .redundant),
         Refusal(
             name: "a plan of the same epoch", state: state(), action: .plan(Fixture.plan(1)),
             reason: .wrongPlan(Epoch(1))),
@@ -404,9 +404,9 @@ import Testing
 
     @Test func `a new deployment increases the serial number that each launch records`() {
         var state = Self.state(Self.launch(1))
-        #expect(state.record(of: Self.prefill).launchedSerial == state.deploymentSerial)
-        state.take(.deploy(Fixture.deployment("b")))
-        #expect(state.record(of: Self.prefill).launchedSerial + 1 == state.deploymentSerial)
+        #expect(state.record(of: Self.prefill).revision == state.revision)
+        state.take(.apply(Fixture.deployment("b"), atOnce: false))
+        #expect(state.record(of: Self.prefill).revision + 1 == state.revision)
     }
 
     @Test func `records are sorted by name and remain after their groups are gone`() {

@@ -11,7 +11,7 @@ import Testing
     private var state = ReplicatedState()
 
     init() {
-        state.take(.deploy(Fixture.deployment("a")))
+        state.take(Fixture.seed)
         state.take(.plan(Fixture.plan(1)))
     }
 

@@ -29,6 +29,8 @@ enum Fixture {
             engine: .rehearsal)
     }
 
+    static let seed = Command.Action.seed(deployment("a"), from: NodeID("node-1"))
+
     static func group(_ name: String, nodes: [String]? = nil) -> PlannedGroup {
         let usual = [
             "prefill-0": ["node-1", "node-2"], "decode-0": ["node-3"], "router": ["node-1"],

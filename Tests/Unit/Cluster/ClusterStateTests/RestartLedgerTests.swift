@@ -14,7 +14,7 @@ import Testing
     private var state = ReplicatedState()
 
     init() {
-        take(.deploy(Fixture.deployment("a")), at: 0)
+        take(Fixture.seed, at: 0)
         take(.plan(Fixture.plan(1)), at: 0)
         take(.elected(NodeID("node-1"), term: 3), at: 0)
         launch(1, at: 1000)

@@ -1,8 +1,10 @@
 // What the replicated state records when one deployment replaces another.
 
 import Base
+import CBOR
 import ClusterState
 import Planning
+import Profiles
 import Supervision
 import Testing
 
@@ -10,49 +12,50 @@ import Testing
     private var state = ReplicatedState()
     private let a = Fixture.deployment("a")
     private let b = Fixture.deployment("b")
-    private let c = Fixture.deployment("c")
 
     init() {
-        state.take(.deploy(a))
+        state.take(Fixture.seed)
         state.take(.plan(Fixture.plan(1)))
         state.take(.launch(Fixture.group("prefill-0"), Generation(1)))
     }
 
-    @Test
-    mutating func `the previous deployment is kept, and older ones while one of their groups runs`()
-    {
-        state.take(.deploy(b))
-        state.take(.launch(Fixture.group("decode-0"), Generation(1)))
-        state.take(.deploy(c))
-        #expect(state.rollout.past.map(\.serial) == [1, 2])
-        #expect(state.deployment(ofSerial: 1) == a)
-        #expect(state.deployment(ofSerial: 3) == c)
-        state.take(
-            .end(
-                GroupName("prefill-0"), Generation(1), EndCause(.planChanged),
-                isTerminal: false))
-        state.take(.launch(Fixture.group("prefill-0"), Generation(2)))
-        #expect(state.rollout.past.map(\.serial) == [2])
+    @Test mutating func `a revision has its number, its time and its author`() {
+        let alice = Requester(name: "user alice", node: NodeID("node-2"))
+        state.apply(
+            Command(.apply(b, atOnce: false), at: Fixture.time + .seconds(9), askedBy: alice))
+        #expect(state.revisions.map(\.number) == [1, 2] && state.deployment == b)
+        #expect(state.revisions.map(\.author) == [.file(of: NodeID("node-1")), .order(alice)])
+        #expect(state.revisions.last?.time == Fixture.time + .seconds(9))
     }
 
-    @Test
-    mutating func `a deployment that an operator replaced stays outdated until a file changes`() {
-        state.take(.apply(b, atOnce: false))
-        #expect(state.rollout.setAside == [a])
-        state.take(.deploy(c))
-        #expect(state.rollout.setAside.isEmpty)
-        #expect(state.rollout.past.last?.deployment == b)
+    @Test mutating func `the history keeps the newest revisions, and those that a group runs`() {
+        for number in 2...40 { state.take(.apply(Fixture.deployment("\(number)"), atOnce: false)) }
+        #expect(state.revisions.map(\.number) == [1] + (21...40))
+        #expect(state.deployment(ofRevision: 1) == a)
     }
 
-    @Test mutating func `all deployments that operators replaced stay outdated, up to a limit`() {
-        for new in [b, c, b, a, c] { state.take(.apply(new, atOnce: false)) }
-        #expect(state.rollout.setAside == [b, a])
-        for number in 0..<40 {
-            let new = Deployment(
-                profile: .named("\(number)"), modelPath: "/m", engine: .rehearsal)
-            state.take(.apply(new, atOnce: false))
+    @Test mutating func `a history of large deployments stays near one megabyte`() {
+        for number in 2...20 {
+            var large = b
+            large.modelPath = String(repeating: "/", count: 250_000 + number)
+            state.take(.apply(large, atOnce: false))
         }
-        #expect(state.rollout.setAside.count == 16 && state.rollout.setAside.first == b)
+        #expect(state.revisions.map(\.number) == [1, 17, 18, 19, 20])
+    }
+
+    @Test mutating func `after a change of only the policy, the groups run the new revision`() {
+        var new = a
+        new.policy.timing.loadLimit = .seconds(7200)
+        #expect(state.consequence(of: .apply(new, atOnce: false)) == .changePolicy)
+        state.take(.apply(new, atOnce: false))
+        #expect(state.record(of: GroupName("prefill-0")).revision == 2)
+    }
+
+    @Test(arguments: [Duration.zero, .seconds(1 << 32)])
+    func `a deployment with a time that no file can have is not decoded`(time: Duration) {
+        var new = a
+        new.policy.timing.stableView = time
+        #expect(throws: CBORError.self) { try Deployment(decoding: new.encoded) }
     }
 
     @Test func `an operator who changes the deployment reads when no request is answered`() {
@@ -70,16 +73,16 @@ import Testing
 
     @Test mutating func `an operator can let the rest of a gradual change happen at once`() {
         state.take(.apply(b, atOnce: false))
-        #expect(!state.rollout.isAtOnce)
-        let serial = state.deploymentSerial
+        #expect(!state.isRolloutAtOnce)
+        let revision = state.revision
         state.take(.apply(b, atOnce: true))
-        #expect(state.rollout.isAtOnce)
-        #expect(state.deploymentSerial == serial)
+        #expect(state.isRolloutAtOnce)
+        #expect(state.revision == revision)
         let before = state
         #expect(
             state.consequence(of: .apply(b, atOnce: true)).text
                 == "b: agreed already; nothing changes")
-        state.take(.apply(b, atOnce: true))
+        #expect(state.apply(Command(.apply(b, atOnce: true), at: Fixture.time)) == .redundant)
         #expect(state == before)
     }
 }

@@ -31,7 +31,7 @@ extension Sample {
 
     private static func nodeReport(_ shards: [ShardReport]) -> NodeReport {
         NodeReport(
-            node: NodeID("node-1"), applied: LogIndex(42), deploymentDigest: 0xCBF2_9CE4_8422_2325,
+            node: NodeID("node-1"), applied: LogIndex(42),
             shards: shards)
     }
 
@@ -54,7 +54,7 @@ extension Sample {
             "report of an idle node",
             .report(
                 NodeReport(
-                    node: NodeID("n"), applied: .zero, deploymentDigest: .max, shards: []))),
+                    node: NodeID("n"), applied: .zero, shards: []))),
         Sample(
             "report of an engine of another cluster", .report(nodeReport([shardOfAnotherCluster]))),
         Sample(
@@ -128,16 +128,16 @@ extension Sample {
             "report with a note",
             .report(
                 NodeReport(
-                    node: NodeID("node-3"), applied: LogIndex(7), deploymentDigest: 9, shards: [],
+                    node: NodeID("node-3"), applied: LogIndex(7), shards: [],
                     notes: [.missingScript(path: "/usr/local/Ascend/set_env.sh")]))),
         Sample(
             "report with several notes",
             .report(
                 NodeReport(
-                    node: NodeID("node-3"), applied: LogIndex(7), deploymentDigest: 9, shards: [],
+                    node: NodeID("node-3"), applied: LogIndex(7), shards: [],
                     notes: [
                         .planFailure("no node is usable"),
-                        .deploymentDifference("model_path: /new instead of /old"),
+                        .deploymentDifference(file: "/a.yaml", settings: ["model_path"], more: 2),
                         .nodesDifference("lacks node-9 (10.0.0.9)"),
                         .settingsDifference(
                             "timing.stable_view is 60 s here and 30 s there", from: NodeID("node-1")
@@ -198,7 +198,8 @@ extension Sample {
                 LeaderView(
                     groups: [], reports: [], voters: 3,
                     settings: [
-                        FileSetting("notify", "checksum 1a2b3c"), FileSetting("access.tokens", "off"),
+                        FileSetting("notify", "checksum 1a2b3c"),
+                        FileSetting("access.tokens", "off"),
                     ]))),
         Sample(
             "view of every condition",

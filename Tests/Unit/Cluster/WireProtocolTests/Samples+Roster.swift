@@ -99,10 +99,10 @@ extension Sample {
 
     private static let withRoster: ReplicatedState = {
         return ReplicatedState(
-            deployment: nil, deploymentSerial: 0, isWanted: true, plan: nil, epoch: .none,
+            revisions: [], isWanted: true, plan: nil, epoch: .none,
             groups: [],
             ledger: [], nextSequence: 7, electedTerm: 1, present: [first.node],
-            rollout: Rollout(isAtOnce: true),
+            isRolloutAtOnce: true,
             roster: Roster(
                 serial: 7, entries: [.init(first), .init(second, mayVote: false)],
                 departures: [

@@ -116,16 +116,16 @@ extension Sample {
 
     static let command: [Sample] = [
         Sample("restart a group", .restart(GroupName("prefill-0"))),
-        Sample("deploy with SGLang", .deploy(deployment(.sglang))),
-        Sample("deploy a rehearsal", .deploy(deployment(.rehearsal)), at: 0),
-        Sample("deploy a command", .deploy(deployment(.command(["sh", "-c", ""]))), at: -1),
-        Sample("deploy an image", .deploy(deployment(.container(ContainerImage(name: "a:1"))))),
+        Sample("seed with SGLang", seed(deployment(.sglang))),
+        Sample("seed a rehearsal", seed(deployment(.rehearsal)), at: 0),
+        Sample("seed a command", seed(deployment(.command(["sh", "-c", ""]))), at: -1),
+        Sample("seed an image", seed(deployment(.container(ContainerImage(name: "a:1"))))),
         Sample(
-            "deploy an image with options",
-            .deploy(
+            "seed an image with options",
+            seed(
                 deployment(
                     .container(ContainerImage(name: "a", dockerOptions: ["-t"], mounts: ["/b"]))))),
-        Sample("deploy an empty command", .deploy(deployment(.command([]))), at: .max),
+        Sample("seed an empty command", seed(deployment(.command([]))), at: .max),
         Sample("plan of three groups", .plan(plan(1))),
         Sample(
             "plan of nothing",
@@ -220,7 +220,7 @@ extension Sample {
         record.generation = Generation(generation)
         record.phase = phase
         record.launched = group
-        record.launchedSerial = 2
+        record.revision = 2
         record.failures = 1
         record.restarts = 2
         return record
@@ -237,7 +237,7 @@ extension Sample {
         Sample(
             "state with every group phase",
             ReplicatedState(
-                deployment: deployment(.rehearsal), deploymentSerial: 2, isWanted: false,
+                revisions: [revision(2, .rehearsal)], isWanted: false,
                 plan: plan(4), epoch: Epoch(4),
                 groups: [
                     record(decode, .ended(failure)), record(mixed, .failed(failure)),
@@ -257,7 +257,7 @@ extension Sample {
     private static let everyEvent: ReplicatedState = {
         let (node, group) = (NodeID("node-2"), decode.name)
         let contents: [LedgerEvent.Content] = [
-            .deployed(profile: "glm-5.1-mixed", isOrdered: true, atOnce: false),
+            .deployed(revision: 2, profile: "glm-5.1-mixed", atOnce: false),
             .hastened(profile: "glm-5.1-mixed"),
             .planned(Epoch(4), [.init(group: group, nodes: [node])]),
             .launched(group, generation, after: .stopped), .adopted(group, generation, runs: true),
@@ -283,7 +283,7 @@ extension Sample {
     }()
 
     private static let diagnosed = ReplicatedState(
-        deployment: nil, deploymentSerial: 0, isWanted: true, plan: nil, epoch: .none,
+        revisions: [], isWanted: true, plan: nil, epoch: .none,
         groups: [record(decode, .ended(diagnosedFailure))],
         ledger: [],
         nextSequence: 2,
@@ -299,7 +299,7 @@ extension Sample {
         var launched = record(decode, .running)
         launched.launchedAt = time
         return ReplicatedState(
-            deployment: nil, deploymentSerial: 0, isWanted: true, plan: nil, epoch: .none,
+            revisions: [], isWanted: true, plan: nil, epoch: .none,
             groups: [launched, served],
             ledger: [],
             nextSequence: 5,
@@ -310,7 +310,7 @@ extension Sample {
     private static let cordoned: ReplicatedState = {
         let at = { WallTime(millisecondsSinceEpoch: $0) }
         return ReplicatedState(
-            deployment: nil, deploymentSerial: 0, isWanted: true, plan: nil, epoch: .none,
+            revisions: [], isWanted: true, plan: nil, epoch: .none,
             groups: [],
             ledger: [],
             nextSequence: 9, electedTerm: 7,
@@ -323,18 +323,26 @@ extension Sample {
     }()
 
     private static let rollingOut = ReplicatedState(
-        deployment: deployment(.sglang), deploymentSerial: 4, isWanted: true, plan: nil,
+        revisions: [revision(1, .rehearsal), revision(4, .sglang)], isWanted: true, plan: nil,
         epoch: .none, groups: [], ledger: [], nextSequence: 1, electedTerm: 7,
         restartLedger: RestartLedger(leader: NodeID("node-1")),
         cordons: [
             Cordon(
                 node: NodeID("node-2"), kind: .drain, since: WallTime(millisecondsSinceEpoch: 5))
         ],
-        rollout: Rollout(
-            past: [
-                PastDeployment(serial: 1, deployment: deployment(.rehearsal)),
-                PastDeployment(serial: 3, deployment: deployment(.command([]))),
-            ], setAside: [deployment(.command([]))], isAtOnce: true))
+        isRolloutAtOnce: true)
+
+    private static func revision(_ number: UInt64, _ engine: EngineKind) -> Revision {
+        let node = NodeID("node-1")
+        return Revision(
+            number: number, time: WallTime(millisecondsSinceEpoch: 5),
+            author: number == 1 ? .file(of: node) : .order(Requester(name: "user a", node: node)),
+            deployment: deployment(engine))
+    }
+
+    private static func seed(_ deployment: Deployment) -> Command.Action {
+        .seed(deployment, from: NodeID("node-1"))
+    }
 
     private static let restarted: ReplicatedState = {
         let at = { WallTime(millisecondsSinceEpoch: $0) }
@@ -351,7 +359,7 @@ extension Sample {
             failedAt: at(0), detectedAt: at(1), stoppedAt: at(2), launchedAt: at(3),
             readyAt: at(4))
         return ReplicatedState(
-            deployment: nil, deploymentSerial: 0, isWanted: true, plan: nil, epoch: .none,
+            revisions: [], isWanted: true, plan: nil, epoch: .none,
             groups: [], ledger: [], nextSequence: 1, electedTerm: 7,
             restartLedger: RestartLedger(
                 records: [whole, open],
@@ -375,7 +383,7 @@ extension Sample {
         sharer.storeGeneration = Generation(largest)
         sharer.launchedAt = WallTime(millisecondsSinceEpoch: 0)
         return ReplicatedState(
-            deployment: nil, deploymentSerial: 0, isWanted: true, plan: nil, epoch: .none,
+            revisions: [], isWanted: true, plan: nil, epoch: .none,
             groups: [sharer, owner], ledger: [], nextSequence: 1, electedTerm: 1,
             present: [NodeID("node-1")])
     }()

@@ -1,0 +1,104 @@
+// Each change of the deployment is a revision. The file of the first leader seeds revision 1, and only an operator
+// makes the next one. The state keeps the newest revisions, and every revision that a group still runs.
+
+public import Base
+import CBOR
+public import Planning
+import Profiles
+
+/// One deployment with its origin.
+public struct Revision: Hashable, Sendable {
+    public enum Author: Hashable, Sendable {
+        /// The configuration file of this node.
+        case file(of: NodeID)
+        /// An operator. Nil if the order has no name.
+        case order(Requester?)
+    }
+
+    /// 1 for the first deployment.
+    public let number: UInt64
+    /// By the clock of the leader that proposed it.
+    public let time: WallTime
+    public let author: Author
+    public let deployment: Deployment
+}
+
+extension ReplicatedState {
+    /// The limits of the history. Every node keeps it in its memory, and a snapshot must fit into one frame.
+    static let historyLimit = 20
+    static let historyLimitBytes = 1 << 20
+
+    /// The deployment in force. Nil before the first one.
+    public var deployment: Deployment? { revisions.last?.deployment }
+
+    /// The number of the revision in force. 0 before the first one.
+    public var revision: UInt64 { revisions.isEmpty ? 0 : revisions[revisions.count - 1].number }
+
+    /// The deployment of a revision. Nil if the state does not keep it.
+    public func deployment(ofRevision number: UInt64) -> Deployment? {
+        revisions.last { $0.number == number }?.deployment
+    }
+
+    /// Whether a deployment differs from the one in force in its policy at most.
+    func launchesAsBefore(_ new: Deployment) -> Bool {
+        var old = deployment
+        old?.policy = new.policy
+        return old == new
+    }
+
+    mutating func seed(_ command: Command, _ first: Deployment, from node: NodeID)
+        -> CommandRefusal?
+    {
+        guard revisions.isEmpty else { return .redundant }
+        add(first, by: .file(of: node), command)
+        return nil
+    }
+
+    mutating func apply(_ command: Command, _ new: Deployment, atOnce: Bool) -> CommandRefusal? {
+        guard new != deployment else {
+            // An operator who does not want to wait may change the remaining groups at once.
+            guard atOnce, !isRolloutAtOnce else { return .redundant }
+            isRolloutAtOnce = true
+            note(command, .hastened(profile: new.profile.name))
+            return nil
+        }
+        let isPolicyOnly = launchesAsBefore(new)
+        for index in groups.indices where isPolicyOnly && groups[index].revision == revision {
+            groups[index].revision += 1
+        }
+        isRolloutAtOnce = atOnce || isPolicyOnly && isRolloutAtOnce
+        add(new, by: .order(command.askedBy), command)
+        reviveFailed()
+        forgetStops(outside: new)
+        trimHistory()
+        return nil
+    }
+
+    private mutating func add(_ new: Deployment, by author: Revision.Author, _ command: Command) {
+        revisions.append(
+            Revision(number: revision + 1, time: command.time, author: author, deployment: new))
+        note(
+            command,
+            .deployed(revision: revision, profile: new.profile.name, atOnce: isRolloutAtOnce))
+    }
+
+    /// A group that is added again later is a new group, so the operator's stop ends with the old one.
+    private mutating func forgetStops(outside new: Deployment) {
+        for index in groups.indices {
+            let group = plan?.group(groups[index].name) ?? groups[index].launched
+            guard let group, group.index >= new.profile.groups(of: group.role) else { continue }
+            groups[index].isStoppedByOperator = false
+        }
+    }
+
+    private mutating func trimHistory() {
+        let inUse = Set(groups.filter { $0.phase == .running }.map(\.revision) + [revision])
+        var bytes = 0
+        let newest = revisions.suffix(Self.historyLimit).reversed().prefix {
+            bytes += $0.encoded.count
+            return bytes <= Self.historyLimitBytes
+        }
+        let kept = inUse.union(newest.map(\.number))
+        revisions.removeAll { !kept.contains($0.number) }
+    }
+}
