@@ -37,15 +37,14 @@ public struct AgentConfiguration: Sendable {
     public var peerPort: UInt16
     /// The address of the HTTP interface; nil for none.
     public var httpListen: Endpoint?
-    public var engine: EngineKind
-    /// The profile with all overrides applied.
-    public var profile: Profile
-    /// The directory of the weights.
-    public var modelPath: String
+    /// The deployment that seeds a new cluster. Once a deployment is agreed, only that one runs.
+    public var deployment: Deployment
+    public var profile: Profile { deployment.profile }
+    public var engine: EngineKind { deployment.engine }
+    public var modelPath: String { deployment.modelPath }
     /// The environment in which engines start, before the profile's variables are set.
     public var ascendEnvironment: AscendEnvironmentMode
     public var hostTuning: HostTuningMode
-    public var policy: Policy
     /// The root of the node's file system: `/`, except in tests.
     public var hostRoot: String
     public var root: HostRoot { HostRoot(hostRoot) }
@@ -58,7 +57,7 @@ public struct AgentConfiguration: Sendable {
 
     /// The scripts that set the engines' environment: those of the profile, or none if engines inherit the agent's
     /// environment.
-    var sources: [String] { ascendEnvironment == .source ? profile.source : [] }
+    var sources: [String] { ascendEnvironment == .source ? deployment.profile.source : [] }
 
     /// The absolute path of the file.
     var path: String {
@@ -75,11 +74,6 @@ public struct AgentConfiguration: Sendable {
             machine: MachineNumber.lasting(root), on: loop)
         try opened.state.checkSnapshot(path: "\(opened.store.directory)/log")
         return opened
-    }
-
-    /// The operator's deployment in its replicated form.
-    public var deployment: Deployment {
-        Deployment(profile: profile, modelPath: modelPath, engine: engine, policy: policy)
     }
 }
 
@@ -139,9 +133,17 @@ extension AgentConfiguration {
     public static func load(
         _ path: String, needsSecret: Bool = true, ifMissing advice: String? = nil
     ) throws(ConfigurationError) -> AgentConfiguration {
-        let file: ConfigurationFile
+        try parse(
+            text(of: path, ifMissing: advice), file: path, needsSecret: needsSecret,
+            reading: readConfigurationFile)
+    }
+
+    /// The content of a file. `advice` is the remedy if the file is missing; nil for a file that `--config` names.
+    static func text(of path: String, ifMissing advice: String?) throws(ConfigurationError)
+        -> String
+    {
         do throws(FileReadError) {
-            file = try readConfigurationFile(path)
+            return String(decoding: try readConfigurationFile(path).bytes, as: UTF8.self)
         } catch {
             let log = DiagnosticLog()
             let isMissing = error.kind == .missing
@@ -154,9 +156,6 @@ extension AgentConfiguration {
                 at: SourceLocation(file: path, line: 1, column: 1), field: "")
             return try log.result(nil)
         }
-        return try parse(
-            String(decoding: file.bytes, as: UTF8.self), file: path, needsSecret: needsSecret,
-            reading: readConfigurationFile)
     }
 
     /// Parses a configuration. Relative paths start from the directory of `file`. `read` reads the files that it names.
@@ -166,18 +165,8 @@ extension AgentConfiguration {
         reading read: @escaping (String) throws(FileReadError) -> ConfigurationFile
     ) throws(ConfigurationError) -> AgentConfiguration {
         let log = DiagnosticLog()
-        let document = try YAMLNode(parsing: text, file: file)
-        for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false)
-            .enumerated()
-        where line.prefix(while: { $0 != "#" }).contains(hiddenSecret) {
-            log.report(
-                "a value is hidden; copy the file with `config show --with-secrets`",
-                at: SourceLocation(file: file, line: index + 1, column: 1), field: "")
-        }
-        let directory = file.split(separator: "/", omittingEmptySubsequences: false).dropLast()
         let reader = ConfigurationReader(
-            root: YAMLReader(document, log: log),
-            directory: directory.isEmpty ? "." : directory.joined(separator: "/"),
+            root: YAMLReader(try YAMLNode(parsing: text, file: file), log: log),
             needsSecret: needsSecret, read: read)
         var configuration = try log.result(reader.configuration())
         configuration.warnings = log.warnings

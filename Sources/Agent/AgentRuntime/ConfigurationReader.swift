@@ -11,20 +11,18 @@ import Profiles
 import YAML
 
 /// Reads one configuration document.
-struct ConfigurationReader {
+struct ConfigurationReader: SettingsReader {
     let root: YAMLReader
-    /// The directory from which relative paths start.
-    let directory: String
     /// False to read everything except the secret.
     let needsSecret: Bool
     let read: (String) throws(FileReadError) -> ConfigurationFile
 
-    static let fields = [
-        "cluster", "nodes", "join", "node", "interface", "secret_file", "state_directory",
-        "control_socket", "peer_port", "http_listen", "engine", "profile", "profile_file",
-        "model_path", "groups", "overrides", "allow", "ascend_environment", "host_tuning",
-        "launch_gate", "preflight", "notify", "access", "host_root", "timing",
-    ]
+    static let fields =
+        [
+            "cluster", "nodes", "join", "node", "interface", "secret_file", "state_directory",
+            "control_socket", "peer_port", "http_listen", "allow", "ascend_environment",
+            "host_tuning", "notify", "access", "host_root",
+        ] + DeploymentReader.fields
 
     /// The configuration; nil if an error was reported. A wrong field gets its default, so one pass finds all errors.
     func configuration() -> AgentConfiguration? {
@@ -33,11 +31,9 @@ struct ConfigurationReader {
         let nodes = fields.required("nodes").flatMap(self.nodes)
         let own = fields["node"].flatMap { ownNode($0, among: nodes) }
         let secret = needsSecret ? fields.required("secret_file").flatMap(self.secret) : []
-        let profile = self.profile(fields)
-        let engine = fields["engine"].flatMap(self.engine) ?? .sglang
+        let deployment = DeploymentReader(root: root, read: read)
+            .deployment(fields, nodes: nodes?.map(\.node))
         let peerPort = fields["peer_port"]?.port() ?? 7600
-        let policy = Policy(fields, nodes: nodes?.map(\.node))
-        let modelPath = fields.required("model_path").flatMap(absolutePath)
         let ascendEnvironment = mode(fields["ascend_environment"], or: AscendEnvironmentMode.source)
         let hostTuning = mode(fields["host_tuning"], or: HostTuningMode.check)
         let listener = httpListener(fields["http_listen"])
@@ -47,12 +43,14 @@ struct ConfigurationReader {
         let access = AccessPolicy(fields["access"])
         let joins = fields["join"]?.boolean() ?? false
         let interface = fields["interface"].flatMap(self.interface)
-        guard let cluster, let nodes, let secret, let profile, let modelPath,
+        guard let cluster, let nodes, let secret, let deployment,
             root.log.diagnostics.isEmpty
         else { return nil }
         let agentPorts = [peerPort] + (listener.map { [$0.port] } ?? [])
         // The file of a joining node need not name all nodes.
-        if !joins { checkPlacement(of: profile, on: nodes, agentPorts: agentPorts, fields) }
+        if !joins {
+            checkPlacement(of: deployment.profile, on: nodes, agentPorts: agentPorts, fields)
+        }
         return AgentConfiguration(
             cluster: cluster, nodes: nodes, joins: joins, ownNode: own,
             interface: interface, secret: secret,
@@ -62,9 +60,8 @@ struct ConfigurationReader {
             stateDirectory: fields["state_directory"].flatMap(path) ?? "/var/lib/glm-agent",
             controlSocket: fields["control_socket"].flatMap(path)
                 ?? "/run/glm-agent/agent.sock",
-            peerPort: peerPort, httpListen: listener, engine: engine, profile: profile,
-            modelPath: modelPath, ascendEnvironment: ascendEnvironment, hostTuning: hostTuning,
-            policy: policy,
+            peerPort: peerPort, httpListen: listener, deployment: deployment,
+            ascendEnvironment: ascendEnvironment, hostTuning: hostTuning,
             hostRoot: fields["host_root"].flatMap(absolutePath) ?? "/",
             webhooks: webhooks, accessPolicy: access, places: places(fields))
     }
@@ -142,39 +139,7 @@ struct ConfigurationReader {
         }
     }
 
-    // MARK: - What runs
-
-    private func engine(_ reader: YAMLReader) -> EngineKind? {
-        guard reader.node.members != nil else {
-            return reader.choice(of: ["sglang", "rehearsal"]).map {
-                $0 == "sglang" ? .sglang : .rehearsal
-            }
-        }
-        guard let fields = reader.fields(["command", "image", "docker_options", "mounts"]) else {
-            return nil
-        }
-        guard let command = fields["command"] else { return image(fields).map { .container($0) } }
-        if reader.node.members?.count != 1 {
-            reader.report("expected either command or image, not both")
-        }
-        guard let words = command.strings(of: "words of a command") else { return nil }
-        guard !words.isEmpty else {
-            command.report("expected at least one word")
-            return nil
-        }
-        return .command(words)
-    }
-
-    private func image(_ fields: YAMLFields) -> ContainerImage? {
-        let name = fields.required("image").flatMap { reader in
-            parse(reader, "the name of an image") {
-                $0.isEmpty || $0.hasPrefix("-") || $0.contains(" ") ? nil : $0
-            }
-        }
-        let options = fields["docker_options"]?.strings(of: "options of docker run")
-        let mounts = fields["mounts"]?.list(of: "paths")?.compactMap(absolutePath) ?? []
-        return name.map { ContainerImage(name: $0, dockerOptions: options, mounts: mounts) }
-    }
+    // MARK: - What may run
 
     private func allowed(_ reader: YAMLReader?) -> [Allowance.Kind: [String]] {
         let fields = reader?.fields(Allowance.Kind.allCases.map(\.rawValue))
@@ -182,56 +147,6 @@ struct ConfigurationReader {
             lists[kind] = fields?[kind.rawValue]?.list(of: kind.rawValue)?.compactMap {
                 kind == .directories ? absolutePath($0) : $0.string()
             }
-        }
-    }
-
-    private func profile(_ fields: YAMLFields) -> Profile? {
-        let overrides = fields["overrides"].map { ProfileOverrides($0) } ?? ProfileOverrides.none
-        let profile: Profile?
-        switch (fields["profile"], fields["profile_file"]) {
-        case (let named?, nil): profile = published(named)
-        case (nil, let file?): profile = ownProfile(file)
-        case (_?, let file?):
-            file.report("expected either profile or profile_file, not both")
-            return nil
-        case (nil, nil):
-            root.report("expected the field \"profile\" (a published name) or \"profile_file\"")
-            return nil
-        }
-        guard var profile else { return nil }
-        if let groups = fields["groups"] { profile = profile.scaled(by: groups) }
-        guard let overrides else {
-            // Report the other errors in the overrides too.
-            if let reader = fields["overrides"] {
-                let rest = ProfileOverrides(judgeableOf: reader, for: profile)
-                _ = collecting { () throws(ConfigurationError) in try profile.applying(rest) }
-            }
-            return nil
-        }
-        return collecting { () throws(ConfigurationError) in
-            try profile.applying(overrides, suspicions: root.log)
-        }
-    }
-
-    private func published(_ reader: YAMLReader) -> Profile? {
-        guard let name = reader.string(expected: "the name of a published profile") else {
-            return nil
-        }
-        do throws(UnknownProfile) {
-            return try ProfileCatalog.profile(named: name)
-        } catch {
-            reader.report("\(error)")
-            return nil
-        }
-    }
-
-    private func ownProfile(_ reader: YAMLReader) -> Profile? {
-        guard let path = path(reader), let file = contents(of: path, for: reader) else {
-            return nil
-        }
-        return collecting { () throws(ConfigurationError) in
-            try Profile.parse(
-                String(decoding: file.bytes, as: UTF8.self), file: path, suspicions: root.log)
         }
     }
 
@@ -259,29 +174,6 @@ struct ConfigurationReader {
         return trimmed
     }
 
-    private func contents(
-        of path: String, for reader: YAMLReader, ifMissing next: String? = nil
-    ) -> ConfigurationFile? {
-        do throws(FileReadError) {
-            return try read(path)
-        } catch {
-            let advice = error.kind == .missing ? next : error.adviceToReader
-            reader.report("\(error)" + (advice.map { "; \($0)" } ?? ""))
-            return nil
-        }
-    }
-
-    private func path(_ reader: YAMLReader) -> String? {
-        parse(reader, "a path") { $0.isEmpty ? nil : $0.hasPrefix("/") ? $0 : "\(directory)/\($0)" }
-    }
-
-    private func absolutePath(_ reader: YAMLReader) -> String? {
-        guard reader.string(expected: "a path") != nil else { return nil }
-        return parse(reader, "an absolute path, because it is the same on every node") {
-            $0.hasPrefix("/") ? $0 : nil
-        }
-    }
-
     // MARK: - Network and time
 
     private func httpListener(_ reader: YAMLReader?) -> Endpoint? {
@@ -301,35 +193,9 @@ struct ConfigurationReader {
         return parse(reader, expected) { $0.isInterfaceName ? $0 : nil }
     }
 
-    /// Converts a text, or reports what was expected. The text `none` gives nil without an error.
-    private func parse<Value>(
-        _ reader: YAMLReader, _ expected: String, unless none: String? = nil,
-        _ convert: (String) -> Value?
-    ) -> Value? {
-        guard let text = reader.string(expected: expected), text != none else { return nil }
-        let value = convert(text)
-        if value == nil { reader.reportExpected(expected) }
-        return value
-    }
-
     private func mode<Mode: CaseIterable & RawRepresentable<String>>(
         _ reader: YAMLReader?, or standard: Mode
     ) -> Mode {
         reader?.choice(of: Mode.allCases.map(\.rawValue)).flatMap(Mode.init(rawValue:)) ?? standard
-    }
-
-    /// The result of `make`; nil if it fails. Its errors are added to the log.
-    private func collecting<Value>(
-        _ make: () throws(ConfigurationError) -> Value
-    ) -> Value? {
-        do throws(ConfigurationError) {
-            return try make()
-        } catch {
-            for diagnostic in error.diagnostics {
-                root.log.report(
-                    diagnostic.message, at: diagnostic.location, field: diagnostic.field)
-            }
-            return nil
-        }
     }
 }

@@ -18,14 +18,17 @@ struct ProfileResolution {
     private static let ownFields = ["profile", "extends", "published", "summary"]
 
     /// Parses the document and adds everything that it inherits.
-    mutating func resolve(_ text: String, file: String, chain: [String] = []) -> YAMLNode? {
-        let document: YAMLNode
+    private mutating func resolve(_ text: String, file: String, chain: [String]) -> YAMLNode? {
         do {
-            document = try YAMLNode(parsing: text, file: file)
+            return resolve(try YAMLNode(parsing: text, file: file), chain: chain)
         } catch {
             for error in error.diagnostics { log.report(error.message, at: error.location) }
             return nil
         }
+    }
+
+    /// Adds everything that the document inherits.
+    mutating func resolve(_ document: YAMLNode, chain: [String] = []) -> YAMLNode? {
         let reader = YAMLReader(document, log: log)
         guard let members = document.members else {
             reader.reportExpected("a map with profile, extends, roles and other fields")

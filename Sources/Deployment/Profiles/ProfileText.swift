@@ -20,10 +20,19 @@ extension Profile {
         loading load: @escaping (String) -> String? = { ProfileCatalog.text(named: $0) },
         suspicions: DiagnosticLog? = nil
     ) throws(ConfigurationError) -> Profile {
+        try parse(YAMLNode(parsing: text, file: file), loading: load, suspicions: suspicions)
+    }
+
+    /// Reads a profile that is a part of another document.
+    public static func parse(
+        _ tree: YAMLNode,
+        loading load: @escaping (String) -> String? = { ProfileCatalog.text(named: $0) },
+        suspicions: DiagnosticLog? = nil
+    ) throws(ConfigurationError) -> Profile {
         let log = DiagnosticLog()
         defer { suspicions?.addWarnings(of: log) }
         var resolution = ProfileResolution(log: log, load: load)
-        guard let document = resolution.resolve(text, file: file) else {
+        guard let document = resolution.resolve(tree) else {
             return try log.result(nil)
         }
         if suspicions != nil { YAMLReader(document, log: log).checkSpelling() }

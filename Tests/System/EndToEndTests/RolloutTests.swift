@@ -76,6 +76,33 @@ extension EndToEnd {
             }
         }
 
+        @Test func `the printed deployment can be edited and applied, and a revision restored`()
+            throws
+        {
+            try TestCluster.run(ClusterSettings()) { cluster in
+                let before = try cluster.waitUntilReady()
+                let (node, path) = (cluster.nodes[1], "\(cluster.nodes[1].directory)/new.yaml")
+                func apply(_ text: String) throws -> String {
+                    try Files.replace(path, with: Array(text.utf8))
+                    return try cluster.ask(node, ["apply", path]).output
+                }
+                let printed = try cluster.ask(node, ["deployment"]).output
+                #expect(try apply(printed).contains("nothing changes"))
+                let json = try cluster.ask(node, ["deployment", "--json"]).output
+                #expect(try apply(json).contains("nothing changes"))
+                let edited = printed.replacing("load_limit: \"1m\"", with: "load_limit: 2m")
+                #expect(try apply(edited).contains("no group restarts"))
+                #expect(try cluster.ask(node, ["apply", "--revision", "1"]).code == 0)
+                #expect(try cluster.ask(node, ["deployment"]).output == printed)
+                let history = try cluster.ask(node, ["deployment", "history"]).output
+                for part in ["the file on", "timing.load_limit: 1m -> 2m", "back to revision 1"] {
+                    #expect(history.contains(part), "\(part): \(history)")
+                }
+                #expect(try cluster.ask(node, ["apply"]).code == 2)
+                #expect(try cluster.waitUntilReady().launches == before.launches)
+            }
+        }
+
         @Test
         func `a change whose group does not start is reported, and the other groups keep serving`()
             throws

@@ -17,7 +17,9 @@ func checkConfiguration(_ invocation: Invocation) throws -> ExitCode {
     let errors = findings.errors + findings.obstacles
     var warnings = findings.warnings
     if let configuration, errors.isEmpty {
-        warnings += try missingSGLang(configuration) + busyPorts(configuration, findings)
+        let missing = try missingSGLang(configuration.deployment, root: configuration.root)
+        warnings += missing.map { configuration.diagnostic("engine", $0) }
+        warnings += busyPorts(configuration, findings)
     }
     struct Facts: Encodable { let cluster, node, address, interface, profile: String? }
     let own = findings.own
@@ -68,18 +70,15 @@ extension Invocation {
 }
 
 /// Warns if the engines' Python has no SGLang.
-func missingSGLang(_ configuration: AgentConfiguration) throws -> [Diagnostic] {
-    let profile = configuration.profile
-    let container = configuration.engine.image.map {
-        Container($0, root: configuration.root)
-    }
-    guard configuration.engine.isSGLang, let python = profile.command.first,
+func missingSGLang(_ deployment: Deployment, root: HostRoot) throws -> [String] {
+    let profile = deployment.profile
+    let container = deployment.engine.image.map { Container($0, root: root) }
+    guard deployment.engine.isSGLang, let python = profile.command.first,
         case .failure(let failure) = try findSGLang(
             for: profile, in: container, environment: currentEnvironment())
     else { return [] }
     let place = container == nil ? "this host" : "the image"
-    let message = "SGLang is not found by \(python) of \(place): \(failure)"
-    return [configuration.diagnostic("engine", message)]
+    return ["SGLang is not found by \(python) of \(place): \(failure)"]
 }
 
 /// Warns about ports that another process uses. Skipped if the agent runs, as it and its engines then use them.

@@ -7,7 +7,8 @@ extension ArgumentParser {
             "Every day": [.status, .why, .logs, .restart, .doctor],
             "Look closer": [.events, .top, .plan, .inventory, .explain],
             "Change the deployment": [
-                .apply, .stop, .start, .wait, .profiles, .profilesShow, .profilesValidate,
+                .deployment, .deploymentHistory, .apply, .stop, .start, .wait, .profiles,
+                .profilesShow, .profilesValidate,
                 .profilesImport, .render,
             ],
             "Maintain the nodes": [

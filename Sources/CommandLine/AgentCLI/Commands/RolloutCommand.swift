@@ -17,12 +17,13 @@ func showDifference(_ path: String, _ invocation: Invocation) throws -> ExitCode
 func applyDeployment(_ invocation: Invocation) throws -> ExitCode {
     let path = invocation.arguments.positional(0)
     let isUndone = invocation.arguments.has(.undo)
-    guard path == nil || !isUndone else {
-        throw invocation.misuse("either FILE or --undo, not both")
+    let revision = try invocation.number(.revision, in: 1...Int.max).map(String.init)
+    guard [path != nil, isUndone, revision != nil].count(where: { $0 }) == 1 else {
+        throw invocation.misuse("exactly one of FILE, --revision N and --undo is needed")
     }
-    var deployment = try path.map(invocation.deployment)
+    let earlier = controlPath("/v1/deployment", ["revision": revision, "before": "\(isUndone)"])
     // A majority must confirm that no newer change is missing.
-    if isUndone { deployment = try invocation.control.confirmed("/v1/deployment?before=true") }
+    let deployment = try path.map(invocation.deployment) ?? invocation.control.confirmed(earlier)
     let order = OrderBody(deployment: deployment, atOnce: invocation.arguments.has(.atOnce))
     if !invocation.arguments.has(.yes) {
         let question = try invocation.question(before: order, isUndone: isUndone)
@@ -34,20 +35,29 @@ func applyDeployment(_ invocation: Invocation) throws -> ExitCode {
 extension Invocation {
     /// Reads the file and prints warnings about possible mistakes, as `check` does.
     fileprivate func deployment(in path: String) throws -> Deployment {
-        let file = try AgentConfiguration.load(
-            path, needsSecret: false,
-            ifMissing: "give the path of a configuration file, such as \(defaultConfiguration)")
+        let file = try DeploymentFile(
+            path, ifMissing: "`glm-agent deployment > \(path)` makes a file to edit"
+        ) { try control.confirmed("/v1/deployment") }
         console.warn(file.warnings)
         // A mistyped image would be noticed only after a group has ended.
-        if file.engine.image != nil { console.warn(try missingSGLang(file)) }
+        if file.deployment.engine.image != nil {
+            console.warn(try missingSGLang(file.deployment, root: file.root))
+        }
         let cluster = try control.status().cluster
-        if cluster == file.cluster { return file.deployment }
+        guard let other = file.cluster, other != cluster else {
+            if arguments.command.name == CommandSpec.apply.name, !file.nodeSettings.isEmpty {
+                console.complain(
+                    "note: `apply` does not change \(file.nodeSettings.joined(separator: ", ")). "
+                        + "For these settings, use `glm-agent config push` or `glm-agent members`")
+            }
+            return file.deployment
+        }
         // The deployment of another cluster would run here too, but this is certainly a mistake.
         throw CommandFailure(
-            "\(path) belongs to the cluster \(file.cluster), but this agent belongs "
+            "\(path) belongs to the cluster \(other), but this agent belongs "
                 + "to the cluster \(cluster)",
             whatToDo: "Give a file that says `cluster: \(cluster)`, or ask an agent of "
-                + "\(file.cluster) (--socket PATH).",
+                + "\(other) (--socket PATH).",
             exitCode: .usage, request: .refused)
     }
 
@@ -77,11 +87,10 @@ extension CommandSpec {
     static let apply = CommandSpec(
         name: "apply", run: applyDeployment, summary: "change the deployment, group by group",
         discussion: """
-            With FILE, the cluster changes to the deployment of this configuration file. Copy the file to all
-            nodes afterwards: until then, `status` shows whose file differs. Without FILE, the cluster changes
-            to the file of the node that answers, and does not wait for nodes that are down or still have
-            another file. With --undo, it changes back to the deployment before the last change. If a change
-            is not finished, this is the deployment of the groups that have not restarted yet.
+            FILE is a whole agent.yaml, or only the settings of the deployment, as `glm-agent deployment` prints
+            them. The change becomes the next revision. With --revision, the cluster returns to the deployment of
+            that revision. With --undo, it returns to the deployment before the last change. If a change is not
+            finished, this is the deployment of the groups that have not restarted yet.
 
             `glm-agent plan --diff FILE` shows beforehand which groups would restart. If a running group would
             restart, the command asks for confirmation; in a script, use --yes. The groups restart one after
@@ -90,13 +99,13 @@ extension CommandSpec {
             groups that use the store restart too. A group whose environment and command stay the same
             continues to run. Ctrl-C ends the waiting, not the change.
             """,
-        options: [.socket, .json, .atOnce, .undo, .yes] + OptionSpec.waiting,
+        options: [.socket, .json, .atOnce, .revision, .undo, .yes] + OptionSpec.waiting,
         positionals: [
-            PositionalSpec("FILE", optional: true, completion: .file, "a configuration file")
+            PositionalSpec("FILE", optional: true, completion: .file, "a file with the deployment")
         ],
         examples: [
-            "glm-agent apply": "use the file of this node, while another node is down",
             "glm-agent apply new.yaml": "change to the deployment in new.yaml",
+            "glm-agent apply --revision 3": "return to the deployment of revision 3",
             "glm-agent apply --undo": "undo the last change",
         ])
 }

@@ -70,10 +70,10 @@ import YAML
         #expect(configuration.engine == .sglang)
         #expect(configuration.hostTuning == .check)
         #expect(configuration.ascendEnvironment == .source)
-        #expect(configuration.policy.launchGate == .check(accepting: []))
-        #expect(!configuration.policy.hasPreflight)
+        #expect(configuration.deployment.policy.launchGate == .check(accepting: []))
+        #expect(!configuration.deployment.policy.hasPreflight)
         #expect(configuration.hostRoot == "/")
-        #expect(configuration.policy == Policy())
+        #expect(configuration.deployment.policy == Policy())
         #expect(configuration.ownNode == nil)
         #expect(configuration.deployment.profile.name == Self.profile)
         #expect(configuration.deployment.modelPath == "/data/glm")
@@ -142,16 +142,18 @@ import YAML
         #expect(configuration.engine == .command(["/bin/wrap", "-x"]))
         #expect(configuration.hostTuning == .off)
         #expect(configuration.ascendEnvironment == .inherit)
-        #expect(configuration.policy.hasPreflight)
-        #expect(configuration.policy.launchGate == .off && configuration.hostRoot == "/srv/pretend")
-        #expect(configuration.policy.timing.loadLimit == .seconds(7200))
+        #expect(configuration.deployment.policy.hasPreflight)
         #expect(
-            configuration.policy.timing.backoff
+            configuration.deployment.policy.launchGate == .off
+                && configuration.hostRoot == "/srv/pretend")
+        #expect(configuration.deployment.policy.timing.loadLimit == .seconds(7200))
+        #expect(
+            configuration.deployment.policy.timing.backoff
                 == Backoff(initial: .milliseconds(500), limit: .seconds(60)))
-        #expect(configuration.policy.timing.restartBudget == 3)
-        #expect(configuration.policy.timing.stableView == .seconds(2))
-        #expect(configuration.policy.timing.canaryInterval == nil)
-        #expect(configuration.policy.timing.planGrace == .seconds(7))
+        #expect(configuration.deployment.policy.timing.restartBudget == 3)
+        #expect(configuration.deployment.policy.timing.stableView == .seconds(2))
+        #expect(configuration.deployment.policy.timing.canaryInterval == nil)
+        #expect(configuration.deployment.policy.timing.planGrace == .seconds(7))
     }
 
     @Test func `a time so short that a timer would spin is an error`() {
@@ -185,7 +187,7 @@ import YAML
         let node = try parse(Self.smallest).nodes[0].node
         let gate = "launch_gate: {accept: [{check: 8, node: \(node), die: 5}, {check: 13}]}\n"
         #expect(
-            try parse(Self.smallest + gate).policy.launchGate
+            try parse(Self.smallest + gate).deployment.policy.launchGate
                 == .check(accepting: [
                     AcceptedFinding(check: .dies, node: node, die: DieID(5)),
                     AcceptedFinding(check: .settings),
@@ -205,7 +207,9 @@ import YAML
     )
         throws
     {
-        #expect(try parse(Self.smallest + "launch_gate: \(text)\n").policy.launchGate == mode)
+        #expect(
+            try parse(Self.smallest + "launch_gate: \(text)\n").deployment.policy.launchGate == mode
+        )
     }
 
     @Test func `the HTTP listener can be switched off`() throws {
@@ -483,7 +487,7 @@ import YAML
         }
         let full = try parse(everything.joined(separator: "\n"))
         #expect(full.ownNode == NodeID("node-1"))
-        #expect(full.policy == Policy())
+        #expect(full.deployment.policy == Policy())
     }
 }
 

@@ -1,0 +1,74 @@
+// `glm-agent deployment` prints the deployment in force as a file. `glm-agent deployment history` lists its revisions.
+
+import Base
+import ControlAPI
+import Planning
+import YAML
+
+func showDeployment(_ invocation: Invocation) throws -> ExitCode {
+    let revision = try invocation.number(.revision, in: 1...Int.max).map(String.init)
+    let deployment: Deployment = try invocation.control.get(
+        controlPath("/v1/deployment", ["revision": revision]))
+    let file = invocation.arguments.has(.withSecrets) ? deployment.file : deployment.file.masked()
+    invocation.console.outRaw(invocation.isJSON ? file.asJSON.pretty : file.text)
+    return .success
+}
+
+func showHistory(_ invocation: Invocation) throws -> ExitCode {
+    let answer: RevisionsAnswer = try invocation.control.get("/v1/revisions")
+    return invocation.show(answer) { screen in
+        guard !answer.revisions.isEmpty else { return "no deployment is agreed on yet\n" }
+        var table = Table("REVISION#", "TIME", "BY", "CHANGE")
+        for entry in answer.revisions {
+            let place = entry.node.map { " on \($0)" } ?? ""
+            let changes = entry.changes?.map {
+                "\($0.setting): \($0.old ?? "nothing") -> \($0.new ?? "nothing")"
+            }
+            let lines =
+                (entry.sameAs.map { ["back to revision \($0)"] } ?? [])
+                + (changes ?? ["profile: \(entry.profile)"])
+            table.add(entry.revision, entry.time, (entry.user ?? "the file") + place, lines.first)
+            for line in lines.dropFirst() { table.add(nil, nil, nil, line) }
+        }
+        return screen.lines(table).text
+    }
+}
+
+extension YAMLNode {
+    /// The same document in JSON, which `apply` accepts too.
+    fileprivate var asJSON: JSONValue {
+        switch content {
+        case .map(let members): .object(members.map { .init($0.name, $0.value.asJSON) })
+        case .list(let elements): .array(elements.map(\.asJSON))
+        case .scalar(let scalar):
+            (scalar.isPlain ? try? JSONValue(parsing: scalar.text) : nil) ?? .string(scalar.text)
+        }
+    }
+}
+
+extension OptionSpec {
+    static let revision = OptionSpec(
+        "revision", value: "N", "use the deployment of this revision (see `deployment history`)")
+}
+
+extension CommandSpec {
+    static let deployment = CommandSpec(
+        name: "deployment", run: showDeployment,
+        summary: "print the deployment in force as a file for apply",
+        discussion: """
+            The file has the settings that differ from their defaults. Secrets appear as <secret>. `apply` keeps
+            such a secret as it is, so you can edit the file and apply it.
+            """,
+        options: [.socket, .json, .revision, .withSecrets],
+        examples: ["glm-agent deployment > new.yaml": "begin a change"])
+
+    static let deploymentHistory = CommandSpec(
+        name: "deployment history", run: showHistory,
+        summary: "list the revisions: who changed what, and when",
+        discussion: """
+            The last revision is in force. The cluster keeps up to 20 revisions, and every revision that a group
+            still runs. `glm-agent apply --revision N` returns to one of them.
+            """,
+        options: [.socket, .json],
+        examples: ["glm-agent deployment history": "find a revision to return to"])
+}

@@ -1,0 +1,102 @@
+// The files that `apply` takes and that `deployment` prints, and the changes that the history shows.
+
+import Base
+import EventLoop
+import Glibc
+import Planning
+import Profiles
+import Testing
+import YAML
+
+@testable import AgentRuntime
+
+@Suite struct DeploymentFileTests {
+    private static let name = "glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms"
+    private static let smallest = "profile: \(name)\nmodel_path: /w\n"
+    private static let secrets = """
+        engine: {command: [run, --token=first]}
+        overrides:
+          environment: {HF_TOKEN: second, CACHE: "redis://me:third@host"}
+          router: {arguments: {--api-key: fourth}}
+
+        """
+
+    private func read(_ text: String, inForce: Deployment? = nil) throws -> DeploymentFile {
+        let path = "/tmp/glm-deployment-\(UInt64.random(in: 0...UInt64.max)).yaml"
+        try Files.replace(path, with: Array(text.utf8))
+        defer { unlink(path) }
+        return try DeploymentFile(path, ifMissing: "") { try #require(inForce) }
+    }
+
+    private func changes(_ new: String, from old: String = "") throws -> [String] {
+        try read(Self.smallest + new).deployment.changes(from: read(Self.smallest + old).deployment)
+            .map { "\($0.setting): \($0.old ?? "-") > \($0.new ?? "-")" }
+    }
+
+    @Test(arguments: ProfileCatalog.names)
+    func `a published deployment is printed as its name and its weights`(name: String) throws {
+        let text = "profile: \(name)\nmodel_path: /w\n"
+        #expect(try read(text).deployment.file.text == text)
+    }
+
+    @Test(arguments: [
+        "groups: {prefill: 3, router: 2}", "groups: {router: 0}", "engine: rehearsal",
+        "engine: {image: 'a:1', docker_options: [], mounts: [/b]}", secrets,
+        "overrides: {source: [], arguments: {--served-model-name: mine}}",
+        "timing: {load_limit: 2h, stop_grace: 1500ms, canary_interval: off, restart_budget: 9}",
+        "launch_gate: {accept: [{check: 8, node: a, die: 5}, {check: 13}]}\npreflight: check",
+        "launch_gate: off",
+    ])
+    func `the printed file has the same deployment, and names the profile`(settings: String) throws
+    {
+        let deployment = try read(Self.smallest + settings).deployment
+        #expect(try read(deployment.file.text).deployment == deployment)
+        #expect(deployment.file["profile"]?.scalarText == Self.name)
+        #expect(try Deployment(json: deployment.json) == deployment)
+    }
+
+    @Test func `an own profile is printed in full`() throws {
+        let own = "profile: {profile: ours, extends: [\(Self.name)], model: other}\nmodel_path: /w"
+        let deployment = try read(own).deployment
+        #expect(deployment.file["profile"]?["roles"]?["decode"] != nil)
+        #expect(try read(deployment.file.text).deployment == deployment)
+    }
+
+    @Test func `a hidden secret keeps the value that is in force, and is an error elsewhere`()
+        throws
+    {
+        let deployment = try read(Self.smallest + Self.secrets).deployment
+        let text = deployment.file.masked().text
+        for secret in ["first", "second", "third", "fourth"] { #expect(!text.contains(secret)) }
+        #expect(try read(text, inForce: deployment).deployment == deployment)
+        #expect(throws: ConfigurationError.self) {
+            try read(text.replacing("HF_TOKEN", with: "OUR_TOKEN"), inForce: deployment)
+        }
+    }
+
+    @Test func `a whole file has the same deployment, and its other settings are named`() throws {
+        let nodes = "cluster: glm\nnodes: [10.0.0.1, 10.0.0.2, 10.0.0.3, 10.0.0.4]\npeer_port: 7\n"
+        let whole = try read(nodes + Self.smallest)
+        #expect(whole.nodeSettings == ["nodes", "peer_port"] && whole.cluster == "glm")
+        #expect(try whole.deployment == read(Self.smallest).deployment)
+    }
+
+    @Test func `each change is named with its old and its new value`() throws {
+        let new = """
+            groups: {prefill: 2}
+            timing: {stable_view: 1m}
+            overrides: {roles: {decode: {environment: {OURS: 1}}}}
+            """
+        #expect(
+            try changes(new) == [
+                "groups.prefill: 1 > 2", "timing.stable_view: 15s > 1m",
+                "roles.decode.environment.OURS: - > 1",
+            ])
+    }
+
+    @Test func `a changed secret is a change, and its values are hidden`() throws {
+        #expect(
+            try changes(Self.secrets.replacing("fourth", with: "fifth"), from: Self.secrets)
+                == ["router.arguments.--api-key: <secret> > <secret>"])
+    }
+}
