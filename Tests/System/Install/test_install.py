@@ -251,26 +251,14 @@ class ServingCluster(NodesTest):
         self.assertNotIn("remains running", output)
         self.assertEqual(self.everywhere(INSTALLED), before)
 
-    def test_config_push_restarts_groups_only_with_permission(self):
+    def test_config_push_leaves_the_deployment_to_apply(self):
         file = self.write("new.yaml", self.shown() + "overrides: {roles: {decode: {environment: {A: 1}}}}\n")
-        self.glm("config", "push", "-y", file, code=1, says=["would restart", "decode-0", "--restart-groups"])
+        self.glm("config", "push", "-y", file)
+        wait_until("the status has the note", lambda: f"glm-agent apply {FILE}" in self.nodes[0].sh("glm-agent status"))
         self.assertEqual(self.ready_engines(), self.engines)
-        self.glm("config", "push", "-y", "--restart-groups", file)
+        self.nodes[0].sh(f"glm-agent apply --yes {FILE}")
         wait_until("decode-0 has restarted", lambda: self.ready_engines()[3:] != self.engines[3:])
         self.engines[3:] = self.ready_engines()[3:]
-
-    def test_config_push_needs_permission_if_engines_run_and_no_agent_answers(self):
-        node, before = self.nodes[3], self.everywhere(INSTALLED)
-        push = ["config", "push", "-y", self.write("new.yaml", self.shown() + "# a comment\n")]
-        for fault, repair in [(f"echo 'control_socket: /run/none' >>{FILE}", f"sed -i '$d' {FILE}"),
-                              ("systemctl stop glm-agent", "systemctl start glm-agent")]:
-            node.sh(fault)
-            try:
-                self.glm(*push, nodes="node-4", code=1, says=["effect is not known on node-4", "--restart-groups"])
-                self.assertNotIn("not known", self.glm(*push, "--dry-run", nodes="node-1,node-4"))
-            finally:
-                node.sh(repair)
-        self.assertEqual(self.everywhere(INSTALLED), before)
 
     # Weights
 

@@ -117,7 +117,6 @@ func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
         throw CommandFailure(
             "nothing was changed, because a package owns the program on \(names)",
             whatToDo: "Run the commands above. They upgrade these nodes one after the other. "
-                + "Groups restart if the new version changes your profile; its `plan --diff` shows that. "
                 + "To upgrade other nodes, name only those with --nodes.")
     }
     let changes = try nodes.map { node in
@@ -197,8 +196,6 @@ extension OptionSpec {
         "ssh", value: "COMMAND", "ssh with your options, such as 'ssh -l admin -p 2222'")
     static let onlyShow = OptionSpec(
         "dry-run", "check the nodes and show the steps; change nothing")
-    static let restartGroups = OptionSpec(
-        "restart-groups", "continue even if the new files restart running groups")
     fileprivate static let installedConfig = OptionSpec(
         "config", value: "FILE", completion: .file,
         "the configuration (default: that of the nodes, or a new one)")
@@ -207,7 +204,7 @@ extension OptionSpec {
     fileprivate static let engine = OptionSpec(
         "engine", value: "VALUE", "the setting `engine` of the configuration")
     fileprivate static let updating: [OptionSpec] = [
-        .hosts, .ssh, .yes, .onlyShow, .restartGroups,
+        .hosts, .ssh, .yes, .onlyShow,
         OptionSpec("timeout", value: "DURATION", "how long to wait for each agent (default: 2m)"),
     ]
 }
@@ -280,7 +277,8 @@ extension CommandSpec {
         discussion: """
             Every node checks the file first. Then the agents restart one after the other. If an agent does not
             come back, the nodes get their old files again. Each node keeps its lines `node` and `join`, and every
-            line without indentation that ends with `# only this node`.
+            line without indentation that ends with `# only this node`. The deployment stays as it is: only
+            `glm-agent apply` changes it.
             """,
         options: OptionSpec.updating, positionals: [.configuration], ownExitCodes: [.notReady],
         examples: ["glm-agent config push new.yaml": "after glm-agent apply new.yaml"])

@@ -13,7 +13,6 @@ struct FleetUpdate {
     private let limit: Duration
 
     private var console: Console { invocation.console }
-    private var mayRestartGroups: Bool { invocation.arguments.has(.restartGroups) }
 
     init(_ invocation: Invocation, _ changes: [NodeChange]) throws {
         self.invocation = invocation
@@ -68,33 +67,6 @@ struct FleetUpdate {
             return (change.node.name, change.steps(version: lines.first ?? "") + warnings)
         }
         console.show(byNode(steps))
-        let effects = try effectOnGroups()
-        guard !effects.isEmpty else { return }
-        console.show(byNode([("the groups", effects)]))
-        guard mayRestartGroups || invocation.arguments.has(.onlyShow) else {
-            throw CommandFailure(
-                "nothing was changed, because the files may restart running groups",
-                whatToDo: "To accept this, add --restart-groups. Or run `glm-agent apply FILE` "
-                    + "first, and then `glm-agent config push FILE`.")
-        }
-    }
-
-    /// What happens to running groups when all agents have the new files. Empty if they continue.
-    /// Each agent knows all groups, so one answer is enough.
-    private func effectOnGroups() throws -> [String] {
-        let jobs = try changes.compactMap { try $0.startComparison() }
-        let answers = try jobs.filter { $0.succeeds() }.values()
-        guard !answers.isEmpty else {
-            return try jobs.map {
-                "engines run, and the effect is not known on \(try $0.complaint())"
-            }
-        }
-        return try answers.flatMap { answer -> [String] in
-            let view = DifferenceView(
-                answer: try DeploymentDifference(json: JSONValue(parsing: answer)))
-            return view.groups(.ends).map { "\($0) would end" }
-                + (view.groups(.restarts).isEmpty ? [] : view.summary)
-        }.uniqued
     }
 
     private typealias Done = (change: NodeChange, health: RemoteNode.Health)
@@ -106,8 +78,7 @@ struct FleetUpdate {
             // The agent must become as healthy as it is now.
             var health = try node.health()
             if health == .silent { health = .answers }
-            if health == .ready, mayRestartGroups { health = .confirmed }
-            let serving = mayRestartGroups ? [] : try node.reportedGroups(onlyServing: true)
+            let serving = try node.reportedGroups(onlyServing: true)
             if change.restarts { console.out("\(node.name): the agent restarts") }
             let job = try change.start(expecting: health, within: limit)
             guard job.succeeds() else { throw try failure(of: job, undoing: done) }

@@ -13,8 +13,6 @@ struct NodeChange {
     let enables: Bool
     /// Hardened hosts do not run programs from /tmp or /var/tmp.
     let stage = "/usr/local/lib/glm-agent-stage-\(UInt32.random(in: 0...UInt32.max))"
-    /// Whether the files will differ from those with which the agent has last started.
-    private let isOutdated: Bool
     private let wanted: [String: NodeFile]
     private let found: [String: NodeFile]
 
@@ -39,7 +37,7 @@ struct NodeChange {
         }
         // An operator may have edited a file on the node after the agent has read it.
         let edited = all.filter { found[$0]?.changed ?? 0 > Int(node[.started]) ?? .max }
-        isOutdated = (paths + edited).contains { !$0.hasPrefix(ProgramFiles.share) }
+        let isOutdated = (paths + edited).contains { !$0.hasPrefix(ProgramFiles.share) }
         (self.node, self.wanted, self.found, self.paths) = (node, wanted, found, paths)
         starts = node.isStarted ? isOutdated : installs
         enables = installs && node[.enabled] != "enabled"
@@ -107,15 +105,6 @@ struct NodeChange {
         if starts { lines.append(restarts ? "restart the agent" : "start the agent") }
         if !starts, !node.isStarted { lines.append("leave the agent stopped") }
         return lines + (enables ? ["enable the unit"] : [])
-    }
-
-    /// Asks the agent how the new files change the deployment. Nil if no engine can be affected.
-    /// A new program alone can change the deployment, because it contains the published profiles.
-    func startComparison() throws -> ShellJob? {
-        guard isOutdated, try node[.shims] != "0" || !node.reportedGroups().isEmpty else {
-            return nil
-        }
-        return try node.start(["ask", program, "plan", "--json", "--diff", configuration])
     }
 
     /// Installs the new files. The node rolls back by itself if its agent does not reach this health.

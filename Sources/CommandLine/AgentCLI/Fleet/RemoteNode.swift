@@ -19,7 +19,7 @@ struct RemoteNode {
     private var facts: [Substring: Substring] = [:]
 
     enum Fact: Substring {
-        case address, port, user, architecture, program, version, rsync, package, runtime, shims
+        case address, port, user, architecture, program, version, rsync, package, runtime
         case unit, enabled, started
     }
 

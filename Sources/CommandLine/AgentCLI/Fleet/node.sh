@@ -33,15 +33,14 @@ show_status() {
     ask glm-agent members --confirmed >/dev/null
 }
 
-# Prints one line NAME=VALUE for each fact. The shims show that engines run, even if no agent answers.
+# Prints one line NAME=VALUE for each fact.
 survey() {
     local address port
     read -r _ _ address port <<<"$SSH_CONNECTION"
     printf '%s\n' "address=$address" "port=$port" "user=${SUDO_USER:-root}" "architecture=$(uname -m)" \
         "program=$(command -v glm-agent)" "version=$(glm-agent version)" "rsync=$(command -v rsync)" \
         "package=$(dpkg --status glm-agent &>/dev/null && echo deb || echo rpm)" \
-        "runtime=$(command -v docker podman nerdctl | head -n 1)" \
-        "shims=$(grep -als 'shim./.*/shard[s]/' /proc/[0-9]*/cmdline | wc -l)"
+        "runtime=$(command -v docker podman nerdctl | head -n 1)"
     [ -d /run/systemd/system ] || return 0
     printf '%s\n' "unit=$(unit ActiveState)" "enabled=$(unit UnitFileState)" \
         "started=$(date +%s -d "$(unit ExecMainStartTimestamp)")"
