@@ -247,6 +247,14 @@ import Testing
         #expect(shard.report.reason == nil)
     }
 
+    @Test func `an unresponsive router that answers without workers is no longer called silent`() {
+        var shard = ShardDriver.ready()
+        _ = shard.answer(.failing("timeout"), for: .seconds(90))
+        #expect(shard.state == .unresponsive)
+        shard.take(.probed(.idle("HTTP 503")))
+        #expect(shard.state == .ready && shard.report.reason == .noWorkers("HTTP 503"))
+    }
+
     @Test func `a suspended agent does not declare its engine failed`() {
         var loading = ShardDriver.loading()
         loading.take(.tick)
