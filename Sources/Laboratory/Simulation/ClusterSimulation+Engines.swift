@@ -15,7 +15,8 @@ extension ClusterSimulation {
         let isStopping = older.flatMap { hosts[index].engines[$0]?.isStopping } ?? false
         let isSeen = configuration.plantedBug != .stopIsNoStop && !isStopping
         let conflict = isSeen ? older.map { "held by \($0)" } : nil
-        later(.shard(shard, .portsChecked(conflict: conflict)), index)
+        let delay = changeDuringPreparation(on: index)
+        later(.shard(shard, .portsChecked(conflict: conflict)), index, after: delay)
     }
 
     mutating func launch(_ shard: ShardID, _ spec: LaunchSpec?, on index: Int) {

@@ -78,6 +78,9 @@ extension ClusterSimulation {
         case .operatorStop, .operatorRestart, .logRequest: operate(fault, index)
         case .hastyQuestion: askBeforeCrash(fault, index)
         case .newFile: rollOut(fault)
+        case .hastyChange:
+            changesAtLaunch = true
+            operate(fault, index)
         case .nodeLeaves, .nodeJoins, .nodeReplaced, .voterMoves: injectIntoMembers(fault, index)
         case .cordon: cordon(nodes[index].node, .cordon, fault)
         case .drain: cordon(nodes[index].node, .drain, fault)
@@ -150,7 +153,7 @@ extension ClusterSimulation {
             invariants.operatorTouched(which)
             ask(index, .propose(.stop(which)))
             order(.start(which), after: fault.lasts)
-        case .operatorRestart:
+        case .operatorRestart, .hastyChange:
             guard let group else { return }
             invariants.operatorTouched(group)
             ask(index, .propose(.restart(group)))
@@ -238,6 +241,7 @@ extension ClusterSimulation {
         repair { $0.network.heal() }
         repair { $0.network.calm() }
         (leaderStormEnd, voteStormEnd) = (now, now)
+        changesAtLaunch = false
         for index in nodes.indices {
             hosts[index].crashesAtWrite = false
             repair { _ = $0.network.slowSenders.remove(index) }

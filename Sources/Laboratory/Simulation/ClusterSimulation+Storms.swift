@@ -1,9 +1,12 @@
 // Crashes at critical moments: at a write, right after a vote, or right after an election. Raft writes to disk before
-// it sends messages because of these moments. Crashes at random times rarely hit them.
+// it sends messages because of these moments. A change of the deployment in the middle of a launch is
+// such a moment too. Faults at random times rarely hit them.
 
 import Base
+import ClusterState
 import Consensus
 import Node
+import Planning
 import WireProtocol
 
 extension ClusterSimulation {
@@ -25,6 +28,19 @@ extension ClusterSimulation {
             return PromiseWatch.isVote(frame)
         }
         if hasVoted { crash(index, within: .milliseconds(30), for: .milliseconds(30)) }
+    }
+
+    /// An operator applies another deployment while a host prepares a shard. The leader ends that generation one commit
+    /// later, so a node knows the new deployment without this end only for milliseconds.
+    /// - Returns: how long the preparation takes. Nil if no change is due.
+    mutating func changeDuringPreparation(on index: Int) -> Duration? {
+        guard changesAtLaunch, now < faultsBegin + configuration.faultPeriod / 2,
+            var new = machines[index]?.state.deployment
+        else { return nil }
+        changesAtLaunch = false
+        new.modelPath = "/models/glm-5.1-\(now.nanoseconds)"
+        after(.zero) { [new] in $0.ask(index, .propose(.apply(new, atOnce: false))) }
+        return generator.duration(in: .milliseconds(5)...(.milliseconds(50)))
     }
 
     private mutating func crash(_ index: Int, within longest: Duration, for pause: Duration) {

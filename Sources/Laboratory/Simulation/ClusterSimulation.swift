@@ -35,6 +35,8 @@ public struct ClusterSimulation {
     var leaderStormEnd = Instant.zero
     /// Until this time, every node that has voted crashes.
     var voteStormEnd = Instant.zero
+    /// Whether an operator applies another deployment as soon as a host prepares a launch.
+    var changesAtLaunch = false
     var nextProcessID: Int32 = 1000
     var nextRequest: UInt64 = 0
     var answers: [RequestID: PeerAnswer] = [:]

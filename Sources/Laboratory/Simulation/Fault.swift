@@ -32,6 +32,7 @@ public struct Fault: Hashable, Sendable {
         case otherVersion = "other versions"
         case hastyQuestion = "hasty questions"
         case newFile = "new files"
+        case hastyChange = "hasty changes"
         case nodeLeaves = "nodes leave"
         case nodeJoins = "nodes join"
         case nodeReplaced = "nodes are replaced"
@@ -57,7 +58,8 @@ public struct Fault: Hashable, Sendable {
             case .agentCrash, .agentFlap, .hostCrash, .writeCrash, .otherVersion, .diskLoss,
                 .bitFlip, .fullDisk, .hastyQuestion, .nodeReplaced:
                 true
-            case .powerCut, .leaderStorm, .voteStorm, .newFile, .partition, .oneWayCut, .lossySpell,
+            case .powerCut, .leaderStorm, .voteStorm, .newFile, .hastyChange, .partition,
+                .oneWayCut, .lossySpell,
                 .disorder, .slowSender, .pause, .clockJump, .slowDisk, .engineKill, .engineWedge,
                 .operatorStop, .operatorRestart, .logRequest, .nodeLeaves, .nodeJoins, .voterMoves,
                 .cordon, .drain, .forcedDrain:
@@ -75,7 +77,7 @@ public struct Fault: Hashable, Sendable {
                 .voterMoves:
                 2
             case .powerCut, .otherVersion, .newFile, .clockJump, .leaderStorm, .voteStorm,
-                .disorder, .hastyQuestion, .cordon, .drain, .forcedDrain:
+                .disorder, .hastyQuestion, .hastyChange, .cordon, .drain, .forcedDrain:
                 1
             }
         }

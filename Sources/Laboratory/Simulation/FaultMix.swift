@@ -90,7 +90,7 @@ struct FaultMix: Sendable {
         let nodes: [Int] =
             switch kind {
             case .powerCut, .lossySpell, .disorder, .engineKill, .engineWedge, .newFile,
-                .leaderStorm, .voteStorm, .nodeJoins:
+                .leaderStorm, .voteStorm, .nodeJoins, .hastyChange:
                 []
             case .partition: (0..<nodeCount).filter { _ in generator.chance(0.4) }
             case .oneWayCut: [index] + others.filter { _ in generator.chance(0.5) }
