@@ -1,5 +1,7 @@
 # The configuration of glm-agent. Every node can have the same file, at /etc/glm-agent/agent.yaml.
 # A line that is commented out shows a default or an example. Relative paths start at this file.
+# The settings profile, profile_file, groups, overrides, model_path, engine, launch_gate, preflight and timing are
+# the deployment. This file only seeds the first one. After that, `glm-agent apply FILE` changes it.
 
 # The name of the cluster. An agent rejects agents of other clusters.
 cluster: glm
@@ -31,7 +33,8 @@ nodes:
 # the key of its node beside this file, as NODE.key. Never copy that key.
 secret_file: secret
 
-# The published profile to run (`glm-agent profiles` lists them), or the file of your own profile.
+# The published profile to run (`glm-agent profiles` lists them), or the file of your own profile. The setting
+# profile may also hold a whole profile, as `glm-agent deployment` prints it.
 profile: glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms
 # profile_file: my-profile.yaml
 
@@ -52,7 +55,7 @@ model_path: /data/glm-5.1-w4a8
 # engine: {image: my-sglang, docker_options: [--privileged, --ipc=host], mounts: [/root/.cache]}
 
 # Changes of the profile for this cluster, in the format of a profile: the environment, arguments and ports,
-# for all roles or for one role. The value null removes an entry of the profile.
+# for all roles or for one role. They win wherever the profile sets the value. The value null removes an entry.
 # overrides:
 #   source: []               # run no set_env.sh, for example if your own command does it
 #   environment:
@@ -62,7 +65,7 @@ model_path: /data/glm-5.1-w4a8
 #       arguments:
 #         --mem-fraction-static: 0.82
 #     prefill:
-#       ports: {http: 9000}
+#       ports: {http: 9100}
 #   router:
 #     host: 0.0.0.0
 
@@ -107,9 +110,9 @@ model_path: /data/glm-5.1-w4a8
 # control_socket: /run/glm-agent/agent.sock
 
 # The checks of the doctor before a group with SGLang starts. With check, the group waits while there is an
-# error, and status shows the error. With off, this node is not checked. To accept a harmless error, for
+# error, and status shows the error. With off, no node is checked. To accept a harmless error, for
 # example the Alarm of a die that works, write {accept: [{check: 8, node: node-4, die: 5}]}. Before your own
-# command, there are no checks, unless the file of the leader contains {always: true}. Use this if your command
+# command, there are no checks, unless you write {always: true}. Use this if your command
 # runs SGLang on the dies of these nodes.
 # launch_gate: check
 

@@ -152,7 +152,7 @@ class Secrets(Cluster):
         self.assertEqual(applied.returncode, 0, applied.stdout)
         self.wait_until_ready()
         for line in ["status", "members", "plan", "events", "events --restarts", "why", "why decode-0 -v", "top", "doctor",
-                     "inventory", "notify"]:
+                     "inventory", "notify", "deployment", "deployment history"]:
             texts[line] = self.command(line).stdout + self.command(f"{line} --json").stdout
         texts["metrics"], texts["messages"] = self.get("/metrics"), str(self.messages)
         self.assertIn("asked by token ci", texts["messages"])
