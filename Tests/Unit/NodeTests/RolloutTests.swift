@@ -147,8 +147,8 @@ import WireProtocol
         var cluster = try Cluster(.onePrefill, nodes: 5)
         cluster.settle()
         let gone = cluster.spare
-        let file = try changed(cluster, "roles: {decode: {environment: {GLM_TEST: x}}}")
-        let applied = try changed(cluster, "roles: {decode: {environment: {GLM_TEST: y}}}")
+        let file = try changed(cluster, "roles: {decode: {environment: {GLM_TEST: 1}}}")
+        let applied = try changed(cluster, "roles: {decode: {environment: {GLM_TEST: 2}}}")
         cluster.simulation.crashHost(gone)
         for index in cluster.indices { cluster.simulation.replaceFile(of: index, by: file) }
         cluster.pass(.seconds(20))

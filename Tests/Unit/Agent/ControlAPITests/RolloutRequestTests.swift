@@ -12,9 +12,9 @@ import WireProtocol
     @Test func `earlier revisions and their history are available`() throws {
         let bench = try ControlBench()
         let path = "/v1/deployment?before=true"
-        let none = try bench.send(.get, path)
-        #expect(none.status == .notFound && none.bodyText.contains("nothing to go back to"))
-        for name in ["first", "second"] {
+        for (name, refusal) in [("first", "no deployment"), ("second", "nothing to go back to")] {
+            let none = try bench.send(.get, path)
+            #expect(none.status == .notFound && none.bodyText.contains(refusal))
             let deployment = Deployment(
                 profile: .named(name), modelPath: "/w", engine: .rehearsal)
             bench.agent.state.apply(
