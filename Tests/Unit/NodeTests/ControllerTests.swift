@@ -45,6 +45,12 @@ import WireProtocol
         }
     }
 
+    @Test mutating func `a new leader proposes nothing before it has applied an entry of its term`()
+    {
+        controller = Controller(log.view, term: log.consensus.term.next, seed: 1)
+        #expect(controller.step(.tick, seeing: view).isEmpty)
+    }
+
     @Test mutating func `the controller makes no plan before every node has reported`() {
         report(from: log.configuration.nodes.dropLast())
         settle()
