@@ -35,8 +35,6 @@ public enum NodeInput: Sendable {
     case canaryAnswered(CanaryAnswer)
     /// The answer of this node's router process to `callRouter`.
     case routerAnswered(ShardID, RouterAnswer)
-    /// The result of the `examineGroup` with the same number.
-    case groupExamined(GroupName, round: UInt64, [GateFinding])
     /// The inventory of this node. Every member gets the digest, and the leader gets the document.
     case inventoried(InventoryDigest, document: Document? = nil)
     /// All notes of the agent for operators. They replace the previous notes.
@@ -47,12 +45,10 @@ public enum NodeInput: Sendable {
     case operate(RequestID, OperatorRequest, by: String? = nil)
     /// The result of `readLog` or `examine`.
     case found(Recipient, PeerAnswer)
-    /// The result of `findSGLang`.
-    case sglangFound(ShardID, SGLangFinding)
-    /// The result of `findRouter`.
-    case routerFound(ShardID, RouterFinding)
+    /// The result of `prepare`.
+    case prepared(ShardID, PreparationResult)
     /// How a shard from an earlier run of this agent was launched. This input comes before any other about that shard.
-    case inherited(ShardID, by: ClusterNumber?, isBuiltInRouter: Bool)
+    case inherited(ShardID, by: ClusterNumber?)
     /// The agent stops. Its shards keep running.
     case leave
 }
@@ -76,37 +72,19 @@ public enum OperatorRequest: Hashable, Sendable {
     case refresh
 }
 
-/// Which router is installed on a node.
-public enum RouterFinding: Hashable, Sendable {
-    /// This command starts the router: a Python module, or the full path of an executable.
-    case installed([String])
-    case missing
-    /// The check failed for this reason.
-    case unknown(String)
+/// The shard for which a host is prepared.
+public struct LaunchRequest: Hashable, Sendable {
+    /// The launch as the profile has it, before any translation.
+    public let spec: LaunchSpec
+    public let engine: EngineKind
+    /// The ports that must be free.
+    public let endpoints: [Endpoint]
 }
 
-/// The SGLang version that is installed on a node.
-public enum SGLangFinding: Hashable, Sendable {
-    case version(Version)
-    /// Python answered with this text, which is not a version.
-    case unreadable(String)
-    /// The check failed for this reason.
-    case unknown(String)
-}
-
-extension SGLangFinding {
-    /// Reads the answer of the engine's Python.
-    public init(answer text: String) {
-        self = Version(text).map { .version($0) } ?? .unreadable(text)
-    }
-
-    /// Why this SGLang cannot be launched. Nil if it can.
-    public var refusal: String? {
-        guard case .unreadable(let text) = self else { return nil }
-        return "the engine's Python says that its SGLang is \"\(text)\", which is no version: "
-            + "which arguments it understands is not known; install a release, or build it from "
-            + "a full working copy"
-    }
+/// The end of the preparation of a host.
+public enum PreparationResult: Hashable, Sendable {
+    case ready(InstalledSoftware)
+    case portsInUse([PlannedPort])
 }
 
 /// The receiver of a result from this node.
@@ -125,14 +103,8 @@ public enum NodeAction: Sendable {
     /// The cluster of that node continues, and it is not the one that this node remembers. Set the consensus directory
     /// aside and start the node again without one. Its shards keep running. This machine emits no further actions.
     case beginAnew(joining: NodeID)
-    case checkPorts(ShardID, [Endpoint])
-    /// Run the doctor's checks for a launch of that group: on these nodes, between them, and from them to the ports of
-    /// other groups that they need. `groupExamined` with the same number returns the result.
-    case examineGroup(GroupName, [NodeID], reaching: [DialTarget], round: UInt64)
-    /// Ask the Python of this shard for the installed SGLang version. `sglangFound` returns the result.
-    case findSGLang(ShardID, LaunchSpec)
-    /// Ask the Python of this router whether the published router is installed. `routerFound` returns the result.
-    case findRouter(ShardID, LaunchSpec)
+    /// Prepare the host for this shard. `prepared` returns the result, unless `forget` comes before.
+    case prepare(ShardID, LaunchRequest)
     case launch(ShardID, LaunchSpec, EngineKind)
     case stop(ShardID, grace: Duration)
     case probe(ShardID, ProbeTarget)
@@ -144,6 +116,7 @@ public enum NodeAction: Sendable {
     /// Read all new log lines of this shard now, including CANN's own logs. `logFound` returns the findings.
     case consultLogs(ShardID)
     case readLog(Recipient, shard: String, lastLines: Int, from: UInt64?)
+    /// Examine this host for ``NodeMachine/hostPlan(for:)``. `found` returns the result.
     case examine(Recipient, NodeQuestion)
     case answer(RequestID, PeerAnswer)
     case log(LogLevel, String)

@@ -7,7 +7,7 @@ import Diagnosis
 public import Membership
 public import Planning
 public import Profiles
-import WireProtocol
+public import WireProtocol
 
 extension NodeMachine {
     /// The agreed state, as far as this node has applied it.
@@ -53,10 +53,14 @@ extension NodeMachine {
         directory.clocks.ahead(of: node, at: now).map { .microseconds($0.middle) }
     }
 
-    /// The shards that the plan assigns to this node, by group, in the plan's order. Empty before the first plan. The
-    /// commands are translated for the given SGLang version. Without a version they are as the profile has them.
-    public mutating func shardsOfPlan(sglang: Version? = nil) -> [ShardOfPlan] {
-        worker.shardsOfPlan(sglang: sglang)
+    /// What the agreed deployment wants from this host. A question may narrow it to one group, and name the version of
+    /// SGLang for which the commands are translated.
+    public func hostPlan(for question: NodeQuestion? = nil) -> HostPlan {
+        switch question {
+        case .facts(let group), .software(let group): worker.hostPlan(of: group)
+        case .preflight(let group, let sglang): worker.hostPlan(of: group, sglang: sglang)
+        case .reach, .inject, nil: worker.hostPlan()
+        }
     }
 
     // MARK: - Status

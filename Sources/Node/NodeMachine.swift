@@ -23,8 +23,6 @@ public struct NodeMachine: Sendable {
     private(set) var controller: Controller?
     /// When this node last handed over the leadership because it could not reach some nodes.
     private var handedOverAt: Instant?
-    /// The number of the last examination in this node's earlier leaderships.
-    private var examinations: UInt64 = 0
     private var launches: LaunchComparison
     /// The last view that a leader sent, and when it arrived.
     private var leaderView = LeaderView(groups: [], reports: [], voters: 0)
@@ -100,7 +98,7 @@ public struct NodeMachine: Sendable {
     }
 
     private mutating func stepParts(_ input: NodeInput, directory forDirectory: Directory.Input?) {
-        launches.update(agreed.state, sglang: worker.sglang)
+        launches.update(agreed.state, sglang: nil)
         let view = consultDirectory(about: forDirectory)
         perform(requests.applied(agreed.index))
         // The worker runs before the controller, so that a leader decides with the newest report of its own node.
@@ -212,10 +210,12 @@ public struct NodeMachine: Sendable {
             if case .members(.revoke(let node)) = request {
                 return .other(forDirectory: .shutOut(node, by: configuration.local))
             }
+        case .found(.peer(configuration.local, let id), let answer):
+            controller?.examined(answer, to: id, by: configuration.local)
         case .found(let recipient, let answer):
             actions.append(requests.found(answer, for: recipient))
-        case .shard, .logFound, .sglangFound, .routerFound, .routerAnswered, .inherited, .noted,
-            .measured, .masterProbed, .groupExamined, .canaryAnswered:
+        case .shard, .logFound, .prepared, .routerAnswered, .inherited, .noted,
+            .measured, .masterProbed, .canaryAnswered:
             break
         }
         return .other(forDirectory: nil)
@@ -284,6 +284,7 @@ public struct NodeMachine: Sendable {
         case .request(let id, let request, let name):
             serve(request, for: .peer(sender, id), by: name)
         case .answer(let id, let answer):
+            controller?.examined(answer, to: id, by: sender)
             perform(requests.answered(id, answer, by: sender, applied: agreed.index))
         case .reportsWanted(let mark):
             let changes =
@@ -421,8 +422,12 @@ public struct NodeMachine: Sendable {
         // A replaced leader may not know yet that it no longer leads. Therefore a majority must confirm this leader.
         case .confirm: driveConsensus(.read(requests.newRead(for: asker)))
         case .inventory(let node): answer(asker, controller?.sentInventory(of: node) ?? deposed)
-        case .examine(let question):
-            actions.append(requests.work(.examine(asker, question.bounded), for: asker))
+        case .examine(let question, let index):
+            let action = requests.work(.examine(asker, question.bounded), for: asker)
+            guard case .examine = action, index > agreed.index else {
+                return actions.append(action)
+            }
+            requests.postponed.append((index, action))
         case .log(let shard, let lines, let from):
             // The answer must fit into one frame.
             let read = NodeAction.readLog(
@@ -555,14 +560,12 @@ public struct NodeMachine: Sendable {
             agreed.leads(in: term)
             log(.info, "this node leads in term \(term)")
             controller = Controller(
-                view, term: term, handedOverAt: handedOverAt, lastExamination: examinations,
-                seed: generator.next())
+                view, term: term, handedOverAt: handedOverAt, seed: generator.next())
             if consensus.participants.cluster == nil { controller?.unasked = directory.unasked }
             forgetOldView()
             return
         }
         if let controller {
-            examinations = controller.lastExamination
             requests.reader.inherit(controller.reports.all)
             let why =
                 controller.term == term

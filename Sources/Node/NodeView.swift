@@ -159,6 +159,15 @@ extension NodeView {
         return ahead
     }
 
+    /// How far the clock of each contact is ahead of this one's, as far as the clocks were compared.
+    var clocksAhead: [NodeID: Duration] {
+        contacts.names.reduce(into: [configuration.local: .zero]) { all, node in
+            if let ahead = clocks.ahead(of: node, at: now) {
+                all[node] = .microseconds(ahead.middle)
+            }
+        }
+    }
+
     /// The voters that are present as far as this node knows, by name. A new leader counts every voter as answering for
     /// one timeout. Therefore voters that SWIM does not report as present are left out.
     var votersHere: [NodeID] {

@@ -55,10 +55,6 @@ public struct AgentConfiguration: Sendable {
     /// Valid entries that look like mistakes, such as names in the profile that are similar to known ones.
     public var warnings: [Diagnostic] = []
 
-    /// The scripts that set the engines' environment: those of the profile, or none if engines inherit the agent's
-    /// environment.
-    var sources: [String] { ascendEnvironment == .source ? deployment.profile.source : [] }
-
     /// The absolute path of the file.
     var path: String {
         let path = places[""]?.file ?? ""

@@ -1,6 +1,9 @@
 // The agent's log: one line per event on standard error, where the service manager stores it. Each line begins with the
 // time and the level, so that sort(1) can merge the logs of several nodes.
 
+import Base
+import ClusterState
+import ControlAPI
 import EventLoop
 import Glibc
 import Node
@@ -18,5 +21,15 @@ struct AgentLog {
             guard count > 0 else { return }
             line.removeFirst(count)
         }
+    }
+}
+
+extension EventDocument {
+    /// The event as a line of the agent's log. If the event is older than a few seconds, the line includes its time.
+    func logLine(at now: WallTime) -> String {
+        let subject = group.map { "\($0)\(generation.map { ".g\($0)" } ?? ""): " } ?? ""
+        let isOld = now - time > .seconds(5)
+        let tail = logTail.isEmpty ? "" : "; its log ends: " + logTail.joined(separator: " | ")
+        return "\(kind.rawValue): \(subject)\(fullText)\(tail)" + (isOld ? " (at \(time))" : "")
     }
 }

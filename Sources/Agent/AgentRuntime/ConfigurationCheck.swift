@@ -176,6 +176,7 @@ extension AgentConfiguration {
             }
         case .sglang:
             // The profile may set its own `PATH` when the engine starts, so these are only warnings.
+            let sources = ascendEnvironment == .source ? profile.source : []
             let scripts = sources.filter { AscendEnvironment.place(of: $0, on: root) == nil }
             let missing = [
                 profile.command.first.flatMap(problemOfProgram),

@@ -90,7 +90,7 @@ extension ReplicatedState {
 extension EventLine {
     init(_ event: LedgerEvent) {
         let restart: RestartRecord? =
-            if case .ready(_, _, _, let restart, _) = event.content { restart } else { nil }
+            if case .ready(_, _, _, let restart) = event.content { restart } else { nil }
         self.init(event: EventDocument(event), restart: restart.map(RestartSummary.init))
     }
 }

@@ -45,9 +45,6 @@ public struct ShardLaunch: JSONInlined, Hashable, Sendable {
         }
     }
 
-    /// Whether this is glm-agent's built-in router.
-    public var isBuiltInRouter: Bool { engine == .rehearsal && spec.role == .router }
-
     /// The files to source. The built-in engine needs none and must run without Ascend software.
     var source: [String] {
         if engine.image != nil { return AscendEnvironment.places(of: spec.source) }

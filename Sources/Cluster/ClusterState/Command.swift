@@ -4,6 +4,7 @@
 public import Base
 public import Diagnosis
 public import Planning
+public import Profiles
 public import Supervision
 
 /// One entry of the replicated log.
@@ -15,7 +16,8 @@ public struct Command: Hashable, Sendable {
         case plan(Plan)
         /// Launches a group. Takes effect only if the generation follows the current one, the group does not run, and
         /// the plan has exactly this group. `stoppedAt`: when the last process of the previous generation ended.
-        case launch(PlannedGroup, Generation, stoppedAt: WallTime? = nil)
+        /// `sglang`: the version for which all ranks get their arguments.
+        case launch(PlannedGroup, Generation, sglang: Version? = nil, stoppedAt: WallTime? = nil)
         /// Takes over a running generation whose launch record was lost with disks. Without a planned group, the
         /// generation ends. Takes effect only if it is newer than the known generation. `of`: the cluster that launched
         /// it, if that is another one.
@@ -37,9 +39,8 @@ public struct Command: Hashable, Sendable {
         /// The leader has gained or lost contact with these nodes. Nodes whose state does not change are ignored.
         case joined([NodeID])
         case lost([NodeID])
-        /// That generation serves. Takes effect only if it runs, and only once. `note`: how the group differs from its
-        /// profile.
-        case serves(GroupName, Generation, note: String? = nil)
+        /// That generation serves. Takes effect only if it runs, and only once.
+        case serves(GroupName, Generation)
         /// A new diagnosis of the end of that generation. Takes effect only if it is the group's last failure and its
         /// newest generation.
         case amend(GroupName, Generation, FailureDiagnosis)

@@ -19,7 +19,7 @@ public struct LedgerEvent: Hashable, Sendable {
         case ended(GroupName, Generation, EndCause, isTerminal: Bool)
         case diagnosed(GroupName, Generation, FailureDiagnosis)
         /// `load` is the time since the launch. `restart` led to this generation.
-        case ready(GroupName, Generation, load: Duration?, restart: RestartRecord?, note: String?)
+        case ready(GroupName, Generation, load: Duration?, restart: RestartRecord?)
         case settled(GroupName, Generation)
         /// The operator started or stopped a group. Nil means all groups.
         case wanted(GroupName?, Bool)
@@ -134,7 +134,7 @@ public struct LedgerEvent: Hashable, Sendable {
         switch content {
         case .launched(let group, let generation, _), .adopted(let group, let generation, _),
             .ended(let group, let generation, _, _), .diagnosed(let group, let generation, _),
-            .ready(let group, let generation, _, _, _), .settled(let group, let generation):
+            .ready(let group, let generation, _, _), .settled(let group, let generation):
             (group, generation)
         case .wanted(let group, _): (group, nil)
         case .restarted(let group): (group, nil)

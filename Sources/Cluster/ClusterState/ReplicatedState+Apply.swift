@@ -4,6 +4,7 @@
 import Base
 import Diagnosis
 import Planning
+import Profiles
 import Supervision
 
 extension ReplicatedState {
@@ -32,8 +33,8 @@ extension ReplicatedState {
             }
             note(command, .planned(epoch, groups))
             return nil
-        case .launch(let group, let generation, let stoppedAt):
-            return launch(command, group, generation, stoppedAt: stoppedAt)
+        case .launch(let group, let generation, let sglang, let stoppedAt):
+            return launch(command, group, generation, sglang: sglang, stoppedAt: stoppedAt)
         case .adopt(let group, let generation, let launched, let cluster):
             return adopt(command, group, generation, launched, of: cluster)
         case .end(let group, let generation, let cause, let isTerminal, let failedAt):
@@ -48,8 +49,7 @@ extension ReplicatedState {
             return elected(command, node, term: term, unasked: unasked)
         case .joined(let nodes): return joined(command, nodes)
         case .lost(let nodes): return lost(command, nodes)
-        case .serves(let group, let generation, let note):
-            return serves(command, group, generation, note)
+        case .serves(let group, let generation): return serves(command, group, generation)
         case .amend(let group, let generation, let diagnosis):
             return amend(command, group, generation, diagnosis)
         case .enrol(let nodes): return enrol(nodes)
@@ -76,7 +76,8 @@ extension ReplicatedState {
     // MARK: - Groups
 
     private mutating func launch(
-        _ command: Command, _ group: PlannedGroup, _ generation: Generation, stoppedAt: WallTime?
+        _ command: Command, _ group: PlannedGroup, _ generation: Generation, sglang: Version?,
+        stoppedAt: WallTime?
     ) -> CommandRefusal? {
         guard plan?.group(group.name) == group else { return .wrongPlan(epoch) }
         if let stranger = roster.stranger(in: group) {
@@ -97,6 +98,7 @@ extension ReplicatedState {
         record.generation = generation
         record.phase = .running
         record.launched = group
+        record.sglang = sglang
         record.revision = revision
         record.launchedAt = command.time
         record.storeGeneration = store
@@ -133,6 +135,7 @@ extension ReplicatedState {
             ? .ended(EndCause(.launchLost))
             : .running
         record.launched = launched
+        record.sglang = nil
         record.revision = revision
         record.launchedAt = nil
         record.servesSince = nil
@@ -211,7 +214,7 @@ extension ReplicatedState {
     }
 
     private mutating func serves(
-        _ command: Command, _ group: GroupName, _ generation: Generation, _ remark: String?
+        _ command: Command, _ group: GroupName, _ generation: Generation
     ) -> CommandRefusal? {
         var record = record(of: group)
         if let refusal = record.refusal(unlessRunning: generation) { return refusal }
@@ -221,7 +224,7 @@ extension ReplicatedState {
         restartLedger.serves(group, generation, at: command.time)
         let load = RestartRecord.time(from: record.launchedAt, to: command.time)
         let restart = restartLedger.record(of: group, launched: generation)
-        note(command, .ready(group, generation, load: load, restart: restart, note: remark))
+        note(command, .ready(group, generation, load: load, restart: restart))
         return nil
     }
 

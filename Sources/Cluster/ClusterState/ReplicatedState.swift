@@ -4,6 +4,7 @@
 
 public import Base
 public import Planning
+public import Profiles
 public import Supervision
 
 /// The replicated state of the cluster.
@@ -81,6 +82,8 @@ public struct GroupRecord: Hashable, Sendable {
     public var launched: PlannedGroup?
     /// The revision that the newest generation runs.
     public var revision: UInt64 = 0
+    /// The version of SGLang for which all ranks get their arguments. Nil for other programs and for an adopted launch.
+    public var sglang: Version?
     /// The number of failed launches in a row. It determines the backoff and survives a change of leader.
     public var failures = 0
     /// The number of launches after a failure, a lost node or a changed plan. Restarts by the operator do not count.

@@ -17,8 +17,6 @@ public enum NodeNote: WireDocument, Hashable, Sendable {
     case nodesDifference(String)
     /// The node's file has other settings than the leader's file. The text lists the differences.
     case settingsDifference(String, from: NodeID)
-    /// The node runs the built-in router, because sglang_router is not installed.
-    case builtInRouter
     /// This node leads, and these nodes reach other nodes but not this one.
     case unreachable([NodeID])
     /// The node's file does not allow the agreed deployment.

@@ -7,6 +7,7 @@ public import ClusterState
 import Consensus
 import Diagnosis
 public import Doctor
+import Profiles
 public import Supervision
 
 extension RequestID: WireNumber {}
@@ -131,7 +132,7 @@ extension PeerRequest: CBORRecord {
         case .propose(let command): output.record(1, command)
         case .log(let shard, let lastLines, let from):
             output.record(2, shard, lastLines, from.map(Bits.init))
-        case .examine(let question): output.record(3, question)
+        case .examine(let question, let index): output.record(3, question, index)
         case .inventory(let node): output.record(4, node)
         case .members(let order): output.record(5, order)
         case .confirm: output.record(6)
@@ -145,7 +146,7 @@ extension PeerRequest: CBORRecord {
             self = try .log(
                 shard: fields.next(), lastLines: fields.next(),
                 from: (fields.next() as Bits?)?.value)
-        case 3: self = try .examine(fields.next())
+        case 3: self = try .examine(fields.next(), after: fields.next())
         case 4: self = try .inventory(fields.next())
         case 5: self = try .members(fields.next())
         case 6: self = .confirm
@@ -160,7 +161,8 @@ extension NodeQuestion: CBORRecord {
         case .facts(let group): output.record(1, group)
         case .reach(let dials, let pings): output.record(2, dials, pings)
         case .inject(let fault): output.record(4, fault)
-        case .preflight(let group): output.record(5, group)
+        case .preflight(let group, let sglang): output.record(5, group, sglang)
+        case .software(let group): output.record(6, group)
         }
     }
 
@@ -169,7 +171,8 @@ extension NodeQuestion: CBORRecord {
         case 1: self = try .facts(launchOf: fields.next())
         case 2: self = try .reach(dials: fields.next(), pings: fields.next())
         case 4: self = try .inject(fields.next())
-        case 5: self = try .preflight(launchOf: fields.next())
+        case 5: self = try .preflight(launchOf: fields.next(), sglang: fields.next())
+        case 6: self = try .software(launchOf: fields.next())
         default: throw fields.invalid(Self.self)
         }
     }

@@ -198,8 +198,8 @@ public enum PeerRequest: Hashable, Sendable {
     case propose(Command)
     /// Asks for the log of a shard on that node: the last lines, or the text from an offset on.
     case log(shard: String, lastLines: Int, from: UInt64?)
-    /// Asks a question of the doctor.
-    case examine(NodeQuestion)
+    /// Asks a question of the doctor. The node begins when it has applied the log up to `after`.
+    case examine(NodeQuestion, after: LogIndex = .zero)
     /// Asks the leader for the latest inventory of a node.
     case inventory(NodeID)
     /// Asks the leader to change the nodes of the cluster, if that is safe.
@@ -217,8 +217,10 @@ public enum NodeQuestion: Hashable, Sendable {
     case reach(dials: [DialTarget], pings: [PingTarget])
     /// Injects a fault for a drill.
     case inject(InjectedFault)
-    /// Whether the installed SGLang accepts the planned commands of the node, or that of one group.
-    case preflight(launchOf: GroupName?)
+    /// Which SGLang and which router are installed for the planned commands of the node, or for that of one group.
+    case software(launchOf: GroupName?)
+    /// Whether the installed SGLang accepts these commands, translated for that version.
+    case preflight(launchOf: GroupName?, sglang: Version?)
 }
 
 /// A port to connect to.

@@ -58,6 +58,15 @@ struct Checker {
         if diagnosis.findings.last?.check != check { report(.ok, nil, summary) }
     }
 
+    /// Runs only the checks without which no command can be made.
+    mutating func runRequiredChecks() {
+        check = .answers
+        _ = checkAnswers()
+        check = .versions
+        checkInstalledSoftware()
+        compareInstalledSGLang()
+    }
+
     mutating func report(
         _ severity: Severity, _ node: NodeID?, die: DieID? = nil, _ evidence: String,
         remedy: String = ""

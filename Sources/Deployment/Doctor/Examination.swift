@@ -219,12 +219,25 @@ public struct FabricProbe: Codable, Hashable, Sendable {
     }
 }
 
+/// The results of the connection attempts and pings of one node.
+public struct Reachability: Codable, Hashable, Sendable {
+    public var dials: [Dial]
+    public var pings: [FabricProbe]
+
+    public init(dials: [Dial] = [], pings: [FabricProbe] = []) {
+        self.dials = dials
+        self.pings = pings
+    }
+}
+
 /// The complete input of the checks.
 public struct ClusterExamination: Hashable, Sendable {
     /// In the configured order.
     public var nodes: [ExaminedNode]
     public var dials: [Dial]
     public var pings: [FabricProbe]
+    /// What each node has installed for its planned commands.
+    public var software: [NodeID: InstalledSoftware] = [:]
     /// Empty if the preflight was not requested.
     public var preflights: [NodeFact<[ReadCommand]>]
     /// Whether only the nodes of one group were examined, although the plan has more nodes.
@@ -245,8 +258,13 @@ public struct ClusterExamination: Hashable, Sendable {
     /// Whether one host was examined without an agent. Then the plan and the other nodes are unknown.
     var isLocal: Bool { answered.allSatisfy { $0.found.address == nil } }
 
+    /// ``software``, by the name of the node.
+    var installed: [(node: NodeID, software: InstalledSoftware)] {
+        software.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
+    }
+
     /// The nodes that did not answer.
-    var silent: [NodeID] {
+    public var silent: [NodeID] {
         nodes.compactMap { examined in
             if case .silent = examined.answer { examined.node } else { nil }
         }

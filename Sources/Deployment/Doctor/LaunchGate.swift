@@ -60,6 +60,20 @@ public struct AcceptedFinding: Codable, Hashable, Sendable {
     }
 }
 
+extension ClusterExamination {
+    /// The findings that matter for the launch of the examined group. Those that prevent it come first. A silent node
+    /// and unclear software always prevent it, because the commands of the group cannot be made then.
+    public func gate(accepting accepted: [AcceptedFinding]) -> [GateFinding] {
+        let found = answered.isEmpty ? [] : Diagnosis(of: self).gate(accepting: accepted)
+        if found.first?.standing == .blocks { return found }
+        var required = self
+        required.nodes.removeAll { !silent.contains($0.node) }
+        var checker = Checker(required)
+        checker.runRequiredChecks()
+        return (checker.diagnosis.gate() + found).uniqued
+    }
+}
+
 extension Diagnosis {
     /// The findings that matter for a launch. Those that prevent it come first.
     public func gate(accepting accepted: [AcceptedFinding] = []) -> [GateFinding] {

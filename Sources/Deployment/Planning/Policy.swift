@@ -25,12 +25,6 @@ public enum LaunchGateMode: Hashable, Sendable {
     /// The group waits, and `status` shows the reason. Findings in `accepting` are ignored, for example a die that
     /// reports an old error but works. Engines with the operator's own command are only checked if `always` is true.
     case check(accepting: [AcceptedFinding], always: Bool = false)
-
-    /// Whether groups with the operator's own command are checked too.
-    public var gatesCommands: Bool {
-        guard case .check(_, let always) = self else { return false }
-        return always
-    }
 }
 
 // MARK: - Reading

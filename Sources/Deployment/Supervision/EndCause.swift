@@ -26,6 +26,8 @@ public indirect enum EndReason: Hashable, Sendable {
     case drained(RankPlace, successor: NodeID)
     /// The record of the launch was lost with the disks of nodes, and the generation cannot be taken over.
     case launchLost
+    /// A rank could not start, because its node no longer has the software that the launch gate found.
+    case softwareChanged(on: NodeID)
     case stopped
     case restarted
     /// The node of the rank is drained by force, and no spare can take the rank.
@@ -38,7 +40,7 @@ public indirect enum EndReason: Hashable, Sendable {
         switch self {
         case .rankFailed, .loadStalled, .canaryFailed, .accused: .failure
         case .nodeLost, .failedAfterLoss: .nodeLost
-        case .planChanged, .deploymentChanged, .drained, .launchLost: .planChanged
+        case .planChanged, .deploymentChanged, .drained, .launchLost, .softwareChanged: .planChanged
         case .stopped, .restarted, .forcedOut, .revoked: .byOperator
         case .storeLost: .dependency
         }
@@ -52,7 +54,8 @@ public indirect enum EndReason: Hashable, Sendable {
             .nodeLost(let place, _, _), .failedAfterLoss(let place, _), .forcedOut(let place),
             .revoked(let place):
             place
-        case .planChanged, .deploymentChanged, .drained, .launchLost, .stopped, .restarted,
+        case .planChanged, .deploymentChanged, .drained, .launchLost, .softwareChanged, .stopped,
+            .restarted,
             .storeLost:
             nil
         }

@@ -1,4 +1,4 @@
-// The life of one shard on its node: its ports become free, its shim starts it, it loads, it serves, it ends. This
+// The life of one shard on its node: its host is prepared, its shim starts it, it loads, it serves, it ends. This
 // machine never restarts a shard. The leader decides about the end of a generation, because a collective cannot
 // continue without one rank. The node only carries out that decision.
 
@@ -9,8 +9,11 @@ public import Diagnosis
 public enum ShardInput: Hashable, Sendable {
     /// The shard must start. No older shard of its group is left on this node.
     case begin
-    /// The result of checking its ports. `conflict` names the program that uses one.
-    case portsChecked(conflict: String?)
+    /// The host is prepared. With an obstacle, the shard waits and the host is prepared again. Without one, its shim is
+    /// being started.
+    case prepared(obstacle: ShardReason?)
+    /// The shard can no longer be launched, because its generation or its deployment was replaced.
+    case superseded
     case started(processID: Int32)
     /// A shim from an earlier run of this agent still runs the shard or still has its data.
     case adopted(processID: Int32?)
@@ -58,8 +61,8 @@ public enum ProbeKind: String, Hashable, Sendable {
 
 /// An action that the agent must carry out for a shard.
 public enum ShardAction: Hashable, Sendable {
-    case checkPorts
-    case launch
+    /// Prepare the host. The answer is ``ShardInput/prepared(obstacle:)``.
+    case prepare
     case stop(grace: Duration)
     case probe(ProbeKind)
     /// The report has changed.
@@ -139,8 +142,9 @@ public struct ShardMachine: Hashable, Sendable {
     ) {
         switch input {
         case .begin:
-            if report.state == .waiting, !isEnding { actions.append(.checkPorts) }
-        case .portsChecked(let conflict): portsChecked(conflict, at: now, into: &actions)
+            if report.state == .waiting, !isEnding { actions.append(.prepare) }
+        case .prepared(let obstacle): prepared(obstacle, at: now)
+        case .superseded: gone(.exited, .superseded, at: nil)
         case .started(let processID): running(processID, at: now)
         case .adopted(let processID): running(processID, at: now)
         case .lingers(let processIDs): lose(.unkillable(processIDs: processIDs), at: nil)
@@ -165,19 +169,11 @@ public struct ShardMachine: Hashable, Sendable {
         }
     }
 
-    private mutating func portsChecked(
-        _ conflict: String?, at now: Instant, into actions: inout [ShardAction]
-    ) {
+    private mutating func prepared(_ obstacle: ShardReason?, at now: Instant) {
         guard report.state == .waiting, !isEnding else { return }
-        if let conflict {
-            report.reason = .portInUse(conflict)
-            nextDeadline = now + policy.portRetry
-        } else {
-            report.state = .starting
-            report.reason = nil
-            nextDeadline = nil
-            actions.append(.launch)
-        }
+        report.reason = obstacle
+        if obstacle == nil { report.state = .starting }
+        nextDeadline = obstacle == nil ? nil : now + policy.portRetry
     }
 
     private mutating func running(_ processID: Int32?, at now: Instant) {
@@ -243,7 +239,7 @@ public struct ShardMachine: Hashable, Sendable {
         guard let due = nextDeadline, due <= now else { return }
         nextDeadline = nil
         switch report.state {
-        case .waiting: actions.append(.checkPorts)
+        case .waiting: actions.append(.prepare)
         case .loading: probe(.readiness, at: now, into: &actions)
         case .ready where isOverdue(at: now): becomeUnresponsive(at: now)
         case .ready where isProbing:

@@ -8,6 +8,10 @@ public import Diagnosis
 public enum ShardReason: Hashable, Sendable {
     /// The port check found that another program uses a port.
     case portInUse(String)
+    /// The node no longer has the SGLang or the router that the launch gate found.
+    case softwareChanged
+    /// Its generation or its deployment was replaced before it could start.
+    case superseded
     /// The shim could not be started or reached.
     case launchFailed(String)
     /// The shard cannot be probed, because its node does not know yet what it serves.
@@ -33,7 +37,7 @@ public enum ShardReason: Hashable, Sendable {
     public var failureKind: FailureKind {
         switch self {
         case .exited(let status, _), .stoppedByOther(let status): status.failureKind
-        case .launchFailed: .notStarted
+        case .launchFailed, .superseded: .notStarted
         default: .ended
         }
     }

@@ -28,7 +28,7 @@ extension ClusterSimulation {
         for shard in hosts[index].engines.keys.sorted() {
             let processID = hosts[index].engines[shard]?.processID ?? 0
             let cluster = hosts[index].engines[shard]?.cluster
-            give(.inherited(shard, by: cluster, isBuiltInRouter: false), to: index)
+            give(.inherited(shard, by: cluster), to: index)
             give(.shard(shard, .adopted(processID: processID)), to: index)
         }
         for shard in hosts[index].ended {
@@ -52,6 +52,7 @@ extension ClusterSimulation {
         node.settings = hosts[index].settings
         node.voterGrace = .seconds(6)
         node.voterTrial = .seconds(1)
+        node.examinationTimeout = .seconds(10)
         node.supervision.livenessInterval = .seconds(2)
         node.supervision.probeLimit = Self.probeLimit
         node.consensus.appendBytesLimit = configuration.appendBytesLimit

@@ -9,16 +9,6 @@ import Planning
 import Supervision
 
 extension ClusterSimulation {
-    mutating func checkPorts(of shard: ShardID, on index: Int) {
-        let older = hosts[index].oldestShard(of: shard.group)
-        // An engine that is stopping closes its ports before it releases its devices.
-        let isStopping = older.flatMap { hosts[index].engines[$0]?.isStopping } ?? false
-        let isSeen = configuration.plantedBug != .stopIsNoStop && !isStopping
-        let conflict = isSeen ? older.map { "held by \($0)" } : nil
-        let delay = changeDuringPreparation(on: index)
-        later(.shard(shard, .portsChecked(conflict: conflict)), index, after: delay)
-    }
-
     mutating func launch(_ shard: ShardID, _ spec: LaunchSpec?, on index: Int) {
         let loads = generator.duration(in: .milliseconds(200)...Self.longestLoad)
         let delay = generator.duration(in: .milliseconds(1)...(.milliseconds(50)))

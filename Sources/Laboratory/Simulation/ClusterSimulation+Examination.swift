@@ -1,53 +1,136 @@
-// The answers of nodes to the examination before a launch.
+// What a simulated host says about itself: for the examination before a launch, and for the preparation of a shard.
+// The leader's machine judges the answers with the real checks of the doctor.
 
+import Ascend
 import Base
 import ClusterState
 import Doctor
 import Node
+import Planning
 import Supervision
 import WireProtocol
 
 extension ClusterSimulation {
-    /// Examines the nodes of a group. This takes a moment, or longer if a tool is slow.
-    mutating func examine(
-        _ group: GroupName, _ names: [NodeID], reaching served: [DialTarget], round: UInt64,
-        for index: Int
-    ) {
-        count("examinations")
-        for target in served {
-            note("for \(group) \(target.endpoint) of \(target.node) is dialled")
-        }
-        var findings = names.flatMap { name in
-            (indexOfNode[name].map { hosts[$0].obstacles } ?? []).map {
-                GateFinding(.blocks, .holders, node: name, evidence: $0)
+    /// Answers a question of the doctor. The facts take a moment, or longer if a tool is slow.
+    mutating func examine(_ question: NodeQuestion, for asker: Recipient, on index: Int) {
+        guard let plan = machines[index]?.hostPlan(for: question) else { return }
+        let answer: PeerAnswer
+        var delay: Duration?
+        switch question {
+        case .facts(let group):
+            count("examinations")
+            answer = .document(of: facts(for: plan, launchOf: group, on: index))
+            let isSlow = generator.chance(configuration.slowExaminationChance)
+            delay = generator.duration(
+                in: isSlow ? .seconds(1)...(.seconds(8)) : .milliseconds(5)...(.milliseconds(300)))
+        case .reach(let targets, _):
+            let node = nodes[index].node
+            for target in targets { note("\(node) dials \(target.endpoint) of \(target.node)") }
+            let dials = targets.map {
+                Dial(from: node, to: $0.node, endpoint: $0.endpoint, failure: nil)
             }
+            answer = .document(of: Reachability(dials: dials))
+        case .software:
+            answer = .document(of: software(for: plan.shards.map(\.spec), plan.engine, on: index))
+        case .preflight, .inject: answer = .document(of: [ReadCommand]())
         }
-        for name in names where names.count > 1 {
-            guard let misfit = indexOfNode[name].flatMap({ hosts[$0].misfit }) else { continue }
-            findings.append(GateFinding(.blocks, .versions, node: name, evidence: misfit))
-        }
-        if generator.chance(configuration.obstacleChance),
-            let node = names.randomElement(using: &generator)
-        {
-            findings.append(
-                GateFinding(.blocks, .holders, node: node, evidence: "memory is not back yet"))
-        }
-        let isSlow = generator.chance(configuration.slowExaminationChance)
-        let delay = generator.duration(
-            in: isSlow ? .seconds(1)...(.seconds(8)) : .milliseconds(5)...(.milliseconds(400)))
-        after(delay, on: index) { [findings] in
-            guard let record = $0.machines[index]?.state.record(of: group) else { return }
-            // If the group is running, only its new nodes are examined.
-            if findings.isEmpty, record.phase != .running {
-                $0.invariants.foundClean(group, after: record.generation)
-            }
-            $0.give(.groupExamined(group, round: round, findings), to: index)
-        }
+        later(.found(asker, answer), index, after: delay)
     }
 
-    mutating func findSGLang(_ shard: ShardID, on index: Int) {
-        note("\(nodes[index].node) looks for the SGLang of \(shard)")
-        guard let finding = hosts[index].sglang ?? configuration.sglang else { return }
-        later(.sglangFound(shard, finding), index)
+    private mutating func facts(
+        for plan: HostPlan, launchOf group: GroupName?, on index: Int
+    ) -> NodeExamination {
+        var inventory = NodeInventory.sound(address: nodes[index].address)
+        let own = hosts[index].engines.values.map(\.processID).sorted()
+        let ranks = group.flatMap { machines[index]?.state.plan?.group($0)?.ranks.count } ?? 1
+        // The driver may take a moment to notice that a process has ended.
+        let isLate = generator.chance(configuration.obstacleChance / Double(ranks))
+        inventory.holders = .known((own + (isLate ? [1] : [])).map { .engine($0) })
+        let hasWeights = !hosts[index].missingWeights.contains(plan.modelPath)
+        inventory.weights =
+            hasWeights
+            ? .known(.sound(at: plan.modelPath)) : .unknown(Gap(.notInstalled, plan.modelPath, ""))
+        hosts[index].defect?(&inventory)
+        if !isLate, hasWeights, let group, let record = machines[index]?.state.record(of: group),
+            record.phase != .running
+        {
+            invariants.examined(nodes[index].node, for: group, after: record.generation)
+        }
+        var found = NodeExamination(inventory: inventory, environment: [])
+        found.address = nodes[index].address
+        found.ownProcesses = own
+        found.untuned = []
+        found.ports = plan.shards.flatMap(\.endpoints).prefix(1).map { PlannedPort($0, .free) }
+        return found
+    }
+
+    private func software(
+        for specs: [LaunchSpec], _ engine: EngineKind, on index: Int
+    ) -> InstalledSoftware {
+        let specs = engine.isSGLang ? specs : []
+        return InstalledSoftware(
+            sglang: specs.contains { $0.role.isEngine } ? hosts[index].sglang : nil,
+            router: specs.contains { $0.routerPython != nil } ? hosts[index].router : nil)
+    }
+
+    mutating func prepare(_ shard: ShardID, _ request: LaunchRequest, on index: Int) {
+        let delay = changeDuringPreparation(on: index)
+        let older = hosts[index].oldestShard(of: shard.group)
+        // An engine that is stopping closes its ports before it releases its devices.
+        let isStopping = older.flatMap { hosts[index].engines[$0]?.isStopping } ?? false
+        if let older, configuration.plantedBug != .stopIsNoStop, !isStopping {
+            let taken = request.endpoints.map {
+                PlannedPort($0, .taken, reason: "is held by \(older)")
+            }
+            return later(.prepared(shard, .portsInUse(taken)), index, after: delay)
+        }
+        let found = software(for: [request.spec], request.engine, on: index)
+        later(.prepared(shard, .ready(found)), index, after: delay)
+    }
+}
+
+extension NodeInventory {
+    /// A host on which no check finds anything. The simulator does not model single dies.
+    fileprivate static func sound(address: String) -> NodeInventory {
+        var inventory = NodeInventory()
+        inventory.dies = .known([])
+        inventory.interfaces = [
+            HostInterface(name: "eth0", addresses: [address], isUp: true, isLoopback: false)
+        ]
+        let version = Fact.known("1")
+        inventory.software.driver = version
+        inventory.software.firmware = version
+        inventory.software.hccl = version
+        inventory.software.nnal = version
+        inventory.software.cann = [
+            CANNInstallation(
+                version: version, innerVersion: nil, home: "/cann", environmentScript: nil)
+        ]
+        inventory.software.python = .known(
+            (["python"] + PythonPackages.names).map { PackageVersion(name: $0, version: "1") })
+        inventory.sharedMemoryBytes = .known(128 << 30)
+        inventory.openFiles = .known(ResourceLimit(soft: nil, hard: nil))
+        inventory.lockedMemory = inventory.openFiles
+        if let range = PortRange(first: 32768, last: 60999) {
+            inventory.kernel.ephemeralPorts = .known(range)
+        }
+        inventory.kernel.reservedPorts = .known([])
+        inventory.kernel.transparentHugePages = .known("always")
+        inventory.kernel.virtualization = .known("none")
+        return inventory
+    }
+}
+
+extension DeviceHolder {
+    fileprivate static func engine(_ processID: Int32) -> DeviceHolder {
+        DeviceHolder(processID: processID, name: "sglang", commandLine: "", devices: ["davinci0"])
+    }
+}
+
+extension WeightsDigest {
+    fileprivate static func sound(at path: String) -> WeightsDigest {
+        WeightsDigest(
+            path: path, files: [File(name: "model.safetensors", bytes: 1, fingerprint: "1")],
+            configurationHash: .known("1"))
     }
 }

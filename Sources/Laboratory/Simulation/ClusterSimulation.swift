@@ -2,6 +2,7 @@
 // A seed determines everything, so the same seed gives the same run on every machine. The invariants are checked after
 // every step. Tests/Support/simulation.md describes the model.
 
+import Ascend
 import Base
 import ClusterState
 import Consensus
@@ -254,15 +255,14 @@ public struct ClusterSimulation {
                 $0.startAgent(index)
             }
         case .persist(let request): flush(upTo: request.token, on: index)
-        case .checkPorts(let shard, _): checkPorts(of: shard, on: index)
-        case .findRouter(let shard, _):
-            note("\(nodes[index].node) looks for the router of \(shard)")
-            if let finding = configuration.routerFinding {
-                later(.routerFound(shard, finding), index)
-            }
+        case .prepare(let shard, let request): prepare(shard, request, on: index)
         case .launch(let shard, let spec, let engine):
             if spec.role == .router { note("\(shard) is launched as \(engine)") }
-            if engine == .sglang, spec.role.isEngine { invariants.launchedThroughGate(shard) }
+            if engine == .sglang, spec.role.isEngine {
+                invariants.launchedThroughGate(
+                    shard, on: nodes[index].node, sglang: hosts[index].sglang.value,
+                    isGateOn: machines[index]?.policy.launchGate != .off)
+            }
             launch(shard, spec, on: index)
         case .stop(let shard, let grace): stop(shard, grace: grace, on: index)
         case .probe(let shard, _):
@@ -276,11 +276,7 @@ public struct ClusterSimulation {
             note("\(nodes[index].node) consults the logs of \(shard)")
         case .readLog(let reader, let shard, _, _):
             later(.found(reader, .log(text: "log of \(shard)\n", next: 1)), index)
-        case .examineGroup(let group, let nodes, let served, let round):
-            examine(group, nodes, reaching: served, round: round, for: index)
-        case .findSGLang(let shard, _): findSGLang(shard, on: index)
-        case .examine(let asker, _):
-            later(.found(asker, .document(Document(JSONValue.null))), index)
+        case .examine(let asker, let question): examine(question, for: asker, on: index)
         case .answer(let id, let answer):
             if keepsTranscript {
                 note("\(nodes[index].node): request \(id.value) is answered: \(answer)")

@@ -77,8 +77,10 @@ struct Invariants {
         var endedAt: LogIndex?
         /// The nodes of the previous launch that were alive for the leader when it proposed this one.
         var waitedFor: Set<NodeID> = []
-        /// Whether the nodes of the group were examined without findings.
-        var wasFoundClean = false
+        /// The nodes that were examined for it, and had free dies and the weights.
+        var examined: Set<NodeID> = []
+        /// The versions of SGLang with which its ranks have started.
+        var sglang: Set<String?> = []
         /// Whether one of its engines has ended or hangs.
         var hasFallen = false
     }
@@ -171,7 +173,7 @@ struct Invariants {
         while next <= machine.consensus.lastIndex {
             defer { next = next.next }
             guard let entry = hosts[index].entry(at: next) else { continue }
-            guard case .launch(let group, let generation, _)? = entry.action else { continue }
+            guard case .launch(let group, let generation, _, _)? = entry.action else { continue }
             checkStore(group, machine.state)
             let held = machine.state.record(of: group.name).launched?.ranks.map(\.node) ?? []
             let present = machine.membership.members.filter {
@@ -247,7 +249,7 @@ struct Invariants {
 
     private mutating func noteCommand(of entry: LogEntry) {
         switch entry.action {
-        case .launch(let group, let generation, _):
+        case .launch(let group, let generation, _, _):
             let launch = Launch(group: group.name, generation: generation)
             if self[launch].launchedAt == nil { self[launch].launchedAt = entry.index }
         case .end(let group, let generation, _, _, _):
@@ -365,6 +367,11 @@ struct Invariants {
                 || record.launched?.ranks.contains {
                     state.roster.credentials[$0.node]?.isRevoked == true
                 } == true
+        case .softwareChanged:
+            // An adopted launch has no version. Otherwise only an operator changes the software or the engine.
+            isJustified =
+                record.sglang == nil || touched.contains(record.name)
+                || isApplyOrdered
         case .storeLost(let name, _):
             let owner = state.record(of: name)
             isJustified = owner.phase != .running || owner.generation != record.storeGeneration
@@ -452,15 +459,21 @@ struct Invariants {
         newest[node, default: [:]][shard.group] = shard.generation
     }
 
-    /// Records that the nodes of a group were examined without findings after that generation.
-    mutating func foundClean(_ group: GroupName, after generation: Generation) {
-        self[Launch(group: group, generation: generation.next)].wasFoundClean = true
+    /// Records that a node had free dies and the weights when it was examined after that generation.
+    mutating func examined(_ node: NodeID, for group: GroupName, after generation: Generation) {
+        self[Launch(group: group, generation: generation.next)].examined.insert(node)
     }
 
-    /// A group with dies may be launched only after an examination of its nodes without findings.
-    mutating func launchedThroughGate(_ shard: ShardID) {
-        if !self[Launch(shard)].wasFoundClean {
-            broken("\(shard) is launched without a successful examination of its nodes")
+    /// A rank with dies may start only after a successful examination of its node. All ranks have the same SGLang.
+    mutating func launchedThroughGate(
+        _ shard: ShardID, on node: NodeID, sglang: String?, isGateOn: Bool
+    ) {
+        if isGateOn, !self[Launch(shard)].examined.contains(node) {
+            broken("\(shard) is launched without a successful examination of \(node)")
+        }
+        self[Launch(shard)].sglang.insert(sglang)
+        if self[Launch(shard)].sglang.count > 1 {
+            broken("\(shard) is launched with another SGLang than the other ranks")
         }
     }
 

@@ -2,6 +2,7 @@
 // the host. The engines are simulated: they load, connect to the other ranks of their generation and serve. If another
 // rank ends, they end too or hang.
 
+import Ascend
 import Base
 import ClusterState
 import Consensus
@@ -42,10 +43,10 @@ struct SimulatedHost {
     /// Shards that ended here and that the agent has not deleted yet. Their directories on the disk prevent a second
     /// start.
     var ended: [ShardID] = []
-    /// Launch obstacles on this host.
-    var obstacles: [String] = []
-    /// A difference from all other nodes that makes this node unfit.
-    var misfit: String?
+    /// Changes the facts that an examination of this host finds.
+    var defect: (@Sendable (inout NodeInventory) -> Void)?
+    /// The directories of weights that this host lacks. It has all others.
+    var missingWeights: Set<String> = []
     /// Whether the node runs an agent. A node outside the original cluster does so only after it joins.
     var isInService = true
     /// Whether its file says that it joins an existing cluster.
@@ -57,8 +58,9 @@ struct SimulatedHost {
     /// The nodes to which its agent connects, and those whose connections it accepts, by index.
     var dialled: Set<Int> = []
     var admitted: Set<Int> = []
-    /// The installed SGLang, if it differs from the other nodes.
-    var sglang: SGLangFinding?
+    /// What its Python says is installed. All published profiles support this version of SGLang.
+    var sglang = Fact.known("0.5.18")
+    var router = Fact.known(["python3", "-m", "sglang_router.launch_router"])
     /// Counts the starts of the agent. Frames and timers for an earlier start are ignored.
     var life: UInt64 = 0
     var isAgentUp = false

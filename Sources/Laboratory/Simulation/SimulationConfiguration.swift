@@ -32,10 +32,6 @@ public struct SimulationConfiguration: Sendable {
     public var dialPatience = Duration.seconds(1)
     /// The probability that an engine hangs forever when another rank of its generation has ended.
     public var hangChance = 0.15
-    /// Whether the nodes have the published router. Nil if a test gives the answer itself.
-    var routerFinding: RouterFinding? = .installed(["python3", "-m", "sglang_router.launch_router"])
-    /// The SGLang of the nodes. Nil if a test gives the answer itself.
-    var sglang: SGLangFinding? = .unknown("not checked")
     /// The probability that an examination finds an obstacle that is gone at the next one.
     public var obstacleChance = 0.0
     /// The probability that an examination takes seconds.

@@ -23,11 +23,11 @@ struct TurnWatch {
         _ action: Command.Action?, _ plan: Plan?, _ departed: Set<NodeID>
     ) -> String? {
         switch action {
-        case .launch(let group, let generation, _):
+        case .launch(let group, let generation, _, _):
             launched[group.name] = (group, generation)
             // The command `serves` of the last generation may have come after its end.
             serving.remove(group.name)
-        case .serves(let group, let generation, _):
+        case .serves(let group, let generation):
             guard launched[group]?.generation == generation else { return nil }
             serving.insert(group)
             changing.remove(group)

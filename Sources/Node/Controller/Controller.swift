@@ -75,18 +75,11 @@ struct Controller: NodePart, Sendable {
 
     var plans = KnownPlans()
     var generator: SeededGenerator
-    /// The number of the last examination. It continues from the earlier leadership of this node, so that a late result
-    /// of that time matches no examination of this one.
-    var lastExamination: UInt64
 
-    init(
-        _ view: NodeView, term: Term, handedOverAt: Instant? = nil, lastExamination: UInt64 = 0,
-        seed: UInt64
-    ) {
+    init(_ view: NodeView, term: Term, handedOverAt: Instant? = nil, seed: UInt64) {
         self.view = view
         self.term = term
         self.handedOverAt = handedOverAt
-        self.lastExamination = lastExamination
         reportTimes = ReportTimes(since: view.now)
         reports = ReportTable(term: term)
         viewDue = view.now
@@ -102,8 +95,7 @@ struct Controller: NodePart, Sendable {
         case .masterProbed(let group, let result):
             machines[group]?.masterProbed(result, at: view.now)
         case .canaryAnswered(let answer): canaryAnswered(answer)
-        case .groupExamined(let group, let round, let findings):
-            groupExamined(group, round: round, findings)
+        case .streamOpened(let node): reconnected(to: node)
         default: break
         }
         if knowsWhatIsAgreed, !isIdle(at: now) {
@@ -113,6 +105,7 @@ struct Controller: NodePart, Sendable {
             reconcileKeys()
             reconcileDeployment()
             reconcilePlan()
+            advanceExaminations()
             reconcileGroups()
             reconcileCanary()
             showView()

@@ -31,6 +31,7 @@ extension Controller {
         machine.policy.timing = timing
         let decision = machine.decide(view, at: now, using: &generator)
         machines[name] = machine
+        examine(state.plan?.group(name), isLaunchNear: decision.isLaunchNear)
         var summary = GroupSummary(
             group: name, condition: decision.condition, reason: decision.reason,
             gate: gates[name]?.findings ?? [], serves: serves(decision, name),
@@ -40,7 +41,6 @@ extension Controller {
         summary.then = decision.then
         conditions[name] = summary
         callOperator(decision, for: name)
-        examine(state.plan?.group(name), isLaunchNear: decision.isLaunchNear)
         if let adoption = forgotten?.proposal, hasHeardLiveMembers {
             return propose(adoption, about: .group(name))
         }
@@ -65,7 +65,8 @@ extension Controller {
                 return nil
             }
             return .launch(
-                group, record.generation.next, stoppedAt: stoppedAt(record))
+                group, record.generation.next, sglang: gates[name]?.sglang,
+                stoppedAt: stoppedAt(record))
         case .end(var cause, let isTerminal):
             if !cause.leavesEngineSound { cause = diagnosed(cause, record) }
             return .end(
@@ -76,7 +77,7 @@ extension Controller {
             guard decision.serves, record.servesSince == nil else {
                 return amendDiagnosis(of: record)
             }
-            return .serves(name, record.generation, note: servingNote(of: record))
+            return .serves(name, record.generation)
         }
     }
 
@@ -84,15 +85,6 @@ extension Controller {
     private func serves(_ decision: GroupDecision, _ group: GroupName) -> Bool? {
         decision.serves
             ? true : decision.mayServe && state.record(of: group).hasServed ? nil : false
-    }
-
-    /// A note for the ledger about a generation that serves. Nil if it runs as the profile wants.
-    private func servingNote(of record: GroupRecord) -> String? {
-        guard let router = record.launched, router.role == .router,
-            let node = router.ranks.first?.node,
-            reports[node]?.notes.contains(.builtInRouter) == true
-        else { return nil }
-        return NodeNote.builtInRouter.text(on: node)
     }
 
     /// Logs the error once, when the condition begins.
@@ -122,7 +114,9 @@ extension Controller {
             ranks: rankViews(of: group, record))
         view.isWanted = state.isWanted(name) || (planned == nil && record.phase != .running)
         view.change = launchDiffers(record) ? difference(planned, record) : nil
-        view.heldBack = heldBack(record)
+        view.heldBack = obstacle(toReplacing: record) ?? heldBack(record)
+        // A group that the plan no longer has serves until its successors can start.
+        if planned == nil, view.heldBack != nil { view.isWanted = state.isWanted }
         view.hasServed = record.servesSince != nil || group?.role.isEngine != true
         view.lostDependency = lostDependencies(of: record).first
         view.silence = silence(before: group, record)
@@ -136,7 +130,8 @@ extension Controller {
 
     /// What a running generation has lost. Orders come first, because they may be the reason why its store ended.
     private func lostDependencies(of record: GroupRecord) -> [EndReason] {
-        [revokedRank(record), forcedOut(record), lostStore(of: record)].compactMap { $0 }
+        [revokedRank(record), forcedOut(record), lostStore(of: record), changedSoftware(record)]
+            .compactMap { $0 }
     }
 
     /// What must happen before a launch, in this order: the group needs its nodes, the nodes must be free, and the

@@ -45,9 +45,7 @@ extension Requests {
             let hasLeft = view.nodes.memberships[node]?.state == .left
             return [.act(.answer(id, .refused(.silent(node, hasLeft ? .stopped : .unreachable))))]
         }
-        // The preflight imports SGLang, which takes long.
-        let factor = if case .preflight = question { 3 } else { 1 }
-        let limit = view.configuration.examinationTimeout * factor
+        let limit = question.timeout(view.configuration)
         return ask(node, request, id, within: limit, by: name, seeing: view)
     }
 
@@ -101,7 +99,7 @@ extension PeerRequest {
     /// Whether the request may change something even if no answer arrives.
     var isOrder: Bool {
         switch self {
-        case .propose, .members, .examine(.inject): true
+        case .propose, .members, .examine(.inject, _): true
         case .log, .examine, .inventory, .confirm: false
         }
     }
@@ -111,7 +109,7 @@ extension NodeQuestion {
     /// Limits a request from another node. Even the largest cluster needs less than these limits.
     var bounded: NodeQuestion {
         switch self {
-        case .facts, .preflight: self
+        case .facts, .software, .preflight: self
         case .inject(.freezeAgent(let seconds)):
             .inject(.freezeAgent(seconds: min(seconds, InjectedFault.longestFreeze)))
         case .inject: self

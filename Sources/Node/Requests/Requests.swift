@@ -55,6 +55,8 @@ struct Requests: Sendable {
     var reader = ReportReader()
     /// The number of examinations and reads of logs that run for each other node.
     var working: [NodeID: Int] = [:]
+    /// Those of the examinations that begin when this node has applied the log up to an index.
+    var postponed: [(index: LogIndex, action: NodeAction)] = []
     private var open: [Open] = []
     private var proposals: [Proposal] = []
     /// The requests that wait until a majority confirms this leader.
@@ -108,10 +110,13 @@ struct Requests: Sendable {
     }
 
     mutating func applied(_ applied: LogIndex) -> [Output] {
-        close {
-            guard case .forIndex(let index) = $0.wait, index <= applied else { return nil }
-            return .confirmed(applied)
-        }
+        let examinations = postponed.filter { $0.index <= applied }.map { Output.act($0.action) }
+        postponed.removeAll { $0.index <= applied }
+        return examinations
+            + close {
+                guard case .forIndex(let index) = $0.wait, index <= applied else { return nil }
+                return .confirmed(applied)
+            }
     }
 
     /// Answers the open examinations of a node that is gone, so that nobody waits until the time limit.

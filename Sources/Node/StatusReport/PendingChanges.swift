@@ -2,6 +2,7 @@
 
 import Base
 import ClusterState
+import Doctor
 import Membership
 import Planning
 import Profiles
@@ -42,7 +43,10 @@ extension StatusReport {
         }
         var why: String?
         var isHalted = false
-        if let down {
+        if let (group, finding) = obstacle(among: pending) {
+            let place = finding.node.map { "\($0): " } ?? ""
+            why = "until \(group) can start with it (\(place)\(finding.text))"
+        } else if let down {
             why = "until \(down) serves"
             if case .failed(let cause) = state.record(of: down).phase {
                 isHalted = true
@@ -52,6 +56,13 @@ extension StatusReport {
         return ClusterStatus.Rollout(
             profile: deployment.profile.name, pending: pending.map(\.name), waits: why,
             isHalted: isHalted)
+    }
+
+    /// The first finding of the launch gate that keeps the change of these groups from beginning.
+    private func obstacle(among groups: [GroupName]) -> (GroupName, GateFinding)? {
+        groups.lazy.compactMap { group in
+            leaderView[group]?.gate.first { $0.standing == .blocks }.map { (group, $0) }
+        }.first
     }
 
     /// The rollout as text for people.

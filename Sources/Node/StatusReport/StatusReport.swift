@@ -194,8 +194,17 @@ struct StatusReport: NodePart {
         leaderView.groups.flatMap { group in
             group.gate.notes(.accepted) { "accepted by launch_gate: \($0)" }
                 + group.gate.notes(.unknown) { "the launch gate could not find out: \($0)" }
+                + routerRemedies(group)
         }
         .uniqued
+    }
+
+    /// The entry of a router in the status has no list of findings.
+    private func routerRemedies(_ group: GroupSummary) -> [String] {
+        guard state.plan?.group(group.group)?.role == .router else { return [] }
+        return group.gate.filter { $0.standing == .blocks }.map {
+            "\(group.group) cannot start: \($0.text); \($0.remedy)"
+        }
     }
 }
 

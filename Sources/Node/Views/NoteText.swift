@@ -39,9 +39,6 @@ extension NodeNote {
         case .settingsDifference(let differences, let leader):
             "its file has other settings than that of \(leader), which leads: \(differences); every leader "
                 + "uses its own file: make them the same on every node, then restart the agents"
-        case .builtInRouter:
-            "router: built-in, since sglang_router is not installed on \(node); pip install "
-                + "sglang-router==0.3.2, then `glm-agent restart router`"
         case .unreachable(let nodes):
             "\(nodes.names) \(nodes.count == 1 ? "does" : "do") not reach \(node), which "
                 + "leads, though other nodes hear them: look at the network between them and the leader"

@@ -125,12 +125,6 @@ extension Worker {
             notes.append(.notAllowed(objection))
         }
         notes += (router?.notes ?? []).map { .router($0) }
-        if let shard = builtInRouter, shards[shard]?.isGone == false,
-            state.deployment?.engine.isSGLang == true,
-            state.record(of: shard.group).revision == state.revision
-        {
-            notes.insert(.builtInRouter, at: 0)
-        }
         return notes
     }
 

@@ -73,9 +73,8 @@ extension Worker {
 
     private mutating func perform(_ effect: ShardAction, on shard: ShardID) {
         switch effect {
-        case .checkPorts: checkPorts(of: shard)
-        case .launch: prepareLaunch(of: shard)
-        case .stop(let grace): stop(shard, grace: grace)
+        case .prepare: prepare(shard)
+        case .stop(let grace): actions.append(.stop(shard, grace: grace))
         case .probe(let kind):
             guard let group = launchedGroup(of: shard) else { return drive(shard, .unasked) }
             actions.append(.probe(shard, ProbeTarget(kind, of: group)))

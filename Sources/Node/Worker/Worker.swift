@@ -18,18 +18,11 @@ struct Worker: NodePart, Sendable {
     var shards: [ShardID: ShardMachine] = [:]
     /// The clusters that launched the shards of earlier runs of this agent.
     var launchers: [ShardID: ClusterNumber] = [:]
-    /// The open checks before the launch of each shard. Such a shard has no processes yet.
-    var launchQuestions: [ShardID: LaunchQuestion] = [:]
-    /// The version of the installed SGLang when it was last checked.
-    var sglang: Version?
-
     /// The agreed deployment. `objection` says why this node's file does not allow it, and is nil if it does.
     private(set) var checked: (deployment: Deployment, objection: String?)?
     /// Until when each outdated shard waits for the end of rank 0.
     var stopLimits: [ShardID: Instant] = [:]
     var router: RunningRouter?
-    /// The last router on this node that was launched as the built-in one.
-    var builtInRouter: ShardID?
 
     /// The log findings of the shards. They are kept until a newer generation is launched.
     var logFindings: [ShardID: ShardFindings] = [:]
@@ -96,15 +89,12 @@ struct Worker: NodePart, Sendable {
             for shard in due.sorted() { drive(shard, .tick) }
         case .shard(let shard, let input): drive(shard, input)
         case .logFound(let shard, let found): logFound(found, in: shard)
-        case .sglangFound(let shard, let finding): sglangFound(shard, finding)
-        case .routerFound(let shard, let finding): routerFound(shard, finding)
+        case .prepared(let shard, let result): prepared(shard, result)
         case .routerAnswered(let shard, let answer): routerAnswered(shard, answer)
         case .inventoried(let digest, let document): inventoried(digest, document)
         case .measured(let measured): metrics = measured
         case .noted(let notes): agentNotes = Array(notes.prefix(Self.notesLimit))
-        case .inherited(let shard, let cluster, let isBuiltInRouter):
-            launchers[shard] = cluster
-            if isBuiltInRouter { runsBuiltIn(shard) }
+        case .inherited(let shard, let cluster): launchers[shard] = cluster
         default: break
         }
     }
@@ -145,7 +135,6 @@ struct Worker: NodePart, Sendable {
         let shards: [ShardID: ShardMachine]
         let findings: [ShardID: ShardFindings]
         let notes: [NodeNote]
-        let builtInRouter: ShardID?
         let routerNotes: [String]?
         let inventory: SentInventory?
 
@@ -160,7 +149,6 @@ struct Worker: NodePart, Sendable {
             shards = worker.shards
             findings = worker.logFindings
             notes = worker.agentNotes
-            builtInRouter = worker.builtInRouter
             routerNotes = worker.router?.notes
             inventory = worker.inventory
         }

@@ -195,7 +195,7 @@ extension Step {
 /// The documents with which one node answers the questions of the doctor.
 struct DoctorAnswers: Codable {
     var facts: NodeExamination
-    var reach = ReachAnswer()
+    var reach = Reachability()
 
     init() throws { facts = try ToolOutput.sound.get() }
 

@@ -88,12 +88,12 @@ struct ShimFiles: Codable {
     var scheduler: Scheduler
 
     static func seeds() throws -> [ShimFiles] {
-        var machine = try ServingCluster.start.machine(1)
+        let machine = try ServingCluster.start.machine(1)
         let process = ProcessIdentity(processID: 77, startTicks: 5, boot: "boot")
         let status = ShimStatus(
             phase: .ended, engine: process, exit: .code(137), endedAt: EndTime(machine.wall),
             since: machine.wall)
-        return machine.shardsOfPlan().map(\.spec).map { spec in
+        return machine.hostPlan().shards.map(\.spec).map { spec in
             let launch = ShardLaunch(
                 shard: machine.state.record(of: spec.group).shard(spec.rank), spec: spec,
                 engine: .sglang, stateDirectory: "/state", launcher: ["glm-agent"],
@@ -114,7 +114,7 @@ struct ShimFiles: Codable {
         _ = EngineShape(argv: launch.spec.argv, dies: layout?.dies ?? [])?.die(of: 3)
         var cluster = ServingCluster.start
         let shard = launch.shard
-        cluster.give(.inherited(shard, by: launch.cluster, isBuiltInRouter: false), to: 1)
+        cluster.give(.inherited(shard, by: launch.cluster), to: 1)
         cluster.give(.shard(shard, .adopted(processID: status.engine?.processID)), to: 1)
         cluster.pass(.milliseconds(100))
         let end = ShardInput.exited(status.exit ?? .unknown, at: status.endedAt, logTail: [])

@@ -69,12 +69,12 @@ struct ServingCluster {
     /// Makes what operators and the agent ask of each machine.
     func askEverything() {
         for index in order {
-            guard var machine = simulation.machines[index] else { continue }
+            guard let machine = simulation.machines[index] else { continue }
             let status = machine.status(at: simulation.now, wall: simulation.wall(of: index))
             _ = ProblemsAnswer(status, machine.state)
             _ = RestartsAnswer(machine.state.restartLedger)
             _ = machine.planExplanation?.sentences
-            _ = machine.shardsOfPlan()
+            _ = machine.hostPlan()
             _ = machine.servingEngines
         }
     }

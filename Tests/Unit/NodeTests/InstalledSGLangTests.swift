@@ -1,81 +1,115 @@
-// Tests that the arguments of an engine match the SGLang version on its node.
+// Tests that all ranks of a group get their arguments for the one version of SGLang that their nodes have.
 
+import Ascend
 import Base
 import ClusterState
 import Node
 import Planning
-import Profiles
 import Supervision
 import Testing
 
 @testable import Simulation
 
 @Suite struct InstalledSGLangTests {
+    private static let translated = "with arguments translated for"
+
     private func cluster(
-        _ engine: EngineKind = .sglang, version: String
+        _ engine: EngineKind = .sglang, version: String, hasGate: Bool = true
     ) throws -> Cluster {
-        let version = try #require(Version(version))
-        let cluster = try Cluster(.onePrefill, nodes: 4) { configuration in
-            configuration.sglang = .version(version)
-            let old = configuration.deployment
-            configuration.deployment = Deployment(
-                profile: old.profile,
-                modelPath: old.modelPath, engine: engine, policy: old.policy)
+        var cluster = try Cluster(.onePrefill, nodes: 4) {
+            $0.deployment.engine = engine
+            $0.restartBudget = 1
+            if !hasGate { $0.deployment.policy.launchGate = .off }
         }
+        install(version, on: &cluster)
         return cluster
     }
 
-    @Test func `the arguments are translated for a newer version`() throws {
-        var cluster = try cluster(version: "0.5.20")
+    private func install(_ version: String, on cluster: inout Cluster) {
+        for index in cluster.indices { cluster.simulation.hosts[index].sglang = .known(version) }
+    }
+
+    private func lines(_ cluster: Cluster, with text: String) -> [String] {
+        cluster.simulation.transcript.filter { $0.contains(text) }
+    }
+
+    @Test(arguments: [true, false])
+    func `the arguments are translated for a newer version`(hasGate: Bool) throws {
+        var cluster = try cluster(version: "0.5.20", hasGate: hasGate)
         cluster.settle()
-        let told = cluster.simulation.transcript.filter {
-            $0.contains("with arguments translated for SGLang 0.5.20: ")
-        }
-        #expect(told.count >= 4)
-        #expect(told.contains { $0.contains("--cuda-graph-bs-decode") })
+        let told = lines(cluster, with: "\(Self.translated) SGLang 0.5.20: ")
+        #expect(told.count == 4 && told.contains { $0.contains("--cuda-graph-bs-decode") })
     }
 
     @Test func `a version in the profile's own range gets the arguments unchanged`() throws {
         var cluster = try cluster(version: "0.5.12.post1")
         cluster.settle()
-        #expect(
-            !cluster.simulation.transcript.contains { $0.contains("with arguments translated for") }
-        )
-    }
-
-    @Test func `a shard fails with the reason if its version is refused`() throws {
-        var cluster = try cluster(version: "0.5.8")
-        // This test does not check the invariants, because they do not allow a group to end without a fault.
-        cluster.simulation.advance(upTo: .seconds(60)) { simulation in
-            simulation.transcript.contains { $0.contains("0.5.8 is older") }
-        }
-        #expect(
-            cluster.simulation.transcript.contains { $0.contains("0.5.8 is older") },
-            "\(cluster.story)")
-        #expect(cluster.processes.isEmpty && cluster.launches == 0)
+        #expect(lines(cluster, with: Self.translated).isEmpty)
     }
 
     @Test func `a build from git gets the arguments of the neighbouring versions`() throws {
         var cluster = try cluster(version: "0.5.23.dev1+gabc1234")
         cluster.settle()
-        let told = cluster.simulation.transcript.filter {
-            $0.contains("with arguments translated for SGLang 0.5.23.dev1+gabc1234: ")
-        }
-        #expect(told.count >= 4 && told.contains { $0.contains("--attn-dp-size") }, "\(told)")
+        let told = lines(cluster, with: "\(Self.translated) SGLang 0.5.23.dev1+gabc1234: ")
+        #expect(told.count == 4 && told.contains { $0.contains("--attn-dp-size") }, "\(told)")
     }
 
-    @Test func `a shard with an unreadable version is not started and reports the reason`() throws {
-        var cluster = try cluster(version: "0.5.20")
-        for index in cluster.indices {
-            cluster.simulation.hosts[index].sglang = .unreadable("main-a3")
+    @Test func `a group waits with the reason if the profile refuses its version`() throws {
+        var cluster = try cluster(version: "0.5.8")
+        cluster.pass(.seconds(30))
+        #expect(try cluster.group("prefill-0", by: 0).why.contains("0.5.8 is older"))
+        #expect(cluster.launches == 0)
+    }
+
+    @Test(
+        arguments: [
+            (
+                Fact.known("main-a3"),
+                "node-4: cannot tell its version of SGLang: Python says \"main-a3\""
+            ),
+            (
+                .unknown(Gap(.timedOut, "python3", "no answer")),
+                "version of SGLang: python3: no answer"
+            ),
+            (.known("0.5.18"), "sglang: 0.5.20 on node-3, 0.5.18 on node-4"),
+        ], [true, false])
+    func `a group waits and says so while one node has no version or another one`(
+        node: (sglang: Fact<String>, why: String), hasGate: Bool
+    ) throws {
+        var cluster = try cluster(version: "0.5.20", hasGate: hasGate)
+        cluster.simulation.hosts[3].sglang = node.sglang
+        cluster.pass(.seconds(30))
+        let group = try cluster.group("decode-0", by: 0)
+        #expect(group.state == .waiting && group.generation == 0)
+        #expect(group.why.contains(node.why), "\(group.why)")
+        install("0.5.20", on: &cluster)
+        cluster.settle()
+    }
+
+    @Test(arguments: [Fact.known("0.5.20"), .unknown(Gap(.timedOut, "python3", "no answer"))])
+    func `a version that changes after the gate starts no rank and is no failure`(
+        sglang: Fact<String>
+    ) throws {
+        var cluster = try cluster(version: "0.5.18")
+        let decode = GroupName("decode-0")
+        cluster.simulation.invariants.operatorTouched(decode)
+        let end = cluster.simulation.now + .seconds(30)
+        func isLaunched(_ machine: NodeMachine?) -> Bool {
+            machine?.state.record(of: decode).phase == .running
         }
-        let why = "says that its SGLang is \"main-a3\", which is no version"
-        // This test does not check the invariants, because they do not allow a group to end without a fault.
-        cluster.simulation.advance(upTo: .seconds(60)) { simulation in
-            simulation.transcript.contains { $0.contains(why) }
+        while !cluster.simulation.machines.contains(where: isLaunched), cluster.simulation.now < end
+        {
+            cluster.pass(.microseconds(100))
         }
-        #expect(cluster.simulation.transcript.contains { $0.contains(why) }, "\(cluster.story)")
-        #expect(cluster.processes.isEmpty && cluster.launches == 0)
+        let late = cluster.leader == 3 ? 2 : 3
+        cluster.simulation.hosts[late].sglang = sglang
+        cluster.pass(.seconds(20))
+        #expect(lines(cluster, with: "\(cluster.name(late)) launches decode-0").isEmpty)
+        let record = try cluster.machine(0).state.record(of: decode)
+        #expect(
+            record.generation == Generation(1) && record.phase != .running && record.failures == 0)
+        install("0.5.20", on: &cluster)
+        cluster.settle()
     }
 
     @Test func `other engines ignore the version of SGLang`() throws {
@@ -86,57 +120,11 @@ import Testing
     @Test func `the next launch uses a version that was installed in the meantime`() throws {
         var cluster = try cluster(version: "0.5.12.post1")
         cluster.settle()
-        let version = try #require(Version("0.5.20"))
-        for index in cluster.indices {
-            cluster.simulation.hosts[index].sglang = .version(version)
-        }
-        try cluster.killShard("decode-0", rank: 0)
+        install("0.5.20", on: &cluster)
+        #expect(try cluster.ask(0, .propose(.restart(GroupName("decode-0")))).isAccepted)
         cluster.pass(.seconds(3))
         cluster.settle()
-        let told = cluster.simulation.transcript.filter {
-            $0.contains("with arguments translated for SGLang 0.5.20: ")
-        }
+        let told = lines(cluster, with: "\(Self.translated) SGLang 0.5.20: ")
         #expect(told.count == 2 && told.allSatisfy { $0.contains("decode-0.g2") }, "\(told)")
-    }
-
-    @Test func `a failed version check does not delay the launch and is repeated later`() throws {
-        var cluster = try cluster(version: "0.5.20")
-        for index in cluster.indices {
-            cluster.simulation.hosts[index].sglang = .unknown("gave no answer in 30 s")
-        }
-        cluster.settle()
-        #expect(
-            !cluster.simulation.transcript.contains { $0.contains("with arguments translated for") }
-        )
-        for index in cluster.indices { cluster.simulation.hosts[index].sglang = nil }
-        try cluster.killShard("decode-0", rank: 0)
-        cluster.pass(.seconds(3))
-        cluster.settle()
-        #expect(
-            cluster.simulation.transcript.contains { $0.contains("with arguments translated for") })
-    }
-
-    @Test func `a shard that is stopped during the version check was never started`() throws {
-        var cluster = try Cluster(.onePrefill, nodes: 4) { configuration in
-            let old = configuration.deployment
-            configuration.deployment = Deployment(
-                profile: old.profile,
-                modelPath: old.modelPath, engine: .sglang, policy: old.policy)
-            configuration.sglang = nil
-        }
-        cluster.wait { tells($0, "looks for the SGLang of decode-0.g1.r0") }
-        let decode = GroupName("decode-0")
-        #expect(try cluster.ask(0, .propose(.stop(decode))).isAccepted)
-        cluster.wait { (try? $0.group("decode-0", by: 0).state) == .stopped }
-        #expect(cluster.processes(of: "decode-0").isEmpty)
-        let late = ShardID(group: decode, generation: Generation(1), rank: .master)
-        let node = try cluster.nodes(of: "decode-0")[0]
-        cluster.simulation.give(.sglangFound(late, .unknown("late")), to: node)
-        cluster.pass(.seconds(2))
-        #expect(cluster.processes(of: "decode-0").isEmpty, "an answer too late starts nothing")
-    }
-
-    private func tells(_ cluster: Cluster, _ text: String) -> Bool {
-        cluster.simulation.transcript.contains { $0.contains(text) }
     }
 }

@@ -8,11 +8,23 @@ import Node
 import Planning
 import Supervision
 import Testing
+import WireProtocol
 
 @testable import Simulation
 
 @Suite struct LaunchGateTests {
     private static let held = "die 5 held by process 4711 (python3)"
+    private static let holdsDie: @Sendable (inout NodeInventory) -> Void = {
+        let holder = DeviceHolder(
+            processID: 4711, name: "python3", commandLine: "", devices: ["davinci5"])
+        $0.holders = $0.holders.map { $0 + [holder] }
+    }
+    private static let hasOtherCANN: @Sendable (inout NodeInventory) -> Void = {
+        $0.software.cann = [
+            CANNInstallation(
+                version: .known("9.0.0"), innerVersion: nil, home: "", environmentScript: nil)
+        ]
+    }
 
     /// A cluster whose engine uses dies. One node has a launch obstacle from the beginning.
     private func cluster(
@@ -26,7 +38,7 @@ import Testing
                 profile: old.profile,
                 modelPath: old.modelPath, engine: engine, policy: old.policy)
         }
-        if let obstructed { cluster.simulation.hosts[obstructed].obstacles = [Self.held] }
+        if let obstructed { cluster.simulation.hosts[obstructed].defect = Self.holdsDie }
         cluster.simulation.start()
         return cluster
     }
@@ -49,11 +61,12 @@ import Testing
             #expect(group.state == .waiting && group.generation == 0)
             #expect(group.why.hasPrefix("for node-4: \(Self.held)"), "\(group.why)")
             #expect(try !cluster.status(index).ready)
-            #expect(group.gate.map(\.node?.name) == ["node-4"])
-            #expect(group.gate.map(\.evidence) == [Self.held])
+            let blocking = group.gate.filter { $0.standing == .blocks }
+            #expect(blocking.map(\.node?.name) == ["node-4"])
+            #expect(blocking.map(\.text) == [Self.held])
         }
 
-        cluster.simulation.hosts[3].obstacles = []
+        cluster.simulation.hosts[3].defect = nil
         cluster.settle()
         #expect(try cluster.group("decode-0", by: 0).generation == 1)
     }
@@ -65,13 +78,14 @@ import Testing
         cluster.pass(.seconds(10))
         let prefill = try #require(try cluster.machine(0).state.plan?.group(GroupName("prefill-0")))
         let served = try [#require(prefill.store), #require(prefill.bootstrap)].map {
-            "for decode-0 \($0) of node-1 is dialled"
+            "node-3 dials \($0) of node-1"
         }
         let later = cluster.simulation.transcript[before...]
         for text in served { #expect(later.contains { $0.hasSuffix(text) }, "\(text)") }
         // No service ran during the first examination.
-        let first = cluster.simulation.transcript.filter { $0.contains("for prefill-0 ") }
-        #expect(!first.contains { $0.hasSuffix("is dialled") }, "\(first)")
+        let first = cluster.simulation.transcript.prefix { !$0.contains(" launches ") }
+        #expect(first.contains { $0.contains("node-3 dials ") })
+        #expect(!first.contains { $0.contains("node-3 dials ") && $0.hasSuffix("of node-1") })
     }
 
     @Test func `the doctor gets the names of failed groups`() throws {
@@ -99,7 +113,7 @@ import Testing
         let calls = cluster.simulation.transcript.filter { $0.contains("cannot be launched") }
         #expect(calls.count == 1, "\(calls)")
 
-        cluster.simulation.hosts[3].obstacles = []
+        cluster.simulation.hosts[3].defect = nil
         cluster.settle()
     }
 
@@ -110,7 +124,7 @@ import Testing
         let running = cluster.processes
         let spare = cluster.spare
         let drained = NodeID(cluster.name(try cluster.nodes(of: "decode-0")[rank]))
-        cluster.simulation.hosts[spare].obstacles = [Self.held]
+        cluster.simulation.hosts[spare].defect = Self.holdsDie
         cluster.simulation.invariants.drains(drained)
         #expect(try cluster.ask(0, .propose(.cordon(drained, .drain))).isAccepted)
         cluster.pass(.seconds(3))
@@ -120,7 +134,7 @@ import Testing
         cluster.pass(.seconds(20))
         #expect(cluster.processes == running)
 
-        cluster.simulation.hosts[spare].obstacles = []
+        cluster.simulation.hosts[spare].defect = nil
         cluster.pass(.seconds(600))
         let name = cluster.name(spare)
         cluster.wait { $0.processes(of: "decode-0").contains { $0.node == name } }
@@ -138,7 +152,7 @@ import Testing
             cluster.processes, cluster.spare, cluster.nodes(of: group)
         )
         let drained = NodeID(cluster.name(holders[rank]))
-        cluster.simulation.hosts[spare].obstacles = [Self.held]
+        cluster.simulation.hosts[spare].defect = Self.holdsDie
         cluster.simulation.invariants.drains(drained)
         #expect(try cluster.ask(0, .propose(.cordon(drained, .drain))).isAccepted)
         cluster.pass(.seconds(3))
@@ -146,7 +160,7 @@ import Testing
 
         let answer = try cluster.ask(0, .propose(.uncordon(drained)))
         #expect(answer.text.contains("it keeps \(group) rank \(rank)"), "\(answer)")
-        cluster.simulation.hosts[spare].obstacles = []
+        cluster.simulation.hosts[spare].defect = nil
         cluster.pass(.seconds(600))
         #expect(cluster.processes == running)
         #expect(try cluster.nodes(of: group) == holders)
@@ -158,7 +172,7 @@ import Testing
         var cluster = try cluster(.twoPrefills, obstructed: nil, nodes: 8)
         cluster.settle()
         let router = cluster.processes(of: "router")
-        cluster.simulation.hosts[cluster.spare].misfit = "CANN: 9.0.0, while others have 8.5.1"
+        cluster.simulation.hosts[cluster.spare].defect = Self.hasOtherCANN
         for group in ["decode-0", "prefill-1"] {
             let drained = NodeID(cluster.name(try cluster.nodes(of: group)[0]))
             cluster.simulation.invariants.drains(drained)
@@ -185,7 +199,7 @@ import Testing
         let running = cluster.processes
         let spare = cluster.spare
         let drained = NodeID(cluster.name(try cluster.nodes(of: "decode-0")[1]))
-        cluster.simulation.hosts[spare].misfit = "CANN: 9.0.0, while others have 8.5.1"
+        cluster.simulation.hosts[spare].defect = Self.hasOtherCANN
         cluster.simulation.invariants.drains(drained)
         #expect(try cluster.ask(0, .propose(.cordon(drained, .drain))).isAccepted)
         cluster.pass(.seconds(20))
@@ -210,7 +224,7 @@ import Testing
         }
         let running = cluster.processes
         let drained = NodeID(cluster.name(try cluster.nodes(of: "decode-0")[1]))
-        cluster.simulation.hosts[cluster.spare].obstacles = [Self.held]
+        cluster.simulation.hosts[cluster.spare].defect = Self.holdsDie
         cluster.simulation.invariants.drains(drained)
         #expect(try cluster.ask(0, .propose(.cordon(drained, .drain))).isAccepted)
         cluster.pass(.seconds(20))
@@ -221,7 +235,7 @@ import Testing
         var cluster = try cluster(obstructed: nil, nodes: 5)
         cluster.settle()
         let before = try cluster.nodes(of: "decode-0")
-        cluster.simulation.hosts[before[1]].misfit = "CANN: 9.0.0, while others have 8.5.1"
+        cluster.simulation.hosts[before[1]].defect = Self.hasOtherCANN
         try cluster.killShard("decode-0", rank: 0)
         cluster.pass(.seconds(120))
         #expect(try cluster.nodes(of: "decode-0") == before)
@@ -236,7 +250,7 @@ import Testing
         let ill = try cluster.nodes(of: "router")[0]
         try #require(cluster.nodes(of: "prefill-0").contains(ill))
         let rank = try #require(try cluster.nodes(of: "prefill-0").firstIndex(of: ill))
-        cluster.simulation.hosts[ill].obstacles = [Self.held]
+        cluster.simulation.hosts[ill].defect = Self.holdsDie
         try cluster.killShard("prefill-0", rank: rank)
         cluster.wait(.seconds(120)) { (try? $0.nodes(of: "prefill-0").contains(ill)) == false }
         cluster.wait(.seconds(60)) { (try? $0.group("prefill-0", by: 0).state) == .ready }
@@ -249,7 +263,7 @@ import Testing
             !cluster.processes.contains { $0.node == cluster.name(index) }
         }
         try #require(spares.count == 2)
-        cluster.simulation.hosts[spares[0]].obstacles = [Self.held]
+        cluster.simulation.hosts[spares[0]].defect = Self.holdsDie
         let lost = try cluster.nodes(of: "decode-0")[1]
         cluster.simulation.crashHost(lost)
         cluster.wait(.seconds(60)) { (try? $0.nodes(of: "decode-0").contains(spares[0])) == true }
@@ -264,14 +278,13 @@ import Testing
     @Test func `after the end of a generation every node of the group is examined again`() throws {
         var cluster = try cluster(obstructed: nil)
         cluster.settle()
-        let memory = "die 0 60000 MB of memory are in use, but no process owns them"
         let last = try cluster.nodes(of: "decode-0")[1]
-        cluster.simulation.hosts[last].obstacles = [memory]
+        cluster.simulation.hosts[last].defect = Self.holdsDie
         try cluster.killShard("decode-0", rank: 0)
         cluster.pass(.seconds(20))
         #expect(cluster.processes(of: "decode-0").isEmpty)
-        #expect(try cluster.group("decode-0", by: 0).why.contains(memory))
-        cluster.simulation.hosts[last].obstacles = []
+        #expect(try cluster.group("decode-0", by: 0).why.contains(Self.held))
+        cluster.simulation.hosts[last].defect = nil
         cluster.settle()
         #expect(try cluster.group("decode-0", by: 0).generation == 2)
     }
@@ -290,46 +303,40 @@ import Testing
         #expect(cluster.processes(of: "decode-0").isEmpty)
         let why = try cluster.group("decode-0", by: 0).why
         #expect(why.hasPrefix("for node-4: \(Self.held)"), "\(why)")
-        cluster.simulation.hosts[3].obstacles = []
+        cluster.simulation.hosts[3].defect = nil
         cluster.settle()
     }
 
     @Test func `accepted and unknown findings do not delay the launch and are reported`() throws {
-        var cluster = try cluster(obstructed: 3)
-        cluster.wait { (try? $0.group("decode-0", by: 0).gate.isEmpty) == false }
-        let node = NodeID("node-4")
-        let findings = [
-            GateFinding(
-                .accepted, .dies, node: node, dies: [DieID(5)], evidence: "health is Alarm"),
-            GateFinding(.unknown, .holders, node: node, evidence: "npu-smi: not on PATH"),
-            GateFinding(.unknown, .tls, node: NodeID("node-3"), evidence: "npu-smi: not on PATH"),
-        ]
-        let leader = try #require(cluster.leader)
-        // The test answers the current examination before the real answer arrives.
-        for _ in 0..<200 where cluster.processes(of: "decode-0").isEmpty {
-            let round = UInt64(cluster.simulation.counters["examinations"] ?? 0)
-            cluster.simulation.invariants.foundClean(GroupName("decode-0"), after: .none)
-            cluster.simulation.give(
-                .groupExamined(GroupName("decode-0"), round: round, findings), to: leader)
-            cluster.pass(.milliseconds(50))
+        var cluster = try Cluster(.onePrefill, nodes: 4, starts: false) {
+            $0.deployment.engine = .sglang
+            $0.deployment.policy.launchGate = .check(accepting: [
+                AcceptedFinding(check: .holders, node: NodeID("node-4"), die: DieID(5))
+            ])
         }
-        #expect(!cluster.processes(of: "decode-0").isEmpty)
-        let notes = try cluster.status(leader).notes
-        #expect(
-            notes == [
-                "accepted by launch_gate: die 5 health is Alarm (node-4)",
-                "the launch gate could not find out: npu-smi: not on PATH (node-4, node-3)",
-            ], "\(notes)")
+        cluster.simulation.hosts[3].defect = Self.holdsDie
+        cluster.simulation.hosts[2].defect = {
+            $0.sharedMemoryBytes = .unknown(Gap(.refused, "/dev/shm", "no answer"))
+        }
+        cluster.simulation.start()
+        cluster.settle()
+        let notes = try cluster.status(0).notes
+        #expect(notes.contains("accepted by launch_gate: \(Self.held) (node-4)"), "\(notes)")
+        #expect(notes.contains("the launch gate could not find out: /dev/shm: no answer (node-3)"))
     }
 
-    @Test func `an answer to an unknown examination launches nothing`() throws {
+    @Test func `an answer to no question of the gate launches nothing`() throws {
         var cluster = try cluster(obstructed: 3)
         cluster.wait { (try? $0.group("decode-0", by: 0).gate.isEmpty) == false }
         let leader = try #require(cluster.leader)
-        cluster.simulation.give(
-            .groupExamined(GroupName("decode-0"), round: 4711, []), to: leader)
-        cluster.pass(.seconds(3))
+        let clean = NodeExamination(inventory: NodeInventory(), environment: [])
+        let frame = WireMessage.answer(RequestID(4711), .document(of: clean)).frame
+        for _ in 0..<200 {
+            cluster.simulation.give(.frame(frame, from: NodeID("node-4")), to: leader)
+            cluster.pass(.milliseconds(50))
+        }
         #expect(cluster.processes(of: "decode-0").isEmpty)
+        #expect(try cluster.group("decode-0", by: 0).why.contains(Self.held))
     }
 
     @Test func `nodes are examined during the backoff, so the examination delays no launch`()

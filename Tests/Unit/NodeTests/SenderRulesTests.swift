@@ -5,6 +5,7 @@ import CBOR
 import ClusterState
 import Consensus
 import Membership
+import Doctor
 import Planning
 import Supervision
 import Testing
@@ -230,12 +231,12 @@ import WireProtocol
         var worker = Worker(log.view)
         var actions: [NodeAction] = []
         let shard = ShardID(group: group.name, generation: Generation(1), rank: .master)
-        for input in [NodeInput.tick, .shard(shard, .portsChecked(conflict: nil))] {
+        for input in [NodeInput.tick, .prepared(shard, .ready(InstalledSoftware()))] {
             _ = worker.step(input, seeing: log.view, into: &actions)
         }
         #expect(!actions.contains { if case .launch = $0 { true } else { false } })
         #expect(
             worker.currentReport[shard]?.reason?.text.contains("does not allow `sh -c id`") == true)
-        #expect(worker.shardsOfPlan().isEmpty && worker.deployment == nil)
+        #expect(worker.hostPlan().shards.isEmpty && worker.deployment == nil)
     }
 }

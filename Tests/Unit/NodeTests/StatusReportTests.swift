@@ -61,11 +61,6 @@ import WireProtocol
             .failingWebhook(name: "ops", error: "HTTP 404"),
             "the webhook ops fails: HTTP 404. Correct this, then run `glm-agent notify` on node-1"
         ),
-        (
-            .builtInRouter,
-            "router: built-in, since sglang_router is not installed on node-1; pip install "
-                + "sglang-router==0.3.2, then `glm-agent restart router`"
-        ),
     ])
     func `each kind of note has one sentence`(note: NodeNote, text: String) {
         #expect(note.text(on: NodeID("node-1")) == text)

@@ -1,6 +1,8 @@
+import Ascend
 import Base
 import ClusterState
 import Consensus
+import Doctor
 import Planning
 import Profiles
 import Supervision
@@ -28,7 +30,11 @@ import WireProtocol
     init() throws { try self.init(engine: .sglang) }
 
     private mutating func launch() {
-        log.agree(.launch(group, shard.generation, stoppedAt: nil))
+        log.agree(.launch(group, shard.generation, sglang: Version("0.5.18")))
+    }
+
+    private func prepared(sglang: String = "0.5.18") -> NodeInput {
+        .prepared(shard, .ready(InstalledSoftware(sglang: .known(sglang))))
     }
 
     /// The actions of the worker after an input, as text.
@@ -37,8 +43,7 @@ import WireProtocol
         told = worker.step(input, seeing: log.view, into: &actions)
         return actions.compactMap { action in
             switch action {
-            case .checkPorts: "checks ports"
-            case .findSGLang: "asks for SGLang"
+            case .prepare: "prepares"
             case .launch: "launches"
             case .stop: "stops"
             case .forget: "forgets"
@@ -50,12 +55,20 @@ import WireProtocol
     private var told: [WireMessage] = []
 
     @Test
-    mutating func `a launch first checks the ports, then finds SGLang, then starts the command`() {
+    mutating func `a launch first prepares the host, and then starts the command once`() {
         #expect(step() == [])
         launch()
-        #expect(step() == ["checks ports"])
-        #expect(step(.shard(shard, .portsChecked(conflict: nil))) == ["asks for SGLang"])
-        #expect(step(.sglangFound(shard, .unknown("no answer"))) == ["launches"])
+        #expect(step() == ["prepares"])
+        #expect(step(prepared()) == ["launches"])
+        #expect(step(prepared()) == [])
+    }
+
+    @Test mutating func `a shard that is stopped during its preparation is never started`() {
+        launch()
+        _ = step()
+        log.agree(.end(group.name, shard.generation, EndCause(.stopped), isTerminal: false))
+        #expect(step() == ["forgets"])
+        #expect(step(prepared()) == [])
     }
 
     @Test
@@ -71,12 +84,13 @@ import WireProtocol
             told.contains(.report(worker.currentReport)) && worker.currentReport.metrics == metrics)
     }
 
-    @Test mutating func `a shard is not launched if the version of SGLang is unreadable`() {
+    @Test(arguments: ["main", "0.5.20"])
+    mutating func `a shard waits if its SGLang is not the agreed one`(sglang: String) {
         launch()
         _ = step()
-        _ = step(.shard(shard, .portsChecked(conflict: nil)))
-        #expect(step(.sglangFound(shard, .unreadable("main"))) == [])
-        #expect(worker.currentReport[shard]?.state.isOver == true)
+        #expect(step(prepared(sglang: sglang)) == [])
+        let report = worker.currentReport[shard]
+        #expect(report?.state == .waiting && report?.reason == .softwareChanged)
     }
 
     @Test mutating func `a shard is not launched if its deployment was replaced meanwhile`() {
@@ -85,17 +99,16 @@ import WireProtocol
         var new = log.configuration.deployment
         new.modelPath += "-2"
         log.agree(.apply(new, atOnce: false))
-        #expect(step(.shard(shard, .portsChecked(conflict: nil))) == [])
+        #expect(step(prepared()) == [])
         #expect(
             worker.currentReport[shard]?.reason
-                == .launchFailed("the deployment it was launched with has been replaced"))
+                == .superseded)
     }
 
     @Test mutating func `a shard is stopped with its generation and then forgotten`() {
         launch()
         _ = step()
-        _ = step(.shard(shard, .portsChecked(conflict: nil)))
-        _ = step(.sglangFound(shard, .unknown("no answer")))
+        _ = step(prepared())
         _ = step(.shard(shard, .started(processID: 7)))
         log.agree(
             .end(

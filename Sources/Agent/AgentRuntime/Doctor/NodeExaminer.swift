@@ -19,15 +19,13 @@ public final class NodeExaminer {
     private let environment: [String: String]
     private let ports: PortCheck
     private let queue: FileQueue
-    private let sources: [String]
-    private let python: String
+    /// Whether the scripts of a profile set the engines' environment. Otherwise engines inherit `environment`.
+    private let sourcesScripts: Bool
     /// The latest published summary of this node.
     private var digest: InventoryDigest?
-    private var inventory: (found: NodeInventory, at: Instant)?
-    private var waiting: [(NodeInventory) -> Void] = []
+    private var cached: (request: InventoryRequest, found: NodeInventory, at: Instant)?
+    private var waiting: [InventoryRequest: [(NodeInventory) -> Void]] = [:]
     private var idle = IdleMemory()
-    /// The image of the current deployment.
-    var image: () -> ContainerImage? = { nil }
     let listeners: PlannedListeners
 
     /// The largest age of a cached inventory. Several doctors within this time get the same one.
@@ -38,15 +36,12 @@ public final class NodeExaminer {
     /// No ping starts after this time, because a late answer would be useless.
     private static let pingLimit = Duration.seconds(25)
 
-    /// `sources` are the scripts that set the engines' environment. Without them, engines inherit `environment`.
     public init(
-        _ loop: Loop, root: HostRoot, environment: [String: String],
-        sources: [String] = AscendEnvironment.standardScripts, python: String = "python3"
+        _ loop: Loop, root: HostRoot, environment: [String: String], sourcesScripts: Bool = true
     ) {
         self.loop = loop
         self.environment = environment
-        self.sources = sources
-        self.python = python
+        self.sourcesScripts = sourcesScripts
         collector = InventoryCollector(loop, root: root, environment: environment)
         ports = PortCheck(loop)
         queue = FileQueue(loop)
@@ -55,7 +50,7 @@ public final class NodeExaminer {
 
     /// Examines the host without an agent. `weights` is their directory; nil leaves them out.
     public func examine(weights: String?, completion: @escaping (NodeExamination) -> Void) {
-        takeInventory(weights) { [self] in
+        takeInventory(InventoryRequest(weights: weights)) { [self] in
             completion(NodeExamination(inventory: $0, environment: inherited))
         }
     }
@@ -63,14 +58,17 @@ public final class NodeExaminer {
     /// Examines the node of an agent, and listens on the planned ports that are free. Before a launch, only facts that
     /// change at boot may be cached.
     func examine(
-        _ shards: [ShardOfPlan], at address: String, stateDirectory: String, weights: String,
-        isBeforeLaunch: Bool = false,
+        _ plan: HostPlan, at address: String, stateDirectory: String, isBeforeLaunch: Bool = false,
         completion: @escaping (NodeExamination) -> Void
     ) {
-        let take = isBeforeLaunch ? takeFreshInventory : takeInventory
-        take(weights) { [self] inventory in
+        let shards = plan.shards
+        takeInventory(request(for: plan, isBeforeLaunch ? .launch : .whole)) { [self] inventory in
             idle.learn(from: inventory)
-            var found = NodeExamination(inventory: inventory, environment: inherited)
+            // A container inherits nothing from the agent.
+            var found = NodeExamination(
+                inventory: inventory, environment: plan.engine.image == nil ? inherited : [])
+            found.engine =
+                plan.engine.isSGLang ? .sglang : plan.engine == .rehearsal ? .rehearsal : .command
             found.address = address
             found.shards = shards.map { PlannedShard($0) }
             found.idle = idle
@@ -85,40 +83,34 @@ public final class NodeExaminer {
         }
     }
 
-    private func takeFreshInventory(
-        _ weights: String?, completion: @escaping (NodeInventory) -> Void
-    ) {
-        collector.collect(request(weights, .launch), completion: completion)
-    }
-
-    private func request(
-        _ weights: String?, _ scope: InventoryRequest.Scope
-    ) -> InventoryRequest {
+    func request(for plan: HostPlan, _ scope: InventoryRequest.Scope = .whole) -> InventoryRequest {
         var request = InventoryRequest(
-            weights: weights, python: python, sources: sources,
-            maxAge: scope == .whole ? Self.maxAge : .zero, scope: scope)
-        request.image = image()
+            weights: plan.modelPath, python: plan.python,
+            sources: sourcesScripts ? plan.sources : [], scope: scope)
+        request.image = plan.engine.image
         return request
     }
 
+    /// Equal requests for a whole inventory share one collection.
     private func takeInventory(
-        _ weights: String?, completion: @escaping (NodeInventory) -> Void
+        _ asked: InventoryRequest, completion: @escaping (NodeInventory) -> Void
     ) {
-        if let inventory, loop.now - inventory.at <= Self.maxAge {
-            return loop.soon { completion(inventory.found) }
+        guard asked.scope == .whole else { return collector.collect(asked, completion: completion) }
+        if let cached, cached.request == asked, loop.now - cached.at <= Self.maxAge {
+            return loop.soon { completion(cached.found) }
         }
-        waiting.append(completion)
-        guard waiting.count == 1 else { return }
-        collector.collect(request(weights, .whole)) { [self] in
-            inventory = ($0, loop.now)
-            let completions = waiting
-            waiting = []
-            for completion in completions { completion($0) }
+        waiting[asked, default: []].append(completion)
+        guard waiting[asked]?.count == 1 else { return }
+        var request = asked
+        request.maxAge = Self.maxAge
+        collector.collect(request) { [self] inventory in
+            cached = (asked, inventory, loop.now)
+            for completion in waiting.removeValue(forKey: asked) ?? [] { completion(inventory) }
         }
     }
 
     /// The processes with the stamp of the agent that uses this state directory.
-    func findOwnProcesses(
+    private func findOwnProcesses(
         _ directory: String, completion: @escaping (OwnProcesses) -> Void
     ) {
         queue.compute({ OwnProcesses.find(stateDirectory: directory) }, then: completion)
@@ -127,8 +119,6 @@ public final class NodeExaminer {
     /// The initial environment of engines, limited to the variables that the doctor checks.
     private var inherited: [NamedValue] {
         let families = ["HCCL_", "ASCEND_", "GLOO_", "TP_", "SGLANG_", "PYTORCH_", "PYTHORCH_"]
-        // A container inherits nothing from the agent.
-        guard image() == nil else { return [] }
         let agents = [NamedValue](byName: environment)
         return (engines.current?.value?.variables ?? agents).filter { variable in
             families.contains { variable.name.hasPrefix($0) }
@@ -142,8 +132,8 @@ public final class NodeExaminer {
     var engines: AscendEnvironment { collector.engines }
 
     /// Collects an inventory and updates the published summary.
-    func takeDigest(weights: String, completion: @escaping (NodeInventory) -> Void) {
-        takeInventory(weights) { [self] inventory in
+    func takeDigest(_ request: InventoryRequest, completion: @escaping (NodeInventory) -> Void) {
+        takeInventory(request) { [self] inventory in
             digest = inventory.digest
             completion(inventory)
         }
@@ -205,9 +195,9 @@ public final class NodeExaminer {
     /// Connects to the targets and sends the pings.
     func reach(
         _ targets: [DialTarget], _ pings: [PingTarget], from own: ConfiguredNode,
-        completion: @escaping (ReachAnswer) -> Void
+        completion: @escaping (Reachability) -> Void
     ) {
-        var answer = ReachAnswer()
+        var answer = Reachability()
         let join = Join()
         let deadline = loop.now + Self.pingLimit
         pings.gatherInTurn(

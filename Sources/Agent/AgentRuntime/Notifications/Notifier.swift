@@ -3,7 +3,7 @@
 
 import Base
 import ClusterState
-public import ControlAPI
+import ControlAPI
 import EventLoop
 import HTTP
 import Membership
@@ -14,10 +14,12 @@ final class Notifier {
     /// An election is much shorter than this time.
     private static let leaderlessLimit = Duration.seconds(20)
 
-    private unowned let agent: Agent
+    private let driver: NodeDriver
+    private let notes: AgentNotes
+    private let log = AgentLog()
     private let http: HTTPClient
     private var receivers: [(webhook: Webhook, outbox: Outbox)]
-    private lazy var timer = LoopTimer(agent.loop) { [weak self] in self?.advance() }
+    private lazy var timer = LoopTimer(driver.loop) { [weak self] in self?.advance() }
     private var leaderlessTimer: LoopTimer?
 
     /// Whether this node knows a leader. Nil before its first step.
@@ -26,16 +28,19 @@ final class Notifier {
             guard hasLeader != oldValue else { return }
             leaderlessTimer = nil
             if hasLeader == true { return }
-            leaderlessTimer = agent.loop.after(Self.leaderlessLimit) { [weak self] in
+            leaderlessTimer = driver.loop.after(Self.leaderlessLimit) { [weak self] in
                 self?.postLeaderless()
             }
         }
     }
 
-    init(for agent: Agent) throws(UVError) {
-        self.agent = agent
-        http = try HTTPClient(agent.loop)
-        receivers = agent.configuration.webhooks.map { ($0, Outbox()) }
+    init(_ driver: NodeDriver, _ configuration: AgentConfiguration, notes: AgentNotes)
+        throws(UVError)
+    {
+        self.driver = driver
+        self.notes = notes
+        http = try HTTPClient(driver.loop)
+        receivers = configuration.webhooks.map { ($0, Outbox()) }
     }
 
     var statuses: [WebhookStatus] {
@@ -49,7 +54,7 @@ final class Notifier {
     /// Queues an event. It is sent after the current step of the node.
     func post(_ notice: Notice) {
         for index in receivers.indices where receivers[index].webhook.kinds.contains(notice.kind) {
-            receivers[index].outbox.add(notice, at: agent.loop.now)
+            receivers[index].outbox.add(notice, at: driver.loop.now)
         }
         timer.arm(after: .zero)
     }
@@ -57,12 +62,13 @@ final class Notifier {
     /// Sends one test message to every webhook at once.
     func test(completion: @escaping ([WebhookStatus]) -> Void) {
         let notice = Notice(
-            kind: "test", time: agent.loop.wallTime,
-            text: "an operator has sent this test message from \(agent.own.node)")
+            kind: "test", time: driver.loop.wallTime,
+            text:
+                "an operator has sent this test message from \(driver.machine.configuration.local)")
         var unanswered = receivers.count
         for index in receivers.indices {
             send([notice], to: index) { [unowned self] failure in
-                receivers[index].outbox.record(failure, at: agent.loop.now)
+                receivers[index].outbox.record(failure, at: driver.loop.now)
                 unanswered -= 1
                 if unanswered == 0 { completion(statuses) }
             }
@@ -73,33 +79,34 @@ final class Notifier {
     func close() {
         http.close()
         for (webhook, outbox) in receivers where outbox.pendingEvents > 0 {
-            agent.log(.warning, "\(webhook.name): events not delivered: \(outbox.pendingEvents)")
+            log(.warning, "\(webhook.name): events not delivered: \(outbox.pendingEvents)")
         }
     }
 
     /// Posts that there is no leader, which the ledger cannot record. Only the first node that is alive posts it.
     private func postLeaderless() {
-        let status = agent.status
+        let status = driver.machine.status(at: driver.loop.now, wall: driver.loop.wallTime)
         let first = status.members.first { $0.state == .alive }
-        guard first?.node == status.node, !agent.machine.isOutside, let why = status.quorum.why
+        guard first?.node == status.node, !driver.machine.isOutside, let why = status.quorum.why
         else { return }
         post(
             Notice(
-                kind: Notice.leaderless, time: agent.loop.wallTime,
-                text: "\(status.node) has no leader: \(why)", node: agent.own.node))
+                kind: Notice.leaderless, time: driver.loop.wallTime,
+                text: "\(status.node) has no leader: \(why)",
+                node: driver.machine.configuration.local))
     }
 
     private func advance() {
         for index in receivers.indices {
-            guard let events = receivers[index].outbox.takeMessage(at: agent.loop.now) else {
+            guard let events = receivers[index].outbox.takeMessage(at: driver.loop.now) else {
                 continue
             }
             send(events, to: index) { [unowned self] failure in
-                receivers[index].outbox.finish(failure, at: agent.loop.now)
+                receivers[index].outbox.finish(failure, at: driver.loop.now)
             }
         }
         if let next = receivers.compactMap(\.outbox.deadline).min() { timer.arm(at: next) }
-        agent.note(
+        notes.set(
             .webhooks,
             statuses.compactMap { status in
                 status.failure.map { .failingWebhook(name: status.name, error: $0) }
@@ -111,20 +118,12 @@ final class Notifier {
     ) {
         let webhook = receivers[index].webhook
         let message = WebhookMessage(
-            cluster: agent.configuration.cluster, sender: agent.own.node, events: events)
-        http.send(webhook.request(message, at: agent.loop.wallTime)) { [weak self] result in
+            cluster: driver.machine.configuration.cluster,
+            sender: driver.machine.configuration.local, events: events)
+        http.send(webhook.request(message, at: driver.loop.wallTime)) { [weak self] result in
             guard let self else { return }
             completion(webhook.failure(in: result))
             timer.arm(after: .zero)
         }
-    }
-}
-
-extension Agent {
-    public var webhooks: [WebhookStatus] { notifier?.statuses ?? [] }
-
-    public func testWebhooks(completion: @escaping ([WebhookStatus]) -> Void) {
-        guard let notifier else { return completion([]) }
-        notifier.test(completion: completion)
     }
 }

@@ -5,6 +5,10 @@ public struct ResourceLimit: Codable, Hashable, Sendable {
     public let soft: Int?
     public let hard: Int?
 
+    public init(soft: Int?, hard: Int?) {
+        self.soft = soft
+        self.hard = hard
+    }
 }
 
 public enum HostFiles {

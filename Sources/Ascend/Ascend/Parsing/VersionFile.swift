@@ -86,4 +86,8 @@ public struct PackageVersion: Codable, Hashable, Sendable {
     /// Nil if the package is not installed.
     public let version: String?
 
+    public init(name: String, version: String?) {
+        self.name = name
+        self.version = version
+    }
 }

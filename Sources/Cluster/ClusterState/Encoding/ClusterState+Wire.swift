@@ -3,6 +3,7 @@
 import Base
 public import CBOR
 import Planning
+public import Profiles
 import Supervision
 
 extension ReplicatedState: CBORRecord {
@@ -22,12 +23,17 @@ extension ReplicatedState: CBORRecord {
     }
 }
 
+extension Version: CBORWrapper {
+    public var wrapped: String { description }
+    public init?(wrapped: String) { self.init(wrapped) }
+}
+
 extension GroupRecord: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
             name, generation, phase, launched, revision, failures, restarts,
             isStoppedByOperator, launchedAt, servesSince, lastFailure, storeGeneration,
-            formerCluster)
+            formerCluster, sglang)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -44,6 +50,7 @@ extension GroupRecord: CBORRecord {
         lastFailure = try fields.next()
         storeGeneration = try fields.next()
         formerCluster = try fields.next()
+        sglang = try fields.next()
     }
 }
 

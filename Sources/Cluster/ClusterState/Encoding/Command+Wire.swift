@@ -4,6 +4,7 @@ import Base
 public import CBOR
 import Diagnosis
 import Planning
+import Profiles
 import Supervision
 
 extension Command: CBORRecord {
@@ -27,8 +28,8 @@ extension Command.Action: CBORRecord {
         switch self {
         case .seed(let deployment, let node): output.record(1, deployment, node)
         case .plan(let plan): output.record(2, plan)
-        case .launch(let group, let generation, let stoppedAt):
-            output.record(3, group, generation, stoppedAt)
+        case .launch(let group, let generation, let sglang, let stoppedAt):
+            output.record(3, group, generation, sglang, stoppedAt)
         case .end(let group, let generation, let cause, let isTerminal, let failedAt):
             output.record(4, group, generation, cause, isTerminal, failedAt)
         case .settle(let group, let generation): output.record(5, group, generation)
@@ -38,8 +39,7 @@ extension Command.Action: CBORRecord {
         case .elected(let node, let term, let unasked): output.record(9, node, term, unasked)
         case .joined(let nodes): output.record(10, nodes)
         case .lost(let nodes): output.record(11, nodes)
-        case .serves(let group, let generation, let note):
-            output.record(12, group, generation, note)
+        case .serves(let group, let generation): output.record(12, group, generation)
         case .amend(let group, let generation, let diagnosis):
             output.record(13, group, generation, diagnosis)
         case .enrol(let nodes): output.record(14, nodes)
@@ -65,7 +65,7 @@ extension Command.Action: CBORRecord {
         case 2: self = try .plan(fields.next())
         case 3:
             self = try .launch(
-                fields.next(), fields.next(), stoppedAt: fields.next())
+                fields.next(), fields.next(), sglang: fields.next(), stoppedAt: fields.next())
         case 4:
             self = try .end(
                 fields.next(), fields.next(), fields.next(), isTerminal: fields.next(),
@@ -77,7 +77,7 @@ extension Command.Action: CBORRecord {
         case 9: self = try .elected(fields.next(), term: fields.next(), unasked: fields.next())
         case 10: self = try .joined(fields.next())
         case 11: self = try .lost(fields.next())
-        case 12: self = try .serves(fields.next(), fields.next(), note: fields.next())
+        case 12: self = try .serves(fields.next(), fields.next())
         case 13: self = try .amend(fields.next(), fields.next(), fields.next())
         case 14: self = try .enrol(fields.next())
         case 15: self = try .admit(fields.next())

@@ -46,6 +46,7 @@ extension EndReason: CBORRecord {
         case .deploymentChanged: output.record(8)
         case .drained(let place, let successor): output.record(9, place, successor)
         case .launchLost: output.record(10)
+        case .softwareChanged(let node): output.record(16, node)
         case .stopped: output.record(11)
         case .restarted: output.record(12)
         case .forcedOut(let place): output.record(13, place)
@@ -71,6 +72,7 @@ extension EndReason: CBORRecord {
         case 8: self = .deploymentChanged
         case 9: self = try .drained(fields.next(), successor: fields.next())
         case 10: self = .launchLost
+        case 16: self = try .softwareChanged(on: fields.next())
         case 11: self = .stopped
         case 12: self = .restarted
         case 13: self = try .forcedOut(fields.next())
@@ -88,6 +90,8 @@ extension ShardReason: CBORRecord {
         switch self {
         case .portInUse(let finding): output.record(1, finding)
         case .launchFailed(let error): output.record(2, error)
+        case .softwareChanged: output.record(13)
+        case .superseded: output.record(14)
         case .deploymentUnknown: output.record(3)
         case .notServingYet(let result): output.record(4, result)
         case .loadTimedOut(let limit, let result): output.record(5, limit, result)
@@ -105,6 +109,8 @@ extension ShardReason: CBORRecord {
         switch try fields.choice() {
         case 1: self = try .portInUse(fields.text())
         case 2: self = try .launchFailed(fields.text())
+        case 13: self = .softwareChanged
+        case 14: self = .superseded
         case 3: self = .deploymentUnknown
         case 4: self = try .notServingYet(fields.next())
         case 5: self = try .loadTimedOut(after: fields.next(), fields.next())

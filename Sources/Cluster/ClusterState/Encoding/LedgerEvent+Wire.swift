@@ -34,8 +34,8 @@ extension LedgerEvent.Content: CBORRecord {
             output.record(6, group, generation, cause, isTerminal)
         case .diagnosed(let group, let generation, let diagnosis):
             output.record(7, group, generation, diagnosis)
-        case .ready(let group, let generation, let load, let restart, let note):
-            output.record(8, group, generation, load, restart, note)
+        case .ready(let group, let generation, let load, let restart):
+            output.record(8, group, generation, load, restart)
         case .settled(let group, let generation): output.record(9, group, generation)
         case .wanted(let group, let isWanted): output.record(10, group, isWanted)
         case .restarted(let group): output.record(11, group)
@@ -70,8 +70,7 @@ extension LedgerEvent.Content: CBORRecord {
         case 7: self = try .diagnosed(fields.next(), fields.next(), fields.next())
         case 8:
             self = try .ready(
-                fields.next(), fields.next(), load: fields.next(), restart: fields.next(),
-                note: fields.next())
+                fields.next(), fields.next(), load: fields.next(), restart: fields.next())
         case 9: self = try .settled(fields.next(), fields.next())
         case 10: self = try .wanted(fields.next(), fields.next())
         case 11: self = try .restarted(fields.next())

@@ -23,10 +23,10 @@ extension LedgerEvent {
         case .ended(_, _, let cause, _): cause.summary
         case .diagnosed(_, _, let diagnosis):
             diagnosis.summary.isEmpty ? "\(diagnosis.place) ended first" : diagnosis.summary
-        case .ready(let group, _, let load, let restart, let note):
+        case .ready(let group, _, let load, let restart):
             [
                 "\(group) serves" + (load.map { ", \($0.secondsText) after its launch" } ?? ""),
-                restart?.eventText, note,
+                restart?.eventText,
             ].compactMap { $0 }.joined(separator: "; ")
         case .settled(let group, _): "\(group) serves steadily; its failure count is reset"
         case .wanted(let group, _):

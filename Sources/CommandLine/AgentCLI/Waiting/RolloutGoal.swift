@@ -1,6 +1,7 @@
 // The goal of `glm-agent apply`: every group runs the wanted deployment and serves.
 
 import Base
+import Doctor
 import Node
 import Supervision
 
@@ -23,6 +24,16 @@ struct RolloutGoal: Goal {
                         "the change has stopped: \(waits)\n"
                             + "  \(left) \(names.count == 1 ? "runs" : "run") as before. To undo the change: "
                             + "glm-agent apply --undo")))
+        }
+        let gate = status.allGroups.filter { names.contains($0.name) }.flatMap(\.gate)
+        if let finding = gate.first(where: { $0.standing == .blocks }) {
+            // The nodes are examined again and again, and the finding may still be that of the previous change.
+            progress.pending.append(
+                Pending(
+                    subject: "the change", state: "waits for the launch gate",
+                    obstacle: .passing(
+                        "the change waits \(waits)\n  The groups serve as before. To go on: "
+                            + finding.remedy.printable)))
         }
         if status.wanted != .stopped {
             let stopped = status.allGroups.filter { $0.state == .stopped }.map(\.name)

@@ -52,6 +52,7 @@ extension Checker {
         }
         reportMissing(missing, place)
         for (node, found) in answered { checkDriver(node, found) }
+        checkInstalledSoftware()
         checkCommands()
         return summary.joined(separator: ", ")
     }
@@ -177,7 +178,7 @@ extension Checker {
         report(
             .error, node, "the directory of the weights is missing: \(path)",
             remedy:
-                "copy or mount the weights there, or correct model_path in agent.yaml on every node"
+                "copy or mount the weights there, or apply a deployment with the right model_path"
         )
     }
 

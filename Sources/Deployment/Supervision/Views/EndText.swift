@@ -33,6 +33,7 @@ extension EndReason {
         case .deploymentChanged: "its deployment has changed"
         case .drained(let place, let successor):
             "\(place.node) is drained: \(successor) takes rank \(place.rank)"
+        case .softwareChanged(let node): "the software on \(node) has changed since its examination"
         case .launchLost: "its launch was lost when nodes lost their state"
         case .stopped: "stopped by the operator"
         case .restarted: "restarted by the operator"

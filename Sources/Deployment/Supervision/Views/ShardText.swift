@@ -6,6 +6,8 @@ extension ShardReason {
     public var text: String {
         switch self {
         case .portInUse(let text), .launchFailed(let text): text
+        case .softwareChanged: "the installed software has changed since the examination"
+        case .superseded: "its launch was replaced before it could start"
         case .deploymentUnknown: "its deployment is not known yet"
         case .notServingYet(let result): result.text(hasServed: false)
         case .loadTimedOut(let limit, let result):

@@ -84,7 +84,7 @@ struct StandInPython {
         # Stands in for python3 with sglang and sglang-router.
         here=\(directory)
         case "$1 $2" in
-        "-c "*sglang_router*) if [ -e "$here/sglang_router" ]; then exit 0; fi
+        "-c "*sglang_router*) if [ -e "$here/sglang_router" ]; then exec echo sglang_router.launch_router; fi
             PATH=$here exec /usr/bin/python3 "$@" ;;
         "-c "*glm-preflight*)
             echo "glm-preflight $(cat "$here/refusal" 2>/dev/null)"

@@ -1,5 +1,4 @@
-// How a node checks its ports for the doctor, which ports the launch gate tests, and which host
-// settings are needed.
+// How a node checks its ports for the doctor, and which host settings are needed.
 
 import Ascend
 import Base
@@ -43,6 +42,12 @@ import WireProtocol
             searchedPorts: searched, stage: stage, refusal: nil)
     }
 
+    private func plan(_ shards: [ShardOfPlan], _ engine: EngineKind = .sglang) -> HostPlan {
+        HostPlan(
+            engine: engine, modelPath: "/data/glm-5.1", python: "python3", sources: [],
+            shards: shards)
+    }
+
     private func ports(_ stage: ShardOfPlan.Stage) throws -> [PlannedPort] {
         try allPorts(shard(stage)).filter { $0.searched == nil }
     }
@@ -50,7 +55,7 @@ import WireProtocol
     private func allPorts(_ shard: ShardOfPlan) throws -> [PlannedPort] {
         var found: NodeExamination?
         examiner.examine(
-            [shard], at: endpoint.host, stateDirectory: node.directory, weights: "/data/glm-5.1"
+            plan([shard]), at: endpoint.host, stateDirectory: node.directory
         ) { found = $0 }
         #expect(loop.run(within: .seconds(30)) { found != nil })
         let told = try #require(found)
@@ -132,74 +137,17 @@ import WireProtocol
         #expect(loop.now - begin >= .milliseconds(300))
     }
 
-    @Test func `the launch gate also tests ports that already serve, even for a group on one node`()
-        throws
-    {
-        var examination: NodeExamination?
-        examiner.examine(weights: nil) { examination = $0 }
-        #expect(loop.run(within: .seconds(30)) { examination != nil })
-        let facts = try #require(examination)
-        let store = DialTarget(
-            node: NodeID("node-1"), endpoint: Endpoint(host: "10.0.0.1", port: 24670))
-        let own = DialTarget(node: NodeID("node-3"), endpoint: endpoint)
-        var asked: [DialTarget] = []
-        var diagnosis: Diagnosis?
-        let survey = NodeSurvey(
-            loop, nodes: [NodeID("node-3")],
-            ask: { node, question, answer in
-                guard case .reach(let targets, _) = question else {
-                    return answer(.document(of: FactsAnswer(examination: facts)))
-                }
-                asked += targets
-                let dials = targets.map {
-                    Dial(from: node, to: $0.node, endpoint: $0.endpoint, failure: "timed out")
-                }
-                answer(.document(of: ReachAnswer(dials: dials)))
-            },
-            onProgress: { _ in })
-        let scope = DoctorRound.Scope(group: GroupName("decode-0"), served: [store, own])
-        DoctorRound(survey, scope) { found, _ in diagnosis = found }.start { _ in nil }
-        #expect(asked == [store])
-        let blocking = (diagnosis?.gate() ?? []).filter { $0.standing == .blocks }
-        #expect(
-            blocking.map(\.evidence) == ["cannot reach 10.0.0.1:24670 of node-1: timed out"])
-    }
-
-    @Test func `a visit asks only nodes that answer for their commands`() {
-        let nodes = [NodeID("a"), NodeID("b")]
-        let facts = NodeExamination(inventory: NodeInventory(), environment: [])
-        var asked: [String] = []
-        let survey = NodeSurvey(
-            loop, nodes: nodes,
-            ask: { node, question, answer in
-                asked.append(node.name)
-                guard node == nodes[0] else { return answer(.refused(.silent(node, .stopped))) }
-                switch question {
-                case .facts: answer(.document(of: FactsAnswer(examination: facts)))
-                case .preflight: answer(.document(of: [ReadCommand("s", .known("no"))]))
-                default: answer(.document(of: ReachAnswer()))
-                }
-            }, onProgress: { _ in })
-        var evidence: Set<String> = []
-        DoctorRound(survey, .init(hasPreflight: true)) { found, _ in
-            evidence = Set(found.findings.map(\.evidence))
-        }.start { _ in nil }
-        #expect(asked == ["a", "b", "a", "a"])
-        let wanted = ["its agent was stopped", "SGLang rejects the command of s: no"]
-        #expect(evidence.isSuperset(of: wanted), "\(evidence)")
-    }
-
     @Test func `ports are reserved only for engines that use dies`() throws {
         let range = try #require(PortRange(first: 60000, last: 60031))
         let reserved = HostSetting.reservedPorts(PortSet([range]))
         let plain = shard(reserved: [range])
-        #expect(HostSetting.wanted(by: [plain, plain], engine: .sglang) == [reserved])
-        #expect(HostSetting.wanted(by: [plain], engine: .rehearsal).isEmpty)
-        #expect(HostSetting.wanted(by: [shard()], engine: .sglang).isEmpty)
+        #expect(HostSetting.wanted(by: plan([plain, plain], .sglang)) == [reserved])
+        #expect(HostSetting.wanted(by: plan([plain], .rehearsal)).isEmpty)
+        #expect(HostSetting.wanted(by: plan([shard()], .sglang)).isEmpty)
         let tuned = shard(
             host: Planning.HostTuning(sysctl: [], governor: "performance"), reserved: [range])
         #expect(
-            HostSetting.wanted(by: [plain, tuned, tuned], engine: .rehearsal)
+            HostSetting.wanted(by: plan([plain, tuned, tuned], .rehearsal))
                 == [.governor("performance"), reserved])
     }
 }

@@ -242,13 +242,6 @@ import Testing
             state.ledger.last?.text == "prefill-0 serves; restart of generation 1 (failure)")
     }
 
-    @Test func `a note about a serving group is added to its event`() {
-        var state = Self.state(Self.launch(1))
-        state.take(.serves(Self.prefill, Generation(1), note: "but otherwise"))
-        #expect(
-            state.ledger.last?.text == "prefill-0 serves, 0.0 s after its launch; but otherwise")
-    }
-
     @Test func `each arrival and each loss of a node is recorded once`() {
         let nodes = (1...3).map { NodeID("node-\($0)") }
         var state = Self.state(.joined([nodes[2], nodes[0]]))

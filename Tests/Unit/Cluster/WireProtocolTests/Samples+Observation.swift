@@ -141,7 +141,7 @@ extension Sample {
                         .nodesDifference("lacks node-9 (10.0.0.9)"),
                         .settingsDifference(
                             "timing.stable_view is 60 s here and 30 s there", from: NodeID("node-1")
-                        ), .builtInRouter, .skippedEntry(.unreadable),
+                        ), .skippedEntry(.unreadable),
                     ]))),
     ]
 
@@ -254,10 +254,18 @@ extension Sample {
             "request for the facts of a node before a launch",
             .request(RequestID(7), .examine(.facts(launchOf: GroupName("decode-0"))))),
         Sample(
-            "request for a preflight", .request(RequestID(7), .examine(.preflight(launchOf: nil)))),
+            "request for a preflight",
+            .request(RequestID(7), .examine(.preflight(launchOf: nil, sglang: nil)))),
         Sample(
             "request for a preflight of a group",
-            .request(RequestID(7), .examine(.preflight(launchOf: GroupName("decode-0"))))),
+            .request(
+                RequestID(7),
+                .examine(.preflight(launchOf: GroupName("decode-0"), sglang: Version("0.5.20"))))),
+        Sample(
+            "request for the software of a group",
+            .request(
+                RequestID(7),
+                .examine(.software(launchOf: GroupName("decode-0")), after: LogIndex(9)))),
         Sample(
             "request to kill a shard",
             .request(

@@ -27,6 +27,8 @@ private let silenceText = "rank 0 on n1 has not answered for 60 s: timed out"
 private let shardReasons: [(ShardReason?, String)] = [
     (.portInUse("port 8000 is held"), "port 8000 is held"),
     (.launchFailed("no shim"), "no shim"),
+    (.softwareChanged, "the installed software has changed since the examination"),
+    (.superseded, "its launch was replaced before it could start"),
     (.deploymentUnknown, "its deployment is not known yet"),
     (.notServingYet(.refused), "does not listen yet"),
     (.notServingYet(.unreachable("no route")), "accepts no connection: no route"),
@@ -100,6 +102,7 @@ private let endReasons: [(EndReason, String)] = [
     (.planChanged, "the plan has changed"),
     (.deploymentChanged, "its deployment has changed"),
     (.drained(second, successor: spare), "n2 is drained: n5 takes rank 1"),
+    (.softwareChanged(on: NodeID("n2")), "the software on n2 has changed since its examination"),
     (.launchLost, "its launch was lost when nodes lost their state"),
     (.stopped, "stopped by the operator"),
     (.restarted, "restarted by the operator"),

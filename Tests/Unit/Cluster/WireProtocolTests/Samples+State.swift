@@ -130,7 +130,7 @@ extension Sample {
         Sample(
             "plan of nothing",
             .plan(Plan(epoch: Epoch(largest), groups: [], spares: [])), at: .min),
-        Sample("launch a prefill group", .launch(prefill, generation)),
+        Sample("launch a prefill group", .launch(prefill, generation, sglang: Version("0.5.20"))),
         Sample("launch a router", .launch(router, Generation(1))),
         Sample("launch a group at the edges", .launch(mixed, Generation(largest))),
         Sample(
@@ -191,9 +191,6 @@ extension Sample {
                     kind: "of-tomorrow", rank: .master, node: NodeID("节点-2"), worldRank: nil,
                     die: nil, line: "", time: TimeSpan(earliest: .min, latest: .max),
                     accuser: NodeRank(1), rivals: [], echoes: []))),
-        Sample(
-            "serves with a note",
-            .serves(GroupName("router"), generation, note: "router: built-in, 内置")),
         Sample("cordon", .cordon(NodeID("node-2"), .cordon)),
         Sample("drain", .cordon(NodeID("节点-2"), .drain)),
         Sample("drain by force", .cordon(NodeID("node-2"), .force)),
@@ -264,8 +261,7 @@ extension Sample {
             .ended(group, generation, failure, isTerminal: false),
             .diagnosed(group, generation, diagnosis),
             .ready(
-                group, generation, load: .seconds(61), restart: restarted.restartLedger.records[0],
-                note: nil),
+                group, generation, load: .seconds(61), restart: restarted.restartLedger.records[0]),
             .settled(group, generation), .wanted(nil, false), .restarted(group),
             .elected(node, term: 7, unasked: []), .joined([node]), .lost([node]),
             .cordoned(node, .drain), .added(ConfiguredNode(node: node, address: "10.0.0.2")),

@@ -75,7 +75,7 @@ struct ShardDriver {
         rank: Int = 0, policy: SupervisionPolicy = policy
     ) -> ShardDriver {
         var driver = ShardDriver(rank: rank, policy: policy)
-        driver.take(.begin, .portsChecked(conflict: nil), .started(processID: 4711))
+        driver.take(.begin, .prepared(obstacle: nil), .started(processID: 4711))
         return driver
     }
 

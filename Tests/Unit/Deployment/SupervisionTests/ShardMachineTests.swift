@@ -6,13 +6,13 @@ import Supervision
 import Testing
 
 @Suite struct ShardMachineTests {
-    @Test func `a shard passes through all states from the port check to its end`() {
+    @Test func `a shard passes through all states from its preparation to its end`() {
         var shard = ShardDriver()
         #expect(shard.state == .waiting)
         shard.take(.begin)
-        #expect(shard.actions == [.checkPorts])
-        shard.take(.portsChecked(conflict: nil))
-        #expect(shard.actions == [.launch, .changed])
+        #expect(shard.actions == [.prepare])
+        shard.take(.prepared(obstacle: nil))
+        #expect(shard.actions == [.changed])
         #expect(shard.state == .starting)
         shard.take(.started(processID: 4711))
         #expect(shard.state == .loading && shard.report.processID == 4711)
@@ -46,7 +46,7 @@ import Testing
     @Test func `progress is reported only while the shard loads`() {
         var shard = ShardDriver(rank: 1)
         let progress = LoadingProgress(phase: .weights, steps: .init(done: 3, total: 9), moves: 4)
-        shard.take(.begin, .portsChecked(conflict: nil), .progressed(progress))
+        shard.take(.begin, .prepared(obstacle: nil), .progressed(progress))
         #expect(shard.report.progress == nil)
         shard.take(.started(processID: 4711), .progressed(progress))
         #expect(shard.actions == [.changed])
@@ -59,14 +59,14 @@ import Testing
 
     @Test func `occupied ports are checked again until they are free`() {
         var shard = ShardDriver()
-        shard.take(.begin, .portsChecked(conflict: "port 8000 is held by python3 (99)"))
+        shard.take(.begin, .prepared(obstacle: .portInUse("port 8000 is held by python3 (99)")))
         #expect(shard.state == .waiting)
         #expect(shard.report.reason == .portInUse("port 8000 is held by python3 (99)"))
         shard.take(.tick)
         #expect(shard.wanted.isEmpty)
         shard.wait(ShardDriver.policy.portRetry)
-        #expect(shard.wanted == [.checkPorts])
-        shard.take(.portsChecked(conflict: nil))
+        #expect(shard.wanted == [.prepare])
+        shard.take(.prepared(obstacle: nil))
         #expect(shard.state == .starting && shard.report.reason == nil)
     }
 
@@ -74,7 +74,7 @@ import Testing
         var shard = ShardDriver()
         shard.take(.begin, .end)
         #expect(shard.state == .stopped && shard.wanted.isEmpty)
-        shard.take(.portsChecked(conflict: nil))
+        shard.take(.prepared(obstacle: nil))
         #expect(shard.state == .stopped && shard.wanted.isEmpty)
         shard.take(.begin)
         #expect(shard.wanted.isEmpty)
@@ -82,7 +82,7 @@ import Testing
 
     @Test func `a shard that is ended while its shim starts is stopped and stays stopped`() {
         var shard = ShardDriver()
-        shard.take(.begin, .portsChecked(conflict: nil), .end)
+        shard.take(.begin, .prepared(obstacle: nil), .end)
         #expect(shard.state == .stopping)
         #expect(shard.wanted == [.stop(grace: ShardDriver.policy.stopGrace)])
         shard.take(.started(processID: 4711))
@@ -375,7 +375,7 @@ import Testing
     {
         var generator = SeededGenerator(seed: seed)
         let inputs: [ShardInput] = [
-            .begin, .portsChecked(conflict: nil), .portsChecked(conflict: "taken"),
+            .begin, .prepared(obstacle: nil), .prepared(obstacle: .portInUse("taken")),
             .started(processID: 1), .adopted(processID: 2), .exited(.code(1), logTail: ["x"]),
             .stopped(.code(0)), .failed("no"), .probed(.answers), .probed(.starting("s")),
             .probed(.failing("f")), .unasked, .end, .tick, .tick, .tick,

@@ -5,7 +5,7 @@ import Base
 import Testing
 import WireProtocol
 
-@testable import AgentRuntime
+@testable import Node
 
 @Suite struct FabricMeshTests {
     private func mesh(peers: Int) -> FabricMesh {

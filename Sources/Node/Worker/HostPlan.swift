@@ -1,4 +1,5 @@
-// The shards that the plan assigns to this node, launched or not. The doctor checks whether they could run.
+// What the agreed deployment wants from this host, launched or not. The agent examines and tunes its host for this
+// value, and never for the deployment in its own file.
 
 public import Ascend
 public import Base
@@ -7,6 +8,21 @@ public import Planning
 import ClusterState
 import Profiles
 import Supervision
+
+/// The part of the agreed deployment that concerns one host.
+public struct HostPlan: Sendable {
+    public let engine: EngineKind
+    /// The directory of the weights.
+    public let modelPath: String
+    /// The Python interpreter of the engines.
+    public let python: String
+    /// The scripts that set the environment of the engines.
+    public let sources: [String]
+    /// In the plan's order. Empty before the first plan.
+    public let shards: [ShardOfPlan]
+    /// Why this node may not launch the group that was asked for. Nil if it may.
+    public var objection: String?
+}
 
 /// A shard that the plan assigns to this node.
 public struct ShardOfPlan: Sendable {
@@ -34,12 +50,22 @@ public struct ShardOfPlan: Sendable {
 }
 
 extension Worker {
-    /// The shards by group, in the plan's order. Empty before the first plan. The commands are translated for the given
-    /// SGLang version. Without a version they are as the profile has them.
-    mutating func shardsOfPlan(sglang: Version? = nil) -> [ShardOfPlan] {
+    /// The plan for one group or for all. The commands are translated for the given SGLang version. Without a version
+    /// they are as the profile has them. The file's deployment stands in while this node has no agreed one.
+    func hostPlan(of group: GroupName? = nil, sglang: Version? = nil) -> HostPlan {
+        let wanted = deployment ?? configuration.deployment
+        let groups = (state.plan?.groups ?? []).filter { group == nil || $0.name == group }
+        return HostPlan(
+            engine: wanted.engine, modelPath: wanted.modelPath,
+            python: wanted.profile.command.first ?? "python3", sources: wanted.profile.source,
+            shards: plannedShards(of: groups, sglang: sglang),
+            objection: group == nil ? nil : checked?.objection)
+    }
+
+    private func plannedShards(of groups: [PlannedGroup], sglang: Version?) -> [ShardOfPlan] {
         guard let deployment else { return [] }
         let profile = deployment.profile
-        return (state.plan?.groups ?? []).compactMap { planned in
+        return groups.compactMap { planned in
             guard let rank = planned.rank(of: local), profile.hasCommand(for: planned) else {
                 return nil
             }
@@ -56,15 +82,15 @@ extension Worker {
             } catch {
                 refusal = "\(error)"
             }
+            let ports = PortMap(
+                profile: profile, group: group, rank: rank, generation: shard.generation)
             return ShardOfPlan(
                 name: group.role.isEngine ? "\(group.name)/\(rank)" : group.name.name, spec: spec,
-                endpoints: ports(of: shard, group),
+                endpoints: ports.mustBeFree,
                 reservedPorts: PortMap.everyClaim(of: group, rank, profile).compactMap {
                     PortRange($0.ports)
                 },
-                searchedPorts: PortMap(
-                    profile: profile, group: group, rank: rank, generation: shard.generation
-                ).searched.compactMap { claim in
+                searchedPorts: ports.searched.compactMap { claim in
                     PortRange(claim.ports).map { SearchedPorts($0, by: claim.purpose) }
                 }, stage: stage(of: group.name), refusal: refusal)
         }

@@ -2,17 +2,28 @@
 // that its shim reported, or this agent itself. Nothing else is ever affected.
 
 import Base
-import ClusterState
 import ControlAPI
-import Engines
 import EventLoop
 import Glibc
 import Node
 import WireProtocol
 
-extension Agent {
+/// Carries out the faults of drills on this host.
+final class FaultInjector {
     /// The delay before the agent is killed or stopped, so that the answer can be sent first.
-    private static let goodbye = Duration.milliseconds(300)
+    private static let answerTime = Duration.milliseconds(300)
+
+    private let loop: Loop
+    private let node: NodeID
+    private let shards: ShardRunner
+    private let log = AgentLog()
+    private var timer: LoopTimer?
+
+    init(_ loop: Loop, on node: NodeID, shards: ShardRunner) {
+        self.loop = loop
+        self.node = node
+        self.shards = shards
+    }
 
     func inject(_ fault: InjectedFault, completion: @escaping (PeerAnswer) -> Void) {
         switch fault {
@@ -21,43 +32,32 @@ extension Agent {
         case .thawShard(let shard): signal(shard, SIGCONT, fault, completion)
         case .killAgent:
             log(.warning, "an operator has ordered a drill: this agent is killed")
-            completion(.outcome(at: loop.wallTime + Self.goodbye, processes: [getpid()]))
-            later { _ = kill(getpid(), SIGKILL) }
+            afterAnswer(completion) { _ = kill(getpid(), SIGKILL) }
         case .freezeAgent(let seconds):
             log(.warning, "an operator has ordered a drill: this agent is frozen for \(seconds) s")
-            completion(.outcome(at: loop.wallTime + Self.goodbye, processes: [getpid()]))
             // The whole agent runs on this thread, so it stops for this time and then continues.
-            later { _ = sleep(UInt32(seconds)) }
+            afterAnswer(completion) { _ = sleep(UInt32(seconds)) }
         }
     }
 
-    private func later(_ body: @escaping () -> Void) {
-        drillTimer = loop.after(Self.goodbye) { [weak self] in
-            self?.drillTimer = nil
-            body()
-        }
+    private func afterAnswer(_ completion: (PeerAnswer) -> Void, _ body: @escaping () -> Void) {
+        let answer = InjectionAnswer(
+            injectedAt: loop.wallTime + Self.answerTime, processes: [getpid()])
+        completion(.document(of: answer))
+        timer = loop.after(Self.answerTime, body)
     }
 
     private func signal(
         _ shard: ShardID, _ number: Int32, _ fault: InjectedFault,
         _ completion: @escaping (PeerAnswer) -> Void
     ) {
-        guard let shards else {
-            return completion(.refused(.stopping))
-        }
         log(.warning, "an operator has ordered a drill: \(fault.word) \(shard)")
         let wall = loop.wallTime
-        shards.inject(shard, signal: number) { outcome in
+        shards.signal(shard, number) { [node] processes in
             completion(
-                outcome.isEmpty
-                    ? .refused(.noEngine(shard, on: self.own.node))
-                    : .outcome(at: wall, processes: outcome))
+                processes.isEmpty
+                    ? .refused(.noEngine(shard, on: node))
+                    : .document(of: InjectionAnswer(injectedAt: wall, processes: processes)))
         }
-    }
-}
-
-extension PeerAnswer {
-    fileprivate static func outcome(at time: WallTime, processes: [Int32]) -> PeerAnswer {
-        .document(of: InjectionAnswer(injectedAt: time, processes: processes))
     }
 }

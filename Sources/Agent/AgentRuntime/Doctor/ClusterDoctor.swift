@@ -1,0 +1,64 @@
+// `glm-agent doctor`: this agent asks all nodes for a person who waits.
+
+import Base
+import ClusterState
+import ControlAPI
+import Doctor
+import EventLoop
+import Host
+import Node
+import WireProtocol
+
+/// Runs the examinations that operators ask for.
+final class ClusterDoctor {
+    private typealias Caller = (onProgress: (String) -> Void, completion: (Diagnosis) -> Void)
+
+    private let driver: NodeDriver
+    /// The callers that wait for running examinations.
+    private var callers: [DoctorVisit: [Caller]] = [:]
+
+    init(_ driver: NodeDriver) {
+        self.driver = driver
+    }
+
+    /// Only one examination of each kind runs at a time. Further callers get its result too.
+    func diagnose(
+        _ visit: DoctorVisit, onProgress: @escaping (String) -> Void,
+        completion: @escaping (Diagnosis) -> Void
+    ) {
+        callers[visit, default: []].append((onProgress, completion))
+        guard callers[visit]?.count == 1 else { return }
+        let survey = survey { [weak self] text in
+            for caller in self?.callers[visit] ?? [] { caller.onProgress(text) }
+        }
+        let clocks = survey.nodes.reduce(into: [NodeID: Duration]()) {
+            $0[$1] = driver.clockAhead(of: $1)
+        }
+        let round = DoctorRound(survey.nodes, hasPreflight: visit.hasPreflight, clocksAhead: clocks)
+        run(round, after: [:], survey) { [self] examination in
+            var diagnosis = Diagnosis(of: examination)
+            diagnosis.failedGroups = driver.machine.failedGroups
+            for caller in callers.removeValue(forKey: visit) ?? [] { caller.completion(diagnosis) }
+        }
+    }
+
+    private func run(
+        _ round: DoctorRound, after answers: [NodeID: PeerAnswer], _ survey: NodeSurvey,
+        completion: @escaping (ClusterExamination) -> Void
+    ) {
+        var round = round
+        let questions = round.next(after: answers)
+        guard let first = questions.first else { return completion(round.examination) }
+        if case .preflight = first.question {
+            survey.onProgress("the SGLang of every node checks the planned commands")
+        }
+        survey.put(questions) { [self] in run(round, after: $0, survey, completion: completion) }
+    }
+
+    private func survey(onProgress: @escaping (String) -> Void) -> NodeSurvey {
+        NodeSurvey(
+            driver.loop, nodes: driver.machine.members.map(\.node),
+            ask: { [driver] in driver.operate(.examine($0, $1), completion: $2) },
+            onProgress: onProgress)
+    }
+}

@@ -1,0 +1,52 @@
+// Answers the questions of the launch gate, the doctor and drills about this host, whichever node asks.
+
+import Base
+import ClusterState
+import Doctor
+import Node
+import WireProtocol
+
+/// Passes each question to the part of the agent that knows the answer.
+struct QuestionHandler {
+    let own: ConfiguredNode
+    let interface: String
+    let stateDirectory: String
+    let examiner: NodeExaminer
+    let software: EngineSoftware
+    let tuner: HostTuner
+    let faults: FaultInjector
+    let notes: AgentNotes
+
+    func answer(
+        _ question: NodeQuestion, for plan: HostPlan, completion: @escaping (PeerAnswer) -> Void
+    ) {
+        if let objection = plan.objection { return completion(.refused(.notAllowed(objection))) }
+        switch question {
+        case .facts(let group):
+            examine(plan, isBeforeLaunch: group != nil) { completion(.document(of: $0)) }
+        case .reach(let dials, let pings):
+            examiner.reach(dials, pings, from: own) { completion(.document(of: $0)) }
+        case .software: software.find(for: plan) { completion(.document(of: $0)) }
+        case .preflight(_, let version):
+            software.preflight(plan, for: version) { completion(.document(of: $0)) }
+        case .inject(let fault): faults.inject(fault, completion: completion)
+        }
+    }
+
+    private func examine(
+        _ plan: HostPlan, isBeforeLaunch: Bool, completion: @escaping (NodeExamination) -> Void
+    ) {
+        tuner.findUntuned { untuned in
+            examiner.examine(
+                plan, at: own.address, stateDirectory: stateDirectory,
+                isBeforeLaunch: isBeforeLaunch
+            ) {
+                var found = $0
+                found.interface = interface
+                found.untuned = untuned
+                found.troubles = notes.troubles
+                completion(found)
+            }
+        }
+    }
+}

@@ -1,0 +1,73 @@
+// The requests of the agent to engines, routers and transfer stores, on this node or on another one. Their results are
+// inputs of the node machine.
+
+import Base
+import Engines
+import EventLoop
+import HTTP
+import Node
+import Planning
+import Profiles
+import Supervision
+
+/// Sends probes, test requests and orders to routers, and reads metrics.
+final class EngineClients {
+    private let driver: NodeDriver
+    private let probes: EngineProbe
+    private let ports: PortCheck
+    private let routers: RouterClient
+    private let canary: CanaryClient
+    private let metrics: MetricsWatch
+
+    init(_ driver: NodeDriver) throws(UVError) {
+        self.driver = driver
+        let http = try HTTPClient(driver.loop)
+        probes = EngineProbe(http, timeLimit: driver.machine.configuration.supervision.probeLimit)
+        ports = PortCheck(driver.loop)
+        routers = RouterClient(http)
+        canary = CanaryClient(driver.loop, http)
+        metrics = MetricsWatch(driver.loop, http)
+    }
+
+    func watchMetrics() {
+        metrics.start(
+            engines: { [driver] in driver.machine.servingEngines },
+            onChange: { [driver] in driver.give(.measured($0)) })
+    }
+
+    func close() { metrics.close() }
+
+    func send(_ call: CanaryCall) {
+        canary.send(call, apiKey: driver.machine.allowedDeployment?.profile.engineKey) { [driver] in
+            driver.give(.canaryAnswered($0))
+        }
+    }
+
+    func send(_ call: RouterCall, to router: ShardID, at http: Endpoint) {
+        routers.send(call, to: http, apiKey: driver.machine.allowedDeployment?.profile.routerKey) {
+            [driver] in driver.give(.routerAnswered(router, $0))
+        }
+    }
+
+    /// A prefill group is ready only when its bootstrap server knows all ranks too.
+    func probe(_ target: ProbeTarget, as input: @escaping (ProbeResult) -> NodeInput) {
+        let completion = { [driver] (result: ProbeResult) in driver.give(input(result)) }
+        func ask(_ first: ProbeQuestion, then second: (ProbeQuestion, Endpoint)? = nil) {
+            probes.probe(first, target.http) { [probes] result in
+                guard result == .answers, let second else { return completion(result) }
+                probes.probe(second.0, second.1, completion: completion)
+            }
+        }
+        switch (target.role, target.kind) {
+        case (.store, _):
+            // Only the connection is checked, as a transfer store has its own protocol.
+            ports.dial(target.http, within: .seconds(5)) { failure in
+                completion(failure.map { .unreachable("\($0)") } ?? .answers)
+            }
+        case (.router, .readiness): ask(.router)
+        case (.router, .liveness): ask(.routerLiveness, then: (.routerWorkers, target.http))
+        case (_, .readiness): ask(.readiness, then: target.bootstrap.map { (.bootstrap, $0) })
+        case (_, .liveness): ask(.liveness)
+        }
+    }
+}

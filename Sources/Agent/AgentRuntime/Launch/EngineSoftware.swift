@@ -1,0 +1,189 @@
+// The environment in which a shard starts, and what its Python finds there. The launch gate and the preparation of a
+// launch both ask here, so they get the same answer.
+
+import Ascend
+import Base
+import Doctor
+import Engines
+import EventLoop
+import Host
+import Node
+import Planning
+import Profiles
+import WireProtocol
+
+/// Sources the scripts of a shard, and asks its Python.
+final class EngineSoftware {
+    /// How long Python may take to name the installed software.
+    private static let searchLimit = Duration.seconds(30)
+    /// SGLang also imports PyTorch and the vendor's libraries.
+    private static let preflightLimit = Duration.seconds(120)
+
+    private let loop: Loop
+    private let mode: AscendEnvironmentMode
+    private let root: HostRoot
+    /// The environment of this process. Engines inherit it if no scripts are sourced.
+    private let environment: [String: String]
+    private let scripts: AscendEnvironment
+    private let notes: AgentNotes
+    /// The commands that SGLang has accepted, each with its version and environment.
+    private var accepted: Set<[String]> = []
+
+    init(
+        _ loop: Loop, _ configuration: AgentConfiguration, environment: [String: String],
+        scripts: AscendEnvironment, notes: AgentNotes
+    ) {
+        self.loop = loop
+        mode = configuration.ascendEnvironment
+        root = configuration.root
+        self.environment = environment
+        self.scripts = scripts
+        self.notes = notes
+    }
+
+    // MARK: - The environment
+
+    /// Whether the agent sources the scripts for a shard. The scripts of a container are in its image.
+    private func sourcesOnHost(_ spec: LaunchSpec, _ engine: EngineKind) -> Bool {
+        mode == .source && engine != .rehearsal && engine.image == nil && !spec.source.isEmpty
+    }
+
+    /// Sources the scripts if they have changed.
+    func sourceScripts(of spec: LaunchSpec, _ engine: EngineKind, completion: @escaping () -> Void)
+    {
+        guard sourcesOnHost(spec, engine) else {
+            if spec.role.isEngine { notes.set(.environment, []) }
+            return completion()
+        }
+        scripts.make(from: spec.source) { [notes] made in
+            notes.set(.environment, Self.notes(on: made))
+            completion()
+        }
+    }
+
+    private static func notes(on made: Fact<EngineEnvironment>) -> [NodeNote] {
+        switch made {
+        case .known(let environment): environment.missing.map { .missingScript(path: $0) }
+        case .unknown(let gap):
+            [.unsourcedScripts(error: "\(gap)", areInstalled: gap.kind != .notInstalled)]
+        }
+    }
+
+    /// The whole environment of a launch; nil if the engine inherits the agent's and sources the scripts itself.
+    func base(for spec: LaunchSpec, _ engine: EngineKind) -> [NamedValue]? {
+        guard sourcesOnHost(spec, engine) else { return nil }
+        switch scripts.current {
+        case .known(let made) where made.sources == spec.source:
+            return made.variables
+        case .unknown(let gap) where gap.kind == .notInstalled:
+            // There are no scripts. An engine that tried to source them would fail.
+            return [NamedValue](byName: environment)
+        case .known, .unknown, nil: return nil
+        }
+    }
+
+    /// The initial environment of a shard, and the scripts that must still be sourced.
+    private func beginning(
+        of spec: LaunchSpec, _ engine: EngineKind
+    ) -> (environment: [String: String], source: [String]) {
+        base(for: spec, engine).map { ($0.byName, []) } ?? (environment, spec.source)
+    }
+
+    // MARK: - What is installed
+
+    /// Finds the software for all shards of the plan. Engines share their Python, so one of them is asked.
+    func find(for plan: HostPlan, completion: @escaping (InstalledSoftware) -> Void) {
+        let specs = plan.shards.map(\.spec)
+        let asked = [specs.first { $0.role.isEngine }, specs.first { $0.role == .router }]
+        asked.compactMap { $0 }.gather { spec, done in
+            sourceScripts(of: spec, plan.engine) {
+                self.find(for: spec, plan.engine, completion: done)
+            }
+        } then: { (found: [InstalledSoftware]) in
+            completion(
+                InstalledSoftware(
+                    sglang: found.compactMap(\.sglang).first,
+                    router: found.compactMap(\.router).first))
+        }
+    }
+
+    /// Finds the version of SGLang for an engine, or the installed router for a router.
+    func find(
+        for spec: LaunchSpec, _ engine: EngineKind,
+        completion: @escaping (InstalledSoftware) -> Void
+    ) {
+        guard engine.isSGLang else { return completion(InstalledSoftware()) }
+        let (environment, source) = beginning(of: spec, engine)
+        let finder = SGLangFinder(
+            loop, environment: environment, in: engine.image.map { Container($0, root: root) })
+        if spec.role.isEngine {
+            let python = spec.argv.first ?? "python3"
+            finder.find(python: python, source: source, within: Self.searchLimit) {
+                completion(InstalledSoftware(sglang: Self.fact($0, from: python)))
+            }
+        } else if let python = spec.routerPython, let own = RouterProgram(command: spec.argv) {
+            let others = SGLang.known.routers.filter { $0.name != own.name }
+            let routers =
+                [(own.isModule ? own.name : spec.argv[0], own.isModule)]
+                + others.map { ($0.name, $0.isModule) }
+            finder.findRouter(
+                among: routers, python: python, source: source, within: Self.searchLimit
+            ) {
+                let router: Fact<[String]> = Self.fact($0, from: python).flatMap { name in
+                    guard let name else { return .unknown(Gap(.notInstalled, own.name, "")) }
+                    return .known(name.contains("/") ? [name] : [python, "-m", name])
+                }
+                completion(InstalledSoftware(router: router))
+            }
+        } else {
+            completion(InstalledSoftware())
+        }
+    }
+
+    private static func fact<Value>(
+        _ answer: Result<Value, PlainError>, from python: String
+    ) -> Fact<Value> {
+        switch answer {
+        case .success(let value): .known(value)
+        case .failure(let failure): .unknown(Gap(.refused, python, "\(failure)"))
+        }
+    }
+
+    // MARK: - The preflight
+
+    /// Lets SGLang parse the commands of the planned engines, which are translated for `version`. This takes as long as
+    /// the import of SGLang. An accepted command is not checked again for the same version and environment.
+    func preflight(
+        _ plan: HostPlan, for version: Version?, completion: @escaping ([ReadCommand]) -> Void
+    ) {
+        let shards = plan.shards.filter { plan.engine.isSGLang && $0.spec.role.isEngine }
+        shards.gatherInTurn(
+            { [self] shard, done in
+                parse(shard, plan.engine, version) { done(ReadCommand(shard.name, $0)) }
+            }, then: completion)
+    }
+
+    private func parse(
+        _ shard: ShardOfPlan, _ engine: EngineKind, _ version: Version?,
+        completion: @escaping (Fact<String?>) -> Void
+    ) {
+        if let refusal = shard.refusal { return completion(.known(refusal)) }
+        var (environment, source) = beginning(of: shard.spec, engine)
+        for name in shard.spec.removed { environment[name] = nil }
+        for variable in shard.spec.environment { environment[variable.name] = variable.value }
+        let words = environment.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+        let key =
+            [version?.description ?? "", engine.image?.name ?? ""] + source + words
+            + shard.spec.argv
+        if version != nil, accepted.contains(key) { return completion(.known(nil)) }
+        var container = engine.image.map { Container($0, root: root) }
+        container?.options += shard.spec.environment.map { "--env=\($0.name)" }
+        container?.shareExisting(shard.spec.argv.dropFirst())
+        SGLangFinder(loop, environment: environment, in: container).preflight(
+            shard.spec.words.open, source: source, within: Self.preflightLimit
+        ) { [weak self] refusal in
+            if refusal == .known(nil) { self?.accepted.insert(key) }
+            completion(refusal)
+        }
+    }
+}

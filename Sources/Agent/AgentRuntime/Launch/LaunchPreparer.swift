@@ -1,0 +1,86 @@
+// Prepares the host for a shard. This is the whole sequence between the agreed launch and the command. The node machine
+// gets one answer.
+
+import Base
+import Doctor
+import Engines
+import Node
+import Planning
+
+/// Runs the preparations of this host.
+final class LaunchPreparer {
+    /// A step ends the preparation with a result, or lets the next step begin with nil.
+    private typealias Step = (LaunchRequest, @escaping (PreparationResult?) -> Void) -> Void
+
+    private let software: EngineSoftware
+    private let tuner: HostTuner
+    private let ports: PortCheck
+    private let listeners: PlannedListeners
+    /// The shards whose preparation is under way.
+    private var active: Set<ShardID> = []
+
+    init(software: EngineSoftware, tuner: HostTuner, ports: PortCheck, listeners: PlannedListeners)
+    {
+        self.software = software
+        self.tuner = tuner
+        self.ports = ports
+        self.listeners = listeners
+    }
+
+    /// `completion` is called once, after this call has returned, unless the preparation is cancelled.
+    func prepare(
+        _ shard: ShardID, _ request: LaunchRequest,
+        completion: @escaping (PreparationResult) -> Void
+    ) {
+        active.insert(shard)
+        run([sourceScripts, tuneHost, checkPorts, findSoftware], shard, request, completion)
+    }
+
+    /// The running step ends by itself, and no other step begins.
+    func cancel(_ shard: ShardID) { active.remove(shard) }
+
+    /// Leaves the ports to a shard that is launched now. A doctor may have begun to listen after they were checked.
+    /// - Returns: its whole environment, or nil if it inherits the agent's and sources the scripts itself.
+    func handOver(_ spec: LaunchSpec, _ engine: EngineKind) -> [NamedValue]? {
+        listeners.letGo()
+        return software.base(for: spec, engine)
+    }
+
+    private func run(
+        _ steps: ArraySlice<Step>, _ shard: ShardID, _ request: LaunchRequest,
+        _ completion: @escaping (PreparationResult) -> Void
+    ) {
+        steps.first?(request) { [self] result in
+            guard active.contains(shard) else { return }
+            guard let result else { return run(steps.dropFirst(), shard, request, completion) }
+            active.remove(shard)
+            completion(result)
+        }
+    }
+
+    // MARK: - The steps
+
+    /// The scripts are sourced before the launch and not during it, so that a launched shard can be stopped at once.
+    private func sourceScripts(
+        _ request: LaunchRequest, end: @escaping (PreparationResult?) -> Void
+    ) {
+        software.sourceScripts(of: request.spec, request.engine) { end(nil) }
+    }
+
+    private func tuneHost(_: LaunchRequest, end: @escaping (PreparationResult?) -> Void) {
+        tuner.tune { end(nil) }
+    }
+
+    private func checkPorts(_ request: LaunchRequest, end: @escaping (PreparationResult?) -> Void) {
+        listeners.letGo(of: request.endpoints)
+        ports.conflicts(request.endpoints) { conflicts in
+            let taken = conflicts.map { PlannedPort($0.endpoint, .taken, reason: $0.reason) }
+            end(taken.isEmpty ? nil : .portsInUse(taken))
+        }
+    }
+
+    private func findSoftware(_ request: LaunchRequest, end: @escaping (PreparationResult?) -> Void)
+    {
+        software.find(for: request.spec, request.engine) { end(.ready($0)) }
+    }
+}

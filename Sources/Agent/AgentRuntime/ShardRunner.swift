@@ -1,0 +1,173 @@
+// The processes of the shards on this host, including those of an earlier run of the agent. Their events are inputs of
+// the node machine.
+
+import Base
+import Consensus
+import Doctor
+import Engines
+import EventLoop
+import Node
+import Planning
+import Supervision
+import WireProtocol
+
+/// Starts, adopts and stops shards.
+final class ShardRunner {
+    private static let abandonedInterval = Duration.seconds(2)
+
+    let logs: ShardLogs
+    private let driver: NodeDriver
+    private let configuration: AgentConfiguration
+    private let notes: AgentNotes
+    private let queue: FileQueue
+    private let log = AgentLog()
+    /// Nil before ``adoptAll``.
+    private var host: ShardHost?
+    /// Shards from an earlier run whose state is still unknown, and what happens when none is left.
+    private var unknown: Set<ShardID> = []
+    private var onAllKnown: () -> Void = {}
+    /// Remaining processes of shards whose shim is gone.
+    private var lingering: [ShardID: [Int32]] = [:]
+    /// The names of shards that run here without a record.
+    private var abandoned: Set<String> = []
+    private var abandonedTimer: LoopTimer?
+    /// Whether an engine was adopted, and the host settings were not checked since.
+    var needsTuning = false
+
+    init(_ driver: NodeDriver, _ configuration: AgentConfiguration, notes: AgentNotes) {
+        self.driver = driver
+        self.configuration = configuration
+        self.notes = notes
+        logs = ShardLogs(driver, stateDirectory: configuration.stateDirectory, notes: notes)
+        queue = FileQueue(driver.loop)
+    }
+
+    /// Adopts the shards of an earlier run. If there are any, `onAllKnown` is called when all their states are known.
+    /// - Returns: their number.
+    func adoptAll(
+        launcher: [String], endsWithInput: Bool, onAllKnown: @escaping () -> Void
+    ) throws(UVError) -> Int {
+        let host = try ShardHost(
+            driver.loop, stateDirectory: configuration.stateDirectory, launcher: launcher,
+            grace: driver.machine.policy.timing.stopGrace, endsWithInput: endsWithInput
+        ) { [weak self] in self?.handle($1, of: $0) }
+        self.host = host
+        self.onAllKnown = onAllKnown
+        let adopted = try host.adoptAll()
+        for text in host.unreadable { log(.warning, text) }
+        unknown = Set(adopted.map(\.shard))
+        for launch in adopted { driver.give(.inherited(launch.shard, by: launch.cluster)) }
+        return adopted.count
+    }
+
+    /// The shards keep running.
+    func close() {
+        abandonedTimer = nil
+        logs.watch.close()
+        host?.close()
+    }
+
+    /// `base` is the whole environment, or nil if the shard inherits the agent's.
+    func launch(_ shard: ShardID, _ spec: LaunchSpec, _ engine: EngineKind, base: [NamedValue]?) {
+        host?.grace = driver.machine.policy.timing.stopGrace
+        host?.launch(
+            shard, spec, engine, of: driver.machine.consensus.participants.cluster, base: base,
+            root: configuration.root)
+    }
+
+    func stop(_ shard: ShardID, grace: Duration) { host?.stop(shard, grace: grace) }
+
+    func forget(_ shard: ShardID) {
+        host?.forget(shard)
+        logs.forget(shard)
+    }
+
+    /// `completion` gets the processes that received the signal.
+    func signal(_ shard: ShardID, _ number: Int32, completion: @escaping ([Int32]) -> Void) {
+        guard let host else { return completion([]) }
+        host.inject(shard, signal: number, completion: completion)
+    }
+
+    // MARK: - Events
+
+    private func handle(_ event: ShardEvent, of shard: ShardID) {
+        switch event {
+        case .started(let processID): runs(shard, processID, .started(processID: processID))
+        case .adopted(let processID):
+            if processID == nil {
+                log(
+                    .warning,
+                    "it is unknown whether \(shard) still runs, because its processes or files cannot be read. "
+                        + "Until this is known, it counts as running")
+            }
+            needsTuning = true
+            runs(shard, processID, .adopted(processID: processID))
+        case .lingers(let processIDs):
+            // The shard does not count as ended, because its processes may hold dies and ports. But its group learns
+            // of the failure now.
+            driver.give(.shard(shard, .lingers(processIDs: processIDs)))
+            noteLingering(shard, processIDs)
+        case .schedulers(let finding): driver.give(.shard(shard, .schedulers(finding)))
+        case .exited(let status, let endedAt, let logTail):
+            // The log explains why the shard ended, so it is read first.
+            logs.watch.follow(shard, processID: nil)
+            ended(shard, .exited(status, at: endedAt, logTail: logTail))
+        case .stopped(let status, let endedAt): ended(shard, .stopped(status, at: endedAt))
+        case .failed(let reason): ended(shard, .failed(reason))
+        }
+    }
+
+    private func runs(_ shard: ShardID, _ processID: Int32?, _ input: ShardInput) {
+        driver.give(.shard(shard, input))
+        logs.watch.follow(shard, processID: processID)
+        markKnown(shard)
+    }
+
+    private func ended(_ shard: ShardID, _ input: ShardInput) {
+        noteLingering(shard, nil)
+        logs.watch.finish(shard) { [weak self] in
+            self?.driver.give(.shard(shard, input))
+            self?.markKnown(shard)
+        }
+    }
+
+    private func markKnown(_ shard: ShardID) {
+        if unknown.remove(shard) != nil, unknown.isEmpty { onAllKnown() }
+    }
+
+    private func noteLingering(_ shard: ShardID, _ processIDs: [Int32]?) {
+        lingering[shard] = processIDs
+        notes.set(
+            .processes, lingering.sorted { $0.key < $1.key }.map { .unkillable($0, processIDs: $1) }
+        )
+    }
+
+    // MARK: - Shards without a record
+
+    /// Notes engines from an earlier run whose records are gone with the state directory. They may still serve, but
+    /// block the ports for the next launch. Only an operator can decide what to do.
+    func findAbandoned() {
+        let directory = configuration.stateDirectory
+        queue.compute({ OwnProcesses.find(stateDirectory: directory) }) { [weak self] in
+            self?.noteAbandoned($0.abandoned)
+        }
+    }
+
+    private func noteAbandoned(_ found: [AbandonedShard]) {
+        // A shard is no longer abandoned if its shim has written the record again. Adopt such a shard.
+        let names = Set(found.map(\.shard))
+        for name in abandoned.subtracting(names).sorted() {
+            guard let shard = ShardID(directoryName: name), let launch = host?.adopt(shard) else {
+                continue
+            }
+            driver.give(.inherited(shard, by: launch.cluster))
+        }
+        abandoned = names
+        // Check again soon, so that the advice disappears when the engines have ended.
+        abandonedTimer =
+            found.isEmpty
+            ? nil
+            : driver.loop.after(Self.abandonedInterval) { [weak self] in self?.findAbandoned() }
+        notes.set(.abandoned, found.map { .abandoned(shard: $0.shard, command: $0.command) })
+    }
+}

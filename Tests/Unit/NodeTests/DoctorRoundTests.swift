@@ -1,0 +1,55 @@
+// The questions of an examination, and what a missing answer means.
+
+import Ascend
+import Base
+import Doctor
+import Testing
+import WireProtocol
+
+@testable import Node
+
+@Suite struct DoctorRoundTests {
+    private let facts = PeerAnswer.document(
+        of: NodeExamination(inventory: NodeInventory(), environment: []))
+    private let one = NodeID("a")
+    private let other = NodeID("b")
+
+    @Test func `the launch gate also tests ports that already serve, even for a group on one node`()
+    {
+        let store = DialTarget(node: other, endpoint: Endpoint(host: "10.0.0.1", port: 24670))
+        let own = DialTarget(node: one, endpoint: Endpoint(host: "10.0.0.3", port: 8998))
+        var round = DoctorRound(
+            [one], .init(group: GroupName("decode-0"), served: [store, own]), clocksAhead: [:])
+        _ = round.next()
+        #expect(
+            round.next(after: [one: facts]).map(\.question) == [.reach(dials: [store], pings: [])])
+        let dial = Dial(from: one, to: other, endpoint: store.endpoint, failure: "timed out")
+        _ = round.next(after: [one: .document(of: Reachability(dials: [dial]))])
+        let blocking = round.examination.gate(accepting: []).filter { $0.standing == .blocks }
+        #expect(blocking.map(\.evidence) == ["cannot reach 10.0.0.1:24670 of b: timed out"])
+    }
+
+    @Test func `a node that does not answer is a finding, and gets no further question`() {
+        var round = DoctorRound([one, other], hasPreflight: true, clocksAhead: [:])
+        #expect(round.next().map(\.node) == [one, other])
+        let answers: [PeerAnswer] = [
+            facts, .document(of: Reachability()),
+            .document(of: InstalledSoftware(sglang: .known("0.5.20"))),
+        ]
+        for answer in answers { #expect(round.next(after: [one: answer]).map(\.node) == [one]) }
+        #expect(round.next(after: [one: .document(of: [ReadCommand("s", .known("no"))])]).isEmpty)
+        let evidence = Set(Diagnosis(of: round.examination).findings.map(\.evidence))
+        #expect(
+            evidence.isSuperset(of: [
+                "its agent did not answer", "SGLang rejects the command of s: no",
+            ]))
+    }
+
+    @Test func `a silent node prevents the launch even if the hosts are not examined`() {
+        var round = DoctorRound(
+            [one], .init(group: GroupName("decode-0"), examinesHosts: false), clocksAhead: [:])
+        #expect(round.next().map(\.question) == [.software(launchOf: GroupName("decode-0"))])
+        #expect(round.next().isEmpty)
+        #expect(round.examination.gate(accepting: []).map(\.standing) == [.blocks])
+    }
+}
