@@ -195,7 +195,9 @@ extension ClusterSimulation {
         new.policy.timing.settleAfter += .seconds(Int.random(in: 0...2, using: &generator))
         let longest = generator.chance(0.5) ? fault.lasts : fault.lasts / 20
         if generator.chance(0.8) {
-            order(.apply(new, atOnce: false), after: generator.duration(in: .zero...longest))
+            repair(after: generator.duration(in: .zero...longest)) { [new] in
+                if $0.faultsOn { $0.askAnyMember(.propose(.apply(new, atOnce: false))) }
+            }
         }
         for index in nodes.indices where generator.chance(0.8) {
             let delay = generator.duration(in: .zero...longest)
