@@ -12,8 +12,17 @@ struct RolloutGoal: Goal {
         let names = status.rollout?.pending ?? []
         // The group that is restarting now is already in the list.
         let waiting = names.filter { name in !progress.pending.contains { $0.subject == name } }
+        // The nodes are examined again and again, and a finding may still be that of the previous change.
+        let gate = status.allGroups.filter { names.contains($0.name) }.flatMap(\.gate)
+        let obstacle = gate.first { $0.standing == .blocks }.map {
+            Pending.Obstacle.passing(
+                "the change waits \(waits)\n  The groups serve as before. To go on: \($0.remedy.printable)"
+            )
+        }
         progress.pending += waiting.map {
-            Pending(subject: $0, state: "still to come" + (waits.isEmpty ? "" : ", \(waits)"))
+            Pending(
+                subject: $0, state: "still to come" + (waits.isEmpty ? "" : ", \(waits)"),
+                obstacle: obstacle)
         }
         if status.rollout?.isHalted == true {
             let left = names.joined(separator: ", ")
@@ -24,16 +33,6 @@ struct RolloutGoal: Goal {
                         "the change has stopped: \(waits)\n"
                             + "  \(left) \(names.count == 1 ? "runs" : "run") as before. To undo the change: "
                             + "glm-agent apply --undo")))
-        }
-        let gate = status.allGroups.filter { names.contains($0.name) }.flatMap(\.gate)
-        if let finding = gate.first(where: { $0.standing == .blocks }) {
-            // The nodes are examined again and again, and the finding may still be that of the previous change.
-            progress.pending.append(
-                Pending(
-                    subject: "the change", state: "waits for the launch gate",
-                    obstacle: .passing(
-                        "the change waits \(waits)\n  The groups serve as before. To go on: "
-                            + finding.remedy.printable)))
         }
         if status.wanted != .stopped {
             let stopped = status.allGroups.filter { $0.state == .stopped }.map(\.name)
