@@ -44,6 +44,7 @@ extension Worker {
         guard hasSGLang, !software.lacksRouter else {
             return drive(shard, .prepared(obstacle: .softwareChanged))
         }
+        if let version = software.version { log(.info, "SGLang \(version) is installed here") }
         let isRehearsal = deployment.engine == .rehearsal
         let router =
             isRehearsal && group.role == .router ? Self.rehearsedRouter : software.router?.value
