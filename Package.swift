@@ -108,7 +108,7 @@ let deployment = join(
         settings: optimized),
     module(
         "Doctor", in: "Deployment", ["Base", "YAML", "Ascend", "Profiles"]),
-    module("Supervision", in: "Deployment", ["Base", "Diagnosis"], settings: optimized))
+    module("Supervision", in: "Deployment", ["Base", "Diagnosis", "Profiles"], settings: optimized))
 
 // Membership, consensus and the replicated state.
 let cluster = join(

@@ -3,7 +3,6 @@
 
 import Base
 import Planning
-import Profiles
 
 /// The last results of one function.
 struct Memo<Input: Equatable & Sendable, Output: Sendable>: Sendable {
@@ -29,23 +28,21 @@ struct Memo<Input: Equatable & Sendable, Output: Sendable>: Sendable {
 /// The last computed plans: the next plan, and the plans that show which node would replace an absent one.
 struct KnownPlans: Sendable {
     private struct Question: Equatable {
-        let profile: Profile
+        let deployment: Deployment
         let candidates: [Candidate]
         let previous: Plan?
-        let epoch: Epoch
     }
 
-    private var memo = Memo<Question, Result<Plan, PlanFailure>>(limit: 8)
+    private var memo = Memo<Question, Plan>(limit: 8)
 
-    /// The result of ``Planner`` for these inputs.
-    mutating func plan(
-        profile: Profile, candidates: [Candidate], previous: Plan?, epoch: Epoch
-    ) -> Result<Plan, PlanFailure> {
-        let question = Question(
-            profile: profile, candidates: candidates, previous: previous, epoch: epoch)
-        return memo.result(for: question) {
-            Planner.plan(
-                profile: profile, candidates: candidates, previous: previous, epoch: epoch)
+    /// The result of ``Scheduler`` for these inputs.
+    mutating func schedule(
+        _ deployment: Deployment, on candidates: [Candidate], keeping previous: Plan?
+    ) -> Plan {
+        memo.result(
+            for: Question(deployment: deployment, candidates: candidates, previous: previous)
+        ) {
+            Scheduler.schedule(deployment, on: candidates, keeping: previous)
         }
     }
 }

@@ -23,7 +23,7 @@ public struct NodeMachine: Sendable {
     private(set) var controller: Controller?
     /// When this node last handed over the leadership because it could not reach some nodes.
     private var handedOverAt: Instant?
-    private var launches: LaunchComparison
+
     /// The last view that a leader sent, and when it arrived.
     private var leaderView = LeaderView(groups: [], reports: [], voters: 0)
     private var leaderViewAt: Instant?
@@ -65,7 +65,7 @@ public struct NodeMachine: Sendable {
         senders = SenderRules(at: now)
         self.consensus = consensus
         self.configuration = configuration
-        launches = LaunchComparison(interface: configuration.interface)
+
         requests = Requests(lastForwarded: generator.next() / 2)
         self.generator = generator
         self.now = now
@@ -98,7 +98,7 @@ public struct NodeMachine: Sendable {
     }
 
     private mutating func stepParts(_ input: NodeInput, directory forDirectory: Directory.Input?) {
-        launches.update(agreed.state, sglang: nil)
+
         let view = consultDirectory(about: forDirectory)
         perform(requests.applied(agreed.index))
         // The worker runs before the controller, so that a leader decides with the newest report of its own node.
@@ -160,7 +160,7 @@ public struct NodeMachine: Sendable {
             reportTimes: isLeader ? controller?.reportTimes : nil,
             reports: (isLeader ? controller?.reports.all : nil) ?? requests.reader.reports,
             leaderView: leaderView, leaderViewAt: leaderViewAt,
-            launches: launches, at: now, wall: wall)
+            at: now, wall: wall)
     }
 
     // MARK: - Inputs

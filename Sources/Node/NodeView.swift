@@ -36,15 +36,13 @@ final class NodeView: Sendable {
     /// The last view that a leader sent, and when it arrived.
     let leaderView: LeaderView
     let leaderViewAt: Instant?
-    /// Tells which groups would be launched exactly as they run now.
-    let launches: LaunchComparison
 
     init(
         configuration: NodeConfiguration, agreed: AppliedLog, consensus: Raft, nodes: KnownNodes,
         streams: [NodeID: UInt64] = [:], clocks: ClockComparison = ClockComparison(),
         reportTimes: ReportTimes? = nil, reports: [NodeID: NodeReport] = [:],
         leaderView: LeaderView = LeaderView(groups: [], reports: [], voters: 0),
-        leaderViewAt: Instant? = nil, launches: LaunchComparison? = nil, at now: Instant,
+        leaderViewAt: Instant? = nil, at now: Instant,
         wall: WallTime
     ) {
         self.configuration = configuration
@@ -69,7 +67,7 @@ final class NodeView: Sendable {
         self.reports = reports
         self.leaderView = leaderView
         self.leaderViewAt = leaderViewAt
-        self.launches = launches ?? LaunchComparison(interface: configuration.interface)
+
     }
 }
 

@@ -82,10 +82,7 @@ extension AgentConfiguration {
 
     /// The endpoints on which the agent and the engines of this node will listen, the agent's first.
     public func listeningEndpoints(of own: ConfiguredNode) -> [Endpoint] {
-        let candidates = nodes.map { $0.candidate(isUsable: true) }
-        let plan = try? Planner.plan(
-            profile: profile, candidates: candidates, previous: nil, epoch: Epoch.none.next
-        ).get()
+        let plan = try? profile.plan(on: nodes.map { $0.candidate() })
         let engines = (plan?.groups ?? []).flatMap {
             [$0.http, $0.distInit, $0.bootstrap, $0.store].compactMap { $0 }
         }

@@ -130,12 +130,10 @@ struct ConfigurationReader: SettingsReader {
     private func checkPlacement(
         of profile: Profile, on nodes: [ConfiguredNode], agentPorts: [UInt16], _ fields: YAMLFields
     ) {
-        let candidates = nodes.map { $0.candidate(isUsable: true) }
-        let outcome = Planner.plan(
-            profile: profile, candidates: candidates, previous: nil, epoch: Epoch.none.next,
-            agentPorts: agentPorts)
-        if case .failure(let failure) = outcome {
-            fields["nodes"]?.report("\(profile.name) cannot be placed: \(failure)")
+        do {
+            _ = try profile.plan(on: nodes.map { $0.candidate() }, agentPorts: agentPorts)
+        } catch {
+            fields["nodes"]?.report("\(profile.name) cannot be placed: \(error)")
         }
     }
 

@@ -35,7 +35,7 @@ extension ControlServer {
         let question = LogQuestion(
             name: name, lines: lines, since: time, follows: exchange["follow"] == "1",
             exchange: exchange)
-        let ranks = source.state.plan?.group(GroupName(name))?.ranks ?? []
+        let ranks = source.state.shownGroup(GroupName(name))?.ranks ?? []
         if ranks.count > 1 {
             try groupLog(question, ranks)
         } else {

@@ -48,9 +48,11 @@ extension ControlServer {
 }
 
 extension ClusterStatus {
-    /// The nodes that take client requests: the router's node, or without a router, the nodes that run a rank 0.
+    /// The nodes that take client requests: those with a router that may serve, or without routers, the nodes that run a rank 0.
     fileprivate var entryNodes: [String] {
-        if let router { return [router.node] }
+        guard routers.isEmpty else {
+            return routers.filter { $0.standing.serving != false }.compactMap(\.node)
+        }
         return groups.filter { $0.standing.serving != false }.compactMap { $0.ranks.first?.node }
     }
 }

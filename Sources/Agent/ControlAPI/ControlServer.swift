@@ -212,7 +212,7 @@ public final class ControlServer {
         }
         let status = source.status
         guard let found = status.allGroups.first(where: { $0.name == group }) else {
-            let known = (source.state.plan?.groups ?? []).map(\.name.name)
+            let known = (source.state.plan?.names ?? []).map(\.name)
             throw Rejection(
                 .notFound, unknown("group", group, known: known), Advice.groups, isUnknownName: true
             )

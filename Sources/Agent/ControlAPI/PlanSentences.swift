@@ -6,18 +6,14 @@ import Planning
 extension PlanExplanation {
     /// The member `explanation` of `GET /v1/plan`.
     var sentences: [String] {
-        ranks.flatMap(\.sentences) + idle.map(\.sentence)
-            + ended.map { "\($0) ends: the profile has it no longer" }
+        ranks.map(\.sentence) + unplaced.map { "\($0.name) does not fit: \($0.reason)" }
+            + idle.map(\.sentence)
+            + ended.map { "\($0) ends: the deployment has it no longer" }
     }
 }
 
 extension PlanExplanation.Rank {
-    fileprivate var sentences: [String] {
-        let what = role.isEngine ? "\(group) rank \(rank)" : "\(group)"
-        let sentence = "\(what): \(why)"
-        guard isWaitedFor else { return [sentence] }
-        return [sentence, "\(what) waits for \(node), which is gone, or for a spare"]
-    }
+    fileprivate var sentence: String { "\(group)\(role.isEngine ? " rank \(rank)" : ""): \(why)" }
 
     private var why: String {
         switch reason {
@@ -48,7 +44,7 @@ extension PlanExplanation.IdleNode {
             return "\(node) has no rank: an operator has cordoned it (glm-agent uncordon \(node))"
         }
         return isSpare
-            ? "\(node) is a spare: every rank has a node"
+            ? "\(node) is a spare"
             : "\(node) has no rank: it was unreachable or unfit when the plan was made"
     }
 }

@@ -6,7 +6,7 @@ import Base
 import Host
 
 /// One scheduler process.
-struct Scheduler: Codable, Hashable, Sendable {
+struct SchedulerProcess: Codable, Hashable, Sendable {
     let identity: ProcessIdentity
     /// The ranks in its title, such as `PP1 TP3`; empty if it has none.
     let ranks: String
@@ -15,7 +15,7 @@ struct Scheduler: Codable, Hashable, Sendable {
 
 /// All schedulers of a shard that were ever found, in the order of discovery.
 struct SchedulerRecord: JSONInlined, Sendable {
-    private(set) var schedulers: [Scheduler] = []
+    private(set) var schedulers: [SchedulerProcess] = []
 
     /// SGLang's title. The kernel's short name has its first 15 characters.
     private static let title = "sglang::scheduler"
@@ -41,7 +41,7 @@ struct SchedulerRecord: JSONInlined, Sendable {
                     continue
                 }
                 if !known.contains(entry.identity), schedulers.count < Self.limit {
-                    schedulers.append(Scheduler(identity: entry.identity, ranks: ranks))
+                    schedulers.append(SchedulerProcess(identity: entry.identity, ranks: ranks))
                 }
             }
         }

@@ -120,7 +120,7 @@ final class SchedulerWatch {
             stopped: processes(stopped: true), inKernel: processes(stopped: false))
     }
 
-    private func name(of scheduler: Scheduler) -> SchedulerID {
+    private func name(of scheduler: SchedulerProcess) -> SchedulerID {
         let ranks = scheduler.ranks.isEmpty ? "\(scheduler.identity.processID)" : scheduler.ranks
         return SchedulerID(ranks, die: layout.die(ofRanks: scheduler.ranks))
     }

@@ -38,10 +38,14 @@ public struct HeldRank: Codable, Hashable, Sendable {
 extension ReplicatedState {
     public func cordon(of node: NodeID) -> Cordon? { cordons.first { $0.node == node } }
 
-    /// How the planner must treat the node.
-    public func standing(of node: NodeID) -> Candidate.Standing {
-        guard let cordon = cordon(of: node) else { return .open }
-        return cordon.isDraining ? .draining : .cordoned
+    /// What the node's cordon allows the scheduler to do.
+    public func eligibility(of node: NodeID) -> Candidate.Eligibility {
+        switch cordon(of: node)?.kind {
+        case nil: .eligible
+        case .cordon: .ineligible
+        case .drain: .draining
+        case .force: .unusable
+        }
     }
 
     /// The ranks that the plan assigns to a node, including the router's.
@@ -74,7 +78,7 @@ extension ReplicatedState {
             else { continue }
             let left = zip(launched.ranks, group.ranks).filter { $0.node != $1.node }.map(\.0.node)
             let mayStay = left.allSatisfy {
-                standing(of: $0) == .open && ranks(of: $0).isEmpty && isThere($0)
+                cordon(of: $0) == nil && ranks(of: $0).isEmpty && isThere($0)
             }
             if mayStay { kept.groups[index].ranks = launched.ranks }
         }
@@ -88,7 +92,7 @@ extension ReplicatedState {
             // The store must run at its fixed address.
             for group in new.groups where group.role != .store {
                 guard let rank = group.rank(of: cordon.node),
-                    plan?.group(group.name)?.rank(of: cordon.node) != rank
+                    plan?.nodes(of: group.name).firstIndex(of: cordon.node) != rank.value
                 else { continue }
                 return .cordoned(cordon.node, HeldRank(rank, of: group.name))
             }

@@ -20,19 +20,7 @@ extension ReplicatedState {
         case .seed(let deployment, let node): return seed(command, deployment, from: node)
         case .apply(let deployment, let atOnce):
             return apply(command, deployment, atOnce: atOnce)
-        case .plan(let plan):
-            guard plan.epoch == epoch.next else { return .wrongPlan(epoch) }
-            if let stranger = plan.groups.lazy.compactMap(roster.stranger).first {
-                return .notMember(stranger)
-            }
-            if let refusal = newRankOnCordoned(in: plan) { return refusal }
-            epoch = plan.epoch
-            self.plan = plan
-            let groups = plan.groups.map {
-                LedgerEvent.GroupNodes(group: $0.name, nodes: $0.ranks.map(\.node))
-            }
-            note(command, .planned(epoch, groups))
-            return nil
+        case .plan(let plan): return replan(command, plan)
         case .launch(let group, let generation, let sglang, let stoppedAt):
             return launch(command, group, generation, sglang: sglang, stoppedAt: stoppedAt)
         case .adopt(let group, let generation, let launched, let cluster):
@@ -73,18 +61,43 @@ extension ReplicatedState {
         for index in groups.indices { groups[index].revive() }
     }
 
+    private mutating func replan(_ command: Command, _ plan: Plan) -> CommandRefusal? {
+        guard plan.epoch == epoch.next else { return .wrongPlan(epoch) }
+        if let stranger = plan.groups.lazy.compactMap(roster.stranger).first {
+            return .notMember(stranger)
+        }
+        if let refusal = newRankOnCordoned(in: plan) { return refusal }
+        epoch = plan.epoch
+        self.plan = plan
+        // A generation that runs exactly what the plan wants belongs to the plan's revision.
+        for index in groups.indices
+        where groups[index].revision < plan.revision && plan.revision == revision {
+            if plan.group(groups[index].name) == groups[index].launched {
+                groups[index].revision = revision
+            }
+        }
+        let nodes = plan.names.map {
+            LedgerEvent.GroupNodes(group: $0, nodes: plan.group($0)?.ranks.map(\.node) ?? [])
+        }
+        note(command, .planned(epoch, nodes))
+        return nil
+    }
+
     // MARK: - Groups
 
     private mutating func launch(
         _ command: Command, _ group: PlannedGroup, _ generation: Generation, sglang: Version?,
         stoppedAt: WallTime?
     ) -> CommandRefusal? {
-        guard plan?.group(group.name) == group else { return .wrongPlan(epoch) }
+        guard let plan, plan.revision == revision, plan.group(group.name) == group else {
+            return .wrongPlan(epoch)
+        }
         if let stranger = roster.stranger(in: group) {
             return .notMember(stranger)
         }
-        let owner = group.store == nil ? nil : plan?.storeOwner
-        let store = owner.map { $0 == group.name ? generation : self.record(of: $0).generation }
+        let store = group.storeOwner.map {
+            $0 == group.name ? generation : self.record(of: $0).generation
+        }
         var record = record(of: group.name)
         guard generation == record.generation.next else { return record.refusal }
         var lastEnd: EndReason?
@@ -98,6 +111,7 @@ extension ReplicatedState {
         record.generation = generation
         record.phase = .running
         record.launched = group
+        record.workers = group.role == .router ? plan.workers : []
         record.sglang = sglang
         record.revision = revision
         record.launchedAt = command.time
@@ -114,7 +128,7 @@ extension ReplicatedState {
     private func storeGeneration(
         of group: PlannedGroup, _ generation: Generation
     ) -> Generation? {
-        guard group.store != nil, let owner = plan?.storeOwner else { return nil }
+        guard let owner = group.storeOwner else { return nil }
         if owner == group.name { return generation }
         let store = record(of: owner)
         return store.phase == .running ? store.generation : Generation.none
@@ -124,7 +138,9 @@ extension ReplicatedState {
         _ command: Command, _ group: GroupName, _ generation: Generation, _ launched: PlannedGroup?,
         of cluster: ClusterNumber?
     ) -> CommandRefusal? {
-        guard launched == nil || plan?.group(group) == launched else { return .wrongPlan(epoch) }
+        guard launched == nil || plan?.revision == revision && plan?.group(group) == launched else {
+            return .wrongPlan(epoch)
+        }
         let store = launched.flatMap { storeGeneration(of: $0, generation) }
         var record = record(of: group)
         guard generation > record.generation else { return record.refusal }
@@ -135,6 +151,7 @@ extension ReplicatedState {
             ? .ended(EndCause(.launchLost))
             : .running
         record.launched = launched
+        record.workers = launched?.role == .router ? plan?.workers ?? [] : []
         record.sglang = nil
         record.revision = revision
         record.launchedAt = nil
@@ -274,7 +291,7 @@ extension ReplicatedState {
             note(command, .wanted(nil, isWanted))
             return nil
         }
-        guard plan?.group(group) != nil else { return .unknownGroup(group) }
+        guard plan?.contains(group) == true else { return .unknownGroup(group) }
         restartLedger.ordered(group)
         var record = record(of: group)
         record.isStoppedByOperator = !isWanted
@@ -285,7 +302,7 @@ extension ReplicatedState {
     }
 
     private mutating func restart(_ command: Command, _ group: GroupName) -> CommandRefusal? {
-        guard plan?.group(group) != nil else { return .unknownGroup(group) }
+        guard plan?.contains(group) == true else { return .unknownGroup(group) }
         let cause = EndCause(.restarted)
         var record = record(of: group)
         if record.phase == .running {

@@ -62,13 +62,13 @@ extension ReplicatedState {
     /// The groups that use the transfer store of this group, in the plan's order; empty if the group does not own the
     /// store.
     public func sharers(ofStoreIn group: GroupName) -> [GroupName] {
-        guard let plan, plan.storeOwner == group else { return [] }
-        return plan.groups.filter { $0.store != nil && $0.name != group }.map(\.name)
+        guard let plan else { return [] }
+        return plan.groups.filter { $0.needs.contains(group) }.map(\.name)
     }
 
-    /// Whether the operator wants this planned group to run.
+    /// Whether the operator wants this group to run.
     public func isWanted(_ group: GroupName) -> Bool {
-        isWanted && !record(of: group).isStoppedByOperator && plan?.group(group) != nil
+        isWanted && !record(of: group).isStoppedByOperator && plan?.contains(group) == true
     }
 }
 
@@ -80,6 +80,8 @@ public struct GroupRecord: Hashable, Sendable {
     public var phase = GroupPhase.idle
     /// The group as the newest generation was launched: nodes, ranks and ports.
     public var launched: PlannedGroup?
+    /// For a router: the workers in its command. The agent keeps the list of a running router current.
+    public var workers: [PlannedWorker] = []
     /// The revision that the newest generation runs.
     public var revision: UInt64 = 0
     /// The version of SGLang for which all ranks get their arguments. Nil for other programs and for an adopted launch.

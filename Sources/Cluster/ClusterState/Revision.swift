@@ -62,11 +62,7 @@ extension ReplicatedState {
             note(command, .hastened(profile: new.profile.name))
             return nil
         }
-        let isPolicyOnly = launchesAsBefore(new)
-        for index in groups.indices where isPolicyOnly && groups[index].revision == revision {
-            groups[index].revision += 1
-        }
-        isRolloutAtOnce = atOnce || isPolicyOnly && isRolloutAtOnce
+        isRolloutAtOnce = atOnce || launchesAsBefore(new) && isRolloutAtOnce
         add(new, by: .order(command.askedBy), command)
         reviveFailed()
         forgetStops(outside: new)
@@ -84,9 +80,8 @@ extension ReplicatedState {
 
     /// A group that is added again later is a new group, so the operator's stop ends with the old one.
     private mutating func forgetStops(outside new: Deployment) {
-        for index in groups.indices {
-            let group = plan?.group(groups[index].name) ?? groups[index].launched
-            guard let group, group.index >= new.profile.groups(of: group.role) else { continue }
+        let names = Role.allCases.flatMap { (0..<new.profile.groups(of: $0)).map($0.group) }
+        for index in groups.indices where !names.contains(groups[index].name) {
             groups[index].isStoppedByOperator = false
         }
     }

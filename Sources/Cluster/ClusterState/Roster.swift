@@ -19,12 +19,8 @@ public struct ConfiguredNode: Codable, Hashable, Sendable {
     }
 
     /// This node in the form that the planner uses.
-    public func candidate(
-        isUsable: Bool, standing: Candidate.Standing = .open
-    ) -> Candidate {
-        Candidate(
-            node: node, address: address, isUsable: isUsable, superPod: superPod,
-            standing: standing)
+    public func candidate(_ eligibility: Candidate.Eligibility = .eligible) -> Candidate {
+        Candidate(node: node, address: address, superPod: superPod, eligibility: eligibility)
     }
 }
 

@@ -16,6 +16,12 @@ extension ReplicatedState {
         return nil
     }
 
+    /// The ranks that people see for a group: those that run, else the planned ones, else those of its last launch.
+    public func shownGroup(_ name: GroupName) -> PlannedGroup? {
+        let record = record(of: name)
+        return record.phase == .running ? record.launched : plan?.group(name) ?? record.launched
+    }
+
     /// Whether the plan has a rank with that short name.
     public func plansShard(_ name: String) -> Bool {
         plan?.groups.contains { $0.rank(of: name) != nil } ?? false
@@ -23,7 +29,9 @@ extension ReplicatedState {
 
     /// The short names of all ranks of the plan.
     public var shardNames: [String] {
-        (plan?.groups ?? []).flatMap { group in group.ranks.indices.map { "\(group.name)/\($0)" } }
+        (plan?.names ?? []).compactMap(shownGroup).flatMap { group in
+            group.ranks.indices.map { "\(group.name)/\($0)" }
+        }
     }
 
     /// The node on which the rank was last launched. The name may be short or complete.

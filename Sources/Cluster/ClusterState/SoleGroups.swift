@@ -58,5 +58,5 @@ extension GroupName {
         return role
     }
 
-    fileprivate var isRouter: Bool { name == Role.router.rawValue }
+    fileprivate var isRouter: Bool { name.hasPrefix(Role.router.rawValue) }
 }

@@ -64,8 +64,10 @@ extension GroupRecord {
 
 extension Plan {
     fileprivate var validationError: ValidationError? {
-        Set(groups.map(\.name)).count < groups.count
-            ? .duplicateGroup : groups.firstError(\.validationError)
+        let names = groups.map(\.name) + unplaced.map(\.name)
+        guard Set(names).count == names.count else { return .duplicateGroup }
+        return groups.firstError(\.validationError)
+            ?? (names + groups.flatMap(\.needs)).firstError(\.validationError)
     }
 }
 
@@ -74,7 +76,7 @@ extension PlannedGroup {
         guard !ranks.isEmpty, Set(ranks.map(\.node)).count == ranks.count else {
             return .invalidRanks
         }
-        let endpoints = [http, distInit, bootstrap, store].compactMap { $0 } + workers.map(\.http)
+        let endpoints = [http, distInit, bootstrap, store].compactMap { $0 }
         return name.validationError
             ?? (ranks.map(\.address) + endpoints.map(\.host)).firstError(addressError)
     }

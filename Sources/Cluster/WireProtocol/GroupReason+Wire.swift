@@ -56,8 +56,7 @@ extension GroupWait: CBORRecord {
         case .absentRank(let place, let takeover): output.record(2, place, takeover)
         case .firstReport(let node): output.record(3, node)
         case .staleReport(let node): output.record(4, node)
-        case .removedNode(let node): output.record(5, node)
-        case .spare(let place): output.record(6, place)
+        case .unplaced(let failure, let nodes): output.record(5, failure, nodes)
         case .decodeTimeout(let time): output.record(7, time)
         case .store(let owner, let isStopped): output.record(8, owner, isStopped)
         case .storeSharer(let group): output.record(9, group)
@@ -79,8 +78,7 @@ extension GroupWait: CBORRecord {
         case 2: self = try .absentRank(fields.next(), fields.next())
         case 3: self = try .firstReport(fields.next())
         case 4: self = try .staleReport(fields.next())
-        case 5: self = try .removedNode(fields.next())
-        case 6: self = try .spare(fields.next())
+        case 5: self = try .unplaced(fields.next(), fields.nextShortened())
         case 7: self = try .decodeTimeout(fields.next())
         case 8: self = try .store(owner: fields.next(), isStopped: fields.next())
         case 9: self = try .storeSharer(fields.next())
@@ -130,16 +128,14 @@ extension Takeover: CBORRecord {
     public func write(to output: inout CBORWriter) {
         switch self {
         case .successor(let place, let time): output.record(1, place, time)
-        case .noPlan: output.record(2)
-        case .noSpare(let spares): output.record(3, spares)
+        case .noSpare(let spares): output.record(2, spares)
         }
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         switch try fields.choice() {
         case 1: self = try .successor(fields.next(), at: fields.next())
-        case 2: self = .noPlan
-        case 3: self = try .noSpare(fields.nextShortened())
+        case 2: self = try .noSpare(fields.nextShortened())
         default: throw fields.invalid(Self.self)
         }
     }

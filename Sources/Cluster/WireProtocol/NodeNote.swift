@@ -9,7 +9,7 @@ public import Doctor
 /// A note of one node.
 public enum NodeNote: WireDocument, Hashable, Sendable {
     /// This node is the leader and cannot make a plan, or a new plan, for this reason.
-    case planFailure(String)
+    case planWaits(PlanWait)
     /// The node's file has another deployment than the agreed one. The first settings that differ are named, without
     /// their values, which may be secrets. `more` counts the others.
     case deploymentDifference(file: String, settings: [String], more: Int)
@@ -21,7 +21,13 @@ public enum NodeNote: WireDocument, Hashable, Sendable {
     case unreachable([NodeID])
     /// The node's file does not allow the agreed deployment.
     case notAllowed(String)
-    case router(String)
+    /// The router cannot change its workers, so the leader restarts it for that.
+    case fixedWorkers(ShardID)
+    /// Such a router sends no requests to this group.
+    case openBreaker(router: GroupName, worker: GroupName, Endpoint)
+    case unregisteredWorker(router: GroupName, worker: GroupName, Endpoint)
+    /// The table of dialects has this warning for an argument of the router.
+    case routerWarning(router: GroupName, String)
     /// Another cluster launched this shard, and the present one has a group of the same name.
     case ofFormerCluster(ShardID)
     /// Only some schedulers of a serving group were found.
@@ -50,4 +56,14 @@ public enum NodeNote: WireDocument, Hashable, Sendable {
     case unreadableLogs(ShardID, error: String)
     case failingWebhook(name: String, error: String)
     case skippedEntry(ValidationError)
+}
+
+/// Why the leader makes no plan.
+public enum PlanWait: Codable, Hashable, Sendable {
+    case firstReport(NodeID)
+    /// Engines run that the agreed state does not know, and these hosts without an agent may run more.
+    case runningEngines([NodeID], until: WallTime)
+    /// The deployment does not fit without these nodes.
+    case absentNodes([NodeID], until: WallTime)
+    case invalid(ValidationError)
 }

@@ -5,6 +5,7 @@ public import Base
 import CBOR
 public import ClusterState
 public import Consensus
+public import Profiles
 public import Supervision
 
 /// Why a request is refused.
@@ -43,7 +44,8 @@ public enum Refusal: WireDocument, Hashable, Sendable {
 
     case tooLarge(bytes: Int, limit: Int)
     case notAllowed(String)
-    case noPreview(profile: String, error: String)
+    /// A group of the new deployment would have no nodes.
+    case doesNotFit(GroupName, PlanFailure)
     /// No other node can take these ranks of a node that is to be drained.
     case noSpare(NodeID, [HeldRank], [RejectedSpare])
 
@@ -88,7 +90,7 @@ extension Refusal {
         case .unknownName, .noEngine, .neverStarted, .unreadableLog: .notFound
         case .noAnswer, .noMajority, .deposed(mayBeAgreed: true): .timedOut
         case .raft, .outside, .noLeader, .deposed, .forming, .stopping, .silent, .tooManyQuestions,
-            .noPreview, .noSpare, .votesNeeded(_, _, _, isShutOut: true),
+            .doesNotFit, .noSpare, .votesNeeded(_, _, _, isShutOut: true),
             .revokesLeader, .noInventory, .resultTooLarge:
             .unavailable
         case .state, .tooLarge, .notAllowed, .rosterFull, .holdsRank, .votesNeeded, .onlyVoter,

@@ -1,7 +1,7 @@
 // The deployment that the operator wants. The log holds all of it, so no node needs a file to launch its shards.
 
 public import Ascend
-public import Base
+import Base
 public import Profiles
 
 /// The wanted deployment.
@@ -62,41 +62,4 @@ public enum EngineKind: Hashable, Sendable {
 
     /// Whether the agent starts SGLang itself, on the host or in a container.
     public var isSGLang: Bool { self == .sglang || image != nil }
-}
-
-/// A node that the planner may use. Candidates are in the configured order.
-public struct Candidate: Hashable, Sendable {
-    public let node: NodeID
-    public let address: String
-    /// The planner gives new ranks only to usable nodes.
-    public let isUsable: Bool
-    /// The super pod of the node. All nodes of a group must be in the same one. Nil if it is unknown.
-    public let superPod: String?
-    public internal(set) var standing: Standing
-
-    /// Which ranks the operator allows on a node.
-    public enum Standing: Hashable, Sendable {
-        case open
-        /// The node keeps its ranks but gets no new ones.
-        case cordoned
-        /// The node gets no new ranks, and its ranks move to other nodes with free capacity.
-        case draining
-    }
-
-    public init(
-        node: NodeID, address: String, isUsable: Bool, superPod: String? = nil,
-        standing: Standing = .open
-    ) {
-        self.node = node
-        self.address = address
-        self.isUsable = isUsable
-        self.superPod = superPod
-        self.standing = standing
-    }
-
-    /// Whether the node keeps its ranks.
-    var keepsRanks: Bool { isUsable && standing != .draining }
-    /// Whether the node can run a new rank now.
-    var isAvailable: Bool { isUsable && standing == .open }
-    var rank: PlannedRank { PlannedRank(node: node, address: address) }
 }

@@ -67,9 +67,9 @@ public struct LaunchDifference: Codable, Hashable, Sendable {
 }
 
 extension LaunchSpec {
-    fileprivate var environmentLines: [String] { environment.map { "\($0.name)=\($0.value)" } }
+    var environmentLines: [String] { environment.map { "\($0.name)=\($0.value)" } }
 
-    fileprivate var hostLines: [String] {
+    var hostLines: [String] {
         source.map { "source \($0)" } + unset.map { "unset \($0)" }
             + host.sysctl.map { "sysctl \($0.name)=\($0.value)" }
             + (host.governor.map { ["governor \($0)"] } ?? [])

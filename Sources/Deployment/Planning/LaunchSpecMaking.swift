@@ -15,33 +15,35 @@ extension LaunchSpec {
             fatalError("epoch \(plan.epoch) has no rank \(rank) of \(name)")
         }
         return make(
-            profile: profile, modelPath: modelPath, group: group, rank: rank, interface: interface)
+            profile: profile, modelPath: modelPath, group: group, rank: rank, interface: interface,
+            workers: plan.workers)
     }
 
-    /// The launch spec of one rank of a group. The group contains everything that is needed from the plan.
+    /// The launch spec of one rank of a group. A router starts with `workers`.
     public static func make(
-        profile: Profile, modelPath: String, group: PlannedGroup, rank: NodeRank, interface: String
+        profile: Profile, modelPath: String, group: PlannedGroup, rank: NodeRank, interface: String,
+        workers: [PlannedWorker] = []
     ) -> LaunchSpec {
         let words = profile.role(group.role).map(profile.untranslated)
-        return LaunchSpec(profile, modelPath, group, rank, interface, words)
+        return LaunchSpec(profile, modelPath, group, rank, interface, words, workers)
     }
 
     /// The launch spec for the installed version of SGLang. If that is nil, the profile is used without translation.
     /// - Throws: the settings of the profile that this version does not support.
     public static func make(
         profile: Profile, modelPath: String, group: PlannedGroup, rank: NodeRank, interface: String,
-        sglang: Version?
+        sglang: Version?, workers: [PlannedWorker] = []
     ) throws(DialectRefusal) -> LaunchSpec {
         let words = try profile.role(group.role).map { role throws(DialectRefusal) in
             guard let sglang else { return profile.untranslated(role) }
             return try profile.translated(role, for: sglang)
         }
-        return LaunchSpec(profile, modelPath, group, rank, interface, words)
+        return LaunchSpec(profile, modelPath, group, rank, interface, words, workers)
     }
 
     private init(
         _ profile: Profile, _ modelPath: String, _ group: PlannedGroup, _ rank: NodeRank,
-        _ interface: String, _ words: TranslatedRole?
+        _ interface: String, _ words: TranslatedRole?, _ workers: [PlannedWorker]
     ) {
         self.init(
             node: group.ranks[rank.value].node, group: group.name, role: group.role, rank: rank,
@@ -54,7 +56,7 @@ extension LaunchSpec {
             let isKnown = name.placeholders.allSatisfy(values.keys.contains)
             servedModel = isKnown ? name.expanded(values) : name.text
             values["served_model"] = servedModel
-            argv = router.command + router.words(values, group.workers)
+            argv = router.command + router.words(values, workers)
             translations = router.translations
         } else if role == .store, let store = profile.store {
             environment = [NamedValue("ASCEND_MF_STORE_URL", "tcp://\(group.http)")]
@@ -125,7 +127,7 @@ extension Profile {
     /// Whether this profile has a command for the group. The group may be from the plan of another profile.
     public func hasCommand(for group: PlannedGroup) -> Bool {
         switch group.role {
-        case .router: router != nil
+        case .router: group.index < router?.groups ?? 0
         case .store: store?.process == .standalone
         case .mixed, .prefill, .decode: group.index < role(group.role)?.groups ?? 0
         }

@@ -1,6 +1,6 @@
 // Searches for a placement, one group after the other. The only real choice is the super pod for each group. If a later
 // group then does not fit, the search tries the next best super pod. If the super pods are unknown, there is no choice
-// and no search.
+// and no search. If not all groups fit, each role first gets one group.
 
 import Base
 import Profiles
@@ -11,6 +11,12 @@ struct Placement {
     var holders: [[Int?]]
     /// The groups that have a rank on each candidate.
     var groups: [[Int]]
+
+    var isComplete: Bool { holders.indices.allSatisfy(isPlaced) }
+
+    func isPlaced(_ group: Int) -> Bool { !holders[group].contains(nil) }
+
+    mutating func release(_ group: Int) { assign(holders[group].map { _ in nil }, to: group) }
 
     mutating func assign(_ nodes: [Int?], to group: Int) {
         for case let node? in holders[group] { groups[node].removeAll { $0 == group } }
@@ -48,24 +54,67 @@ struct PlacementSearch {
             ? [(nil, unknown)] : names.map { ($0, (members[$0, default: []] + unknown).sorted()) }
     }
 
-    /// A complete placement. Nil if there is none.
-    func place(keeping previous: Plan? = nil) -> Placement? {
-        guard groupThatNeverFits(on: { _ in true }) == nil else { return nil }
+    /// A placement in which each group has all its nodes or none.
+    func place(keeping previous: Plan? = nil) -> Placement {
+        var placement = kept(from: previous)
+        var tries = shapes.count + Self.maximumRetries
+        if groupThatNeverFits == nil, complete(&placement, shapes.indices, tries: &tries) {
+            return placement
+        }
+        return placeSome(kept: placement)
+    }
+
+    /// The ranks that can stay on their nodes. A group that has nodes comes before one that only had some.
+    private func kept(from previous: Plan?) -> Placement {
         var placement = Placement(
             holders: shapes.map { Array(repeating: nil, count: $0.nodes) },
             groups: candidates.map { _ in [] })
-        let indices = Dictionary(zip(candidates.map(\.node), 0...)) { first, _ in first }
-        for (group, shape) in shapes.enumerated() {
-            guard let held = previous?.group(shape.name), held.role == shape.role else { continue }
-            var holders = placement.holders[group]
-            for (rank, holder) in zip(holders.indices, held.ranks) {
-                guard let node = indices[holder.node], !holders.contains(node) else { continue }
-                if fits(group, beside: placement.groups[node]) { holders[rank] = node }
-            }
-            placement.assign(holders, to: group)
+        let usable = candidates.indices.filter { candidates[$0].eligibility != .unusable }
+        let indices = Dictionary(usable.map { (candidates[$0].node, $0) }) { first, _ in first }
+        let groups = Dictionary(zip(shapes.map(\.name), 0...)) { first, _ in first }
+        let held =
+            (previous?.groups ?? []).map { ($0.name, $0.ranks.map(\.node)) }
+            + (previous?.unplaced ?? []).map { ($0.name, $0.formerNodes) }
+        for (name, nodes) in held {
+            guard let group = groups[name] else { continue }
+            keep(nodes.map { indices[$0] }, for: group, in: &placement)
         }
-        var tries = shapes.count + Self.maximumRetries
-        return complete(&placement, from: 0, tries: &tries) ? placement : nil
+        return placement
+    }
+
+    private func keep(_ nodes: [Int?], for group: Int, in placement: inout Placement) {
+        var holders = placement.holders[group]
+        for case (let rank, let node?) in zip(holders.indices, nodes)
+        where !holders.contains(node) && fits(group, beside: placement.groups[node]) {
+            holders[rank] = node
+        }
+        placement.assign(holders, to: group)
+    }
+
+    /// Places as many groups as possible. A group that has all its nodes keeps them. The free nodes go first to the
+    /// roles without a group, then to the other groups without nodes, and last to ranks that only should move.
+    private func placeSome(kept: Placement) -> Placement {
+        var placement = kept
+        let (placed, open) = (
+            shapes.indices.filter(kept.isPlaced), shapes.indices.filter { !kept.isPlaced($0) }
+        )
+        for group in open { placement.release(group) }
+        var served = Set(placed.map { shapes[$0].role })
+        let first = open.filter { served.insert(shapes[$0].role).inserted }
+        for group in (first + open).uniqued {
+            keep(kept.holders[group], for: group, in: &placement)
+            if complete(&placement, group) { continue }
+            // Without its old nodes, the group may fit into another super pod.
+            placement.release(group)
+            _ = complete(&placement, group)
+        }
+        for group in placed { _ = complete(&placement, group) }
+        return placement
+    }
+
+    private func complete(_ placement: inout Placement, _ group: Int) -> Bool {
+        var tries = 1
+        return complete(&placement, group..<group + 1, tries: &tries)
     }
 
     /// Groups can share a node only if their devices and ports are different.
@@ -77,16 +126,18 @@ struct PlacementSearch {
         }
     }
 
-    private func takesNewRanks(_ candidate: Int) -> Bool { candidates[candidate].standing == .open }
-
-    /// A group that is larger than every super pod, if only the allowed candidates count.
-    private func groupThatNeverFits(on isAllowed: (Int) -> Bool) -> GroupShape? {
-        let largest = pods.map { $0.members.count(where: isAllowed) }.max() ?? 0
+    /// A group that is larger than every super pod.
+    private var groupThatNeverFits: GroupShape? {
+        let largest =
+            pods.map { $0.members.count { candidates[$0].eligibility != .unusable } }.max() ?? 0
         return shapes.first { $0.nodes > largest }
     }
 
-    private func complete(_ placement: inout Placement, from group: Int, tries: inout Int) -> Bool {
-        guard group < shapes.count else { return true }
+    /// Gives each of these groups all its nodes. If that is impossible, the placement stays as it was.
+    private func complete(_ placement: inout Placement, _ groups: Range<Int>, tries: inout Int)
+        -> Bool
+    {
+        guard let group = groups.first else { return true }
         tries -= 1
         if tries < 0 { return false }
         let before = placement.holders[group]
@@ -102,7 +153,7 @@ struct PlacementSearch {
         // The sort is stable, so the configured order decides between equal options.
         for option in options.sorted(by: { ($0.usable, $0.kept) > ($1.usable, $1.kept) }) {
             placement.assign(option.nodes, to: group)
-            if complete(&placement, from: group + 1, tries: &tries) { return true }
+            if complete(&placement, groups.dropFirst(), tries: &tries) { return true }
         }
         placement.assign(before, to: group)
         return false
@@ -112,46 +163,46 @@ struct PlacementSearch {
     private func nodes(for group: Int, among pod: [Int], _ placement: Placement) -> [Int]? {
         var holders = placement.holders[group]
         let isNew = holders.allSatisfy { $0 == nil }
-        func takeFree(from rest: inout ArraySlice<Int>, usable: Bool) -> Int? {
+        var (eligible, avoided) = (pod[...], pod[...])
+        func take(_ eligibility: Candidate.Eligibility, from rest: inout ArraySlice<Int>) -> Int? {
             while let node = rest.popFirst() {
-                guard candidates[node].isUsable == usable, takesNewRanks(node) else { continue }
-                if fits(group, beside: placement.groups[node]), !holders.contains(node) {
-                    return node
+                guard candidates[node].eligibility == eligibility, !holders.contains(node) else {
+                    continue
                 }
+                if fits(group, beside: placement.groups[node]) { return node }
             }
             return nil
         }
-        var (usable, unusable) = (pod[...], pod[...])
         for case (let rank, let holder?) in holders.enumerated()
-        where !candidates[holder].keepsRanks {
-            // Without a spare, the rank stays, unless its node is in another super pod.
-            let spare = takeFree(from: &usable, usable: true)
-            if spare != nil || !pod.contains(holder) { holders[rank] = spare }
+        where !candidates[holder].keepsRanks && !pod.contains(holder) {
+            holders[rank] = nil
         }
         for rank in holders.indices where holders[rank] == nil {
-            let spare = takeFree(from: &usable, usable: true)
-            guard let node = spare ?? takeFree(from: &unusable, usable: false) else { return nil }
+            guard let node = take(.eligible, from: &eligible) ?? take(.avoided, from: &avoided)
+            else { return nil }
             holders[rank] = node
+        }
+        for case (let rank, let holder?) in holders.enumerated()
+        where !candidates[holder].keepsRanks {
+            holders[rank] = take(.eligible, from: &eligible) ?? holder
         }
         let nodes = holders.compactMap { $0 }
         return isNew ? nodes.sorted() : nodes
     }
 
-    /// The reason why `place` found no placement. It removes one constraint after the other until the groups fit.
-    func failure() -> PlanFailure {
-        let closed = candidates.filter { $0.standing != .open }.map(\.node)
-        var opened = candidates
-        for index in opened.indices { opened[index].standing = .open }
-        if !closed.isEmpty, Self(shapes: shapes, candidates: opened).place() != nil {
-            return .cordoned(closed)
-        }
-        var free = unconstrained(nodes: candidates.count)
-        if free.place() != nil, let largest = shapes.max(by: { $0.nodes < $1.nodes }) {
-            let group = groupThatNeverFits(on: takesNewRanks) ?? largest
+    /// Why a placement is not complete. It removes one constraint after the other until the groups fit.
+    func failure(of placement: Placement, keeping previous: Plan?) -> PlanFailure {
+        let held = kept(from: previous).groups
+        let usable = candidates.indices.count { candidates[$0].takesNewRanks || !held[$0].isEmpty }
+        var free = unconstrained(nodes: usable)
+        if pods.count > 1, free.place().isComplete,
+            let open = shapes.indices.first(where: { !placement.isPlaced($0) })
+        {
+            let group = groupThatNeverFits ?? shapes[open]
             return .noSuperPodFits(group: group.name, nodes: group.nodes)
         }
         free.claims = shapes.map { _ in [] }
-        if free.place() != nil {
+        if free.place().isComplete {
             for group in shapes.indices {
                 for other in 0..<group where devices[group] & devices[other] == 0 {
                     if let failure = PlanFailure(claims[other], claims[group]) { return failure }
@@ -159,13 +210,13 @@ struct PlacementSearch {
             }
         }
         let ranks = shapes.map(\.nodes).reduce(0, +)
-        let needed = unconstrained(nodes: ranks).place()?.groups.count { !$0.isEmpty }
-        return .notEnoughNodes(needed: needed ?? ranks, configured: candidates.count)
+        let needed = unconstrained(nodes: ranks).place().groups.count { !$0.isEmpty }
+        return .notEnoughNodes(needed: max(needed, usable + 1), usable: usable)
     }
 
-    /// The search on usable nodes without cordons and super pods.
+    /// The search on eligible nodes without super pods.
     private func unconstrained(nodes count: Int) -> PlacementSearch {
-        let node = Candidate(node: NodeID(""), address: "", isUsable: true)
+        let node = Candidate(node: NodeID(""), address: "")
         return PlacementSearch(shapes: shapes, candidates: Array(repeating: node, count: count))
     }
 }

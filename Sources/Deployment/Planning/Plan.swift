@@ -2,35 +2,80 @@
 // from the plan and the profile, so all nodes calculate the same launch.
 
 public import Base
+public import Profiles
 
-/// The assignment of an epoch.
+/// The assignments of an epoch.
 public struct Plan: Hashable, Sendable {
-    public let epoch: Epoch
-    /// In the order of the profile: prefill groups, decode groups (or mixed groups), then the router.
+    public var epoch: Epoch
+    /// The revision of the deployment for which the plan was made.
+    public var revision: UInt64
+    /// In the order of the profile: prefill groups, decode groups (or mixed groups), the store, then the routers.
     public var groups: [PlannedGroup]
-    /// Nodes without a rank that were usable when the plan was made, in the configured order.
+    /// The wanted groups that do not fit, in the same order.
+    public var unplaced: [UnplacedGroup]
+    /// Nodes without an engine that were eligible when the plan was made, in the configured order.
     public var spares: [NodeID]
 
-    public init(epoch: Epoch, groups: [PlannedGroup], spares: [NodeID]) {
-        self.epoch = epoch
-        self.groups = groups
-        self.spares = spares
+    public init(
+        epoch: Epoch, revision: UInt64 = 1, groups: [PlannedGroup], unplaced: [UnplacedGroup] = [],
+        spares: [NodeID]
+    ) {
+        (self.epoch, self.revision) = (epoch, revision)
+        (self.groups, self.unplaced, self.spares) = (groups, unplaced, spares)
     }
 
+    /// Nil if the group is not wanted or does not fit.
     public func group(_ name: GroupName) -> PlannedGroup? {
         groups.first { $0.name == name }
     }
 
-    /// The group whose process runs the transfer store: the separate store group, or rank 0 of the first prefill group.
-    /// Nil if there is no store. If this process ends, the content of the store is lost.
-    public var storeOwner: GroupName? {
-        let own = groups.first { $0.role == .store }
-        let first = groups.first { $0.role == .prefill && $0.store != nil && $0.index == 0 }
-        return (own ?? first)?.name
+    public func unplaced(_ name: GroupName) -> UnplacedGroup? { unplaced.first { $0.name == name } }
+
+    /// All wanted groups, with or without nodes, in the order of the profile.
+    public var wanted: [(name: GroupName, role: Role)] {
+        let all =
+            groups.map { (name: $0.name, role: $0.role) }
+            + unplaced.map { (name: $0.name, role: $0.role) }
+        guard !unplaced.isEmpty else { return all }
+        return [Role.prefill, .decode, .mixed, .store, .router].flatMap { role in
+            all.filter { $0.role == role }.sorted {
+                ($0.name.name.count, $0.name) < ($1.name.name.count, $1.name)
+            }
+        }
+    }
+
+    public var names: [GroupName] { wanted.map(\.name) }
+
+    public func contains(_ name: GroupName) -> Bool { group(name) != nil || unplaced(name) != nil }
+
+    /// The nodes of a group's ranks. For a group that does not fit, the nodes that it had last.
+    public func nodes(of name: GroupName) -> [NodeID] {
+        group(name)?.ranks.map(\.node) ?? unplaced(name)?.formerNodes ?? []
+    }
+
+    public var routers: [PlannedGroup] { groups.filter { $0.role == .router } }
+
+    /// The engine groups as the routers need them.
+    public var workers: [PlannedWorker] { groups.filter(\.role.isEngine).map(PlannedWorker.init) }
+
+    /// The owner of the transfer store, even if it has no nodes. Nil if there is no store.
+    public var storeOwner: GroupName? { groups.lazy.compactMap(\.storeOwner).first }
+}
+
+/// A wanted group that has no nodes.
+public struct UnplacedGroup: Hashable, Sendable {
+    public let name: GroupName
+    public let role: Role
+    /// The nodes that it had last, by rank. The group returns to those that are free when it fits again.
+    public var formerNodes: [NodeID]
+    public let reason: PlanFailure
+
+    public init(name: GroupName, role: Role, formerNodes: [NodeID], reason: PlanFailure) {
+        (self.name, self.role, self.formerNodes, self.reason) = (name, role, formerNodes, reason)
     }
 }
 
-/// The nodes that run one engine instance together, or the node of the router.
+/// The assignment of one group: an engine instance, a router or the transfer store. A running group restarts only if this value changes.
 public struct PlannedGroup: Hashable, Sendable {
     public let name: GroupName
     public let role: Role
@@ -46,13 +91,14 @@ public struct PlannedGroup: Hashable, Sendable {
     public var bootstrap: Endpoint?
     /// The address of the transfer store. Nil if the engines do not use one.
     public var store: Endpoint?
-    /// The workers of the router. Empty for engine groups. They are part of the group, so a changed worker address
-    /// changes the router's launch and restarts the router.
-    public var workers: [PlannedWorker]
+    /// The groups that must run before this one starts. This group ends when one of them ends.
+    public var needs: [GroupName]
+    public var launchHash: LaunchHash
 
     public init(
         name: GroupName, role: Role, index: Int, ranks: [PlannedRank], distInit: Endpoint?,
-        http: Endpoint, bootstrap: Endpoint?, store: Endpoint?, workers: [PlannedWorker] = []
+        http: Endpoint, bootstrap: Endpoint?, store: Endpoint?, needs: [GroupName] = [],
+        launchHash: LaunchHash = LaunchHash(0)
     ) {
         self.name = name
         self.role = role
@@ -62,8 +108,12 @@ public struct PlannedGroup: Hashable, Sendable {
         self.http = http
         self.bootstrap = bootstrap
         self.store = store
-        self.workers = workers
+        self.needs = needs
+        self.launchHash = launchHash
     }
+
+    /// The group whose process runs the transfer store that this group uses. If it ends, the store's content is lost.
+    public var storeOwner: GroupName? { store == nil ? nil : needs.first ?? name }
 
     public func rank(of node: NodeID) -> NodeRank? {
         ranks.firstIndex { $0.node == node }.map { NodeRank($0) }
@@ -95,6 +145,8 @@ public struct PlannedWorker: Hashable, Sendable {
         self.http = http
         self.bootstrapPort = bootstrapPort
     }
+
+    public var url: String { "http://\(http)" }
 
     public init(_ group: PlannedGroup) {
         self.init(

@@ -36,8 +36,7 @@ public struct PlanExplanation: Hashable, Sendable {
         public let rank: NodeRank
         public let node: NodeID
         public let reason: Reason
-        /// The node is not usable now. The group waits for this node or for a spare.
-        public let isWaitedFor: Bool
+
     }
 
     /// A configured node without an engine.
@@ -55,25 +54,25 @@ public struct PlanExplanation: Hashable, Sendable {
     public let idle: [IdleNode]
     /// Groups of the previous plan that no longer exist.
     public let ended: [GroupName]
+    public let unplaced: [UnplacedGroup]
 
     /// Explains a plan.
     ///
     /// - Parameters:
     ///   - plan: the plan to explain.
     ///   - previous: the previous plan. Nil if there was none or if it is unknown.
-    ///   - candidates: the configured nodes in their order, with their current usability.
+    ///   - candidates: the configured nodes in their order, with their current cordons.
     public init(plan: Plan, previous: Plan?, candidates: [Candidate]) {
         let comparison = Comparison(
             plan: plan, previous: previous, configured: Set(candidates.map(\.node)),
-            drained: Set(candidates.filter { $0.standing == .draining }.map(\.node)))
-        let closed = Set(candidates.filter { $0.standing != .open }.map(\.node))
-        let usable = Set(candidates.filter(\.isUsable).map(\.node))
+            drained: Set(candidates.filter { $0.eligibility == .draining }.map(\.node)))
+        let closed = Set(candidates.filter { $0.eligibility != .eligible }.map(\.node))
+
         ranks = plan.groups.flatMap { group in
             group.ranks.enumerated().map { rank, holder in
                 Rank(
                     group: group.name, role: group.role, rank: NodeRank(rank), node: holder.node,
-                    reason: comparison.reason(group, rank),
-                    isWaitedFor: !usable.contains(holder.node))
+                    reason: comparison.reason(group, rank))
             }
         }
         let holders = Set(plan.groups.filter { $0.role.isEngine }.flatMap(\.nodes))
@@ -81,7 +80,8 @@ public struct PlanExplanation: Hashable, Sendable {
             IdleNode(
                 node: node, isSpare: plan.spares.contains(node), isCordoned: closed.contains(node))
         }
-        ended = (previous?.groups ?? []).map(\.name).filter { plan.group($0) == nil }
+        ended = (previous?.groups ?? []).map(\.name).filter { !plan.contains($0) }
+        unplaced = plan.unplaced
     }
 }
 
@@ -101,12 +101,12 @@ private struct Comparison {
     }
 
     private func holder(of group: GroupName, _ rank: Int) -> NodeID? {
-        guard let nodes = previous?.group(group)?.nodes, rank < nodes.count else { return nil }
+        guard let nodes = previous?.nodes(of: group), rank < nodes.count else { return nil }
         return nodes[rank]
     }
 
     private func placeBesideMaster(_ node: NodeID) -> PlanExplanation.Reason {
-        let master = plan.groups.first { $0.role == .prefill && $0.nodes.first == node }
+        let master = plan.groups.first { $0.role.isEngine && $0.nodes.first == node }
         return master.map { .besideMaster(of: $0.name) } ?? .configuredOrder
     }
 

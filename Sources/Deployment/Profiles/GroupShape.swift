@@ -40,6 +40,13 @@ public struct PortClaim: Hashable, Sendable {
     }
 }
 
+extension Role {
+    /// The name of a group of this role: `prefill-0`, `prefill-1`. The routers are `router`, `router-1` and so on.
+    public func group(_ index: Int) -> GroupName {
+        GroupName(isEngine || index > 0 ? "\(rawValue)-\(index)" : rawValue)
+    }
+}
+
 extension Profile {
     /// The groups in the order in which they get nodes: prefill and decode, or mixed.
     public var groupShapes: [GroupShape] {
@@ -51,7 +58,7 @@ extension Profile {
                 let offset = role.ports.step * index
                 shapes.append(
                     GroupShape(
-                        name: GroupName("\(role.role.rawValue)-\(index)"), role: role.role,
+                        name: role.role.group(index), role: role.role,
                         index: index, nodes: role.nodes,
                         devices: role.devices.devices(ofGroup: index),
                         httpPort: role.ports.http + offset,

@@ -22,6 +22,8 @@ public indirect enum EndReason: Hashable, Sendable {
     case failedAfterLoss(of: RankPlace, RankProblem)
     case planChanged
     case deploymentChanged
+    /// The router cannot change its workers while it runs.
+    case workersChanged
     /// The node of the rank is drained, and another node takes the rank.
     case drained(RankPlace, successor: NodeID)
     /// The record of the launch was lost with the disks of nodes, and the generation cannot be taken over.
@@ -40,7 +42,9 @@ public indirect enum EndReason: Hashable, Sendable {
         switch self {
         case .rankFailed, .loadStalled, .canaryFailed, .accused: .failure
         case .nodeLost, .failedAfterLoss: .nodeLost
-        case .planChanged, .deploymentChanged, .drained, .launchLost, .softwareChanged: .planChanged
+        case .planChanged, .deploymentChanged, .workersChanged, .drained, .launchLost,
+            .softwareChanged:
+            .planChanged
         case .stopped, .restarted, .forcedOut, .revoked: .byOperator
         case .storeLost: .dependency
         }
@@ -54,8 +58,8 @@ public indirect enum EndReason: Hashable, Sendable {
             .nodeLost(let place, _, _), .failedAfterLoss(let place, _), .forcedOut(let place),
             .revoked(let place):
             place
-        case .planChanged, .deploymentChanged, .drained, .launchLost, .softwareChanged, .stopped,
-            .restarted,
+        case .planChanged, .deploymentChanged, .workersChanged, .drained, .launchLost,
+            .softwareChanged, .stopped, .restarted,
             .storeLost:
             nil
         }

@@ -209,6 +209,9 @@ public struct GroupMachine: Hashable, Sendable {
         let gone = goneSince ?? now
         goneSince = gone
         guard view.isWanted else { return GroupDecision(.stopped) }
+        if let unplaced = view.unplaced {
+            return GroupDecision(.waiting, .waits(unplaced, lastEnd: lastEnd))
+        }
         if let absent = view.ranks.first(where: { $0.absentSince != nil }) {
             return GroupDecision(
                 .waiting, .waits(.absentRank(absent.place, view.takeover), lastEnd: lastEnd))

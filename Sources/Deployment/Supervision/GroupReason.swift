@@ -2,6 +2,7 @@
 
 public import Base
 public import Diagnosis
+public import Profiles
 
 /// Why a group is in its condition, if the condition alone does not say it.
 public indirect enum GroupReason: Hashable, Sendable {
@@ -46,10 +47,8 @@ public enum GroupWait: Hashable, Sendable {
     case firstReport(NodeID)
     /// The node held a rank, and does not know yet that its generation has ended.
     case staleReport(NodeID)
-    /// A node of the plan was removed from the cluster.
-    case removedNode(NodeID)
-    /// The node of the rank is drained by force.
-    case spare(RankPlace)
+    /// The group does not fit. The nodes without a rank cannot take one.
+    case unplaced(PlanFailure, [RejectedSpare])
     /// Decode groups notice the end of a prefill group only after this time.
     case decodeTimeout(Duration)
     /// The transfer store must run first.
@@ -101,8 +100,7 @@ public enum AdoptionWait: Hashable, Sendable {
 public enum Takeover: Hashable, Sendable {
     /// This node takes the rank. `at` is nil if it does so as soon as the generation has ended.
     case successor(RankPlace, at: WallTime?)
-    /// No plan is possible without the absent node.
-    case noPlan
+
     /// These are the nodes without a rank, and none of them can take it.
     case noSpare([RejectedSpare])
 }

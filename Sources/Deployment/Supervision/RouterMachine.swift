@@ -49,12 +49,25 @@ public enum RouterAnswer: Hashable, Sendable {
     }
 }
 
+/// The workers that must get no more requests, by their URLs.
+public enum StaleWorkers: Hashable, Sendable {
+    case only(Set<String>)
+    case allExcept(Set<String>)
+
+    /// A router that knows the data-parallel ranks of a worker lists each as `URL@RANK`.
+    func contains(_ url: String) -> Bool {
+        switch self {
+        case .only(let urls): urls.contains(url)
+        case .allExcept(let urls): !urls.contains(String(url.prefix { $0 != "@" }))
+        }
+    }
+}
+
 /// Updates the list of one router with one request at a time. It does not change workers that are neither in `serving`
-/// nor in `gone`, for example an operator's own worker or one that is starting.
+/// nor in `gone`, for example one that is starting.
 public struct RouterMachine: Hashable, Sendable {
     private var serving: [RouterWorker] = []
-    /// The URLs of workers that must get no more requests.
-    private var gone: Set<String> = []
+    private var gone = StaleWorkers.only([])
     private var isCalling = false
     /// When each worker was last added. It appears in the list only later.
     private var added: [String: Instant] = [:]
@@ -76,7 +89,7 @@ public struct RouterMachine: Hashable, Sendable {
     }
 
     /// Sets the workers that the router should have.
-    public mutating func want(serving: [RouterWorker], gone: Set<String>, at now: Instant) {
+    public mutating func want(serving: [RouterWorker], gone: StaleWorkers, at now: Instant) {
         guard serving != self.serving || gone != self.gone else { return }
         self.serving = serving
         self.gone = gone

@@ -10,7 +10,7 @@ public enum ShardReason: Hashable, Sendable {
     case portInUse(String)
     /// The node no longer has the SGLang or the router that the launch gate found.
     case softwareChanged
-    /// Its generation or its deployment was replaced before it could start.
+    /// Its generation was replaced before it could start.
     case superseded
     /// The shim could not be started or reached.
     case launchFailed(String)

@@ -52,17 +52,18 @@ extension ClusterSimulation {
     /// hang, and the router must know all workers.
     private var areEnginesAsPlanned: Bool {
         guard let newest = newestMachine, let plan = newest.state.plan else { return false }
+        guard plan.unplaced.isEmpty else { return false }
         var running = 0
         for group in plan.groups {
             let record = newest.state.record(of: group.name)
-            // The router follows a moved worker at once, but it is also restarted for it later.
+
             guard record.launched == group else { return false }
             for (rank, planned) in group.ranks.enumerated() {
                 let shard = ShardID(
                     group: group.name, generation: record.generation, rank: NodeRank(rank))
                 guard let index = indexOfNode[planned.node],
                     let engine = hosts[index].engines[shard], !engine.isWedged,
-                    Set(engine.workers) == Set(group.workers.map { "http://\($0.http)" })
+                    Set(engine.workers) == Set(group.role == .router ? plan.workers.map(\.url) : [])
                 else { return false }
                 running += 1
             }

@@ -23,7 +23,7 @@ extension ClusterSimulation {
         hosts[index].engines[shard] = SimulatedHost.Engine(
             processID: nextProcessID, rankCount: group?.ranks.count ?? 1,
             cluster: machines[index]?.consensus.participants.cluster, loadedAt: now + loads,
-            workers: group?.workers.map { "http://\($0.http)" } ?? [])
+            workers: machines[index]?.state.record(of: shard.group).workers.map(\.url) ?? [])
         after(delay) { $0.engineStarted(index, shard) }
     }
 

@@ -6,6 +6,7 @@ import ClusterState
 import Consensus
 import Node
 import Planning
+import Profiles
 import Supervision
 import WireProtocol
 
@@ -193,6 +194,12 @@ extension ClusterSimulation {
         var generator = fault.generator
         if generator.chance(0.8) { new.modelPath = "/models/glm-5.1-\(now.nanoseconds)" }
         new.policy.timing.settleAfter += .seconds(Int.random(in: 0...2, using: &generator))
+        var counts = SeededGenerator(seed: configuration.seed ^ UInt64(now.nanoseconds))
+        if counts.chance(0.5) {
+            let prefill = Int.random(
+                in: 1...max(1, new.profile.groups(of: .prefill)), using: &counts)
+            new.profile = new.profile.scaled(to: [.prefill: prefill, .router: counts.pick([1, 2])])
+        }
         let longest = generator.chance(0.5) ? fault.lasts : fault.lasts / 20
         if generator.chance(0.8) {
             repair(after: generator.duration(in: .zero...longest)) { [new] in

@@ -80,7 +80,7 @@ extension ClusterSimulation {
 
     private mutating func sampleGroups(_ machine: NodeMachine, _ index: Int) {
         let status = machine.status(at: now, wall: wall(of: index))
-        if let router = status.router { coverage.add("group router \(router.state)") }
+        for router in status.routers { coverage.add("group router \(router.state)") }
         for group in status.groups {
             coverage.add("group \(group.role) \(group.state)")
             for rank in group.ranks { coverage.add("shard \(group.role) \(rank.state)") }

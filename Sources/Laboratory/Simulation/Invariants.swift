@@ -375,8 +375,10 @@ struct Invariants {
         case .storeLost(let name, _):
             let owner = state.record(of: name)
             isJustified = owner.phase != .running || owner.generation != record.storeGeneration
+        // The simulated routers change their workers while they run.
+        case .workersChanged: isJustified = false
         case .planChanged, .deploymentChanged, .drained, .launchLost:
-            // A router depends on the addresses of its workers. Every engine depends on the address of the transfer
+            // Every engine depends on the address of the transfer
             // store, which is on the node of rank 0 of the first prefill group. Ranks move only while the group does
             // not run.
             let hasMoved = planned?.ranks != record.launched?.ranks

@@ -50,7 +50,7 @@ struct MaintenanceWatch {
         for node in cordoned.sorted() {
             for group in next.groups where group.role != .store {
                 guard let rank = group.rank(of: node),
-                    plan?.group(group.name)?.rank(of: node) != rank
+                    plan?.nodes(of: group.name).firstIndex(of: node) != rank.value
                 else { continue }
                 return "\(node) is cordoned, and epoch \(next.epoch) gives it rank \(rank) of "
                     + "\(group.name)"

@@ -40,6 +40,9 @@ extension SimulationConfiguration {
         }
         var chance = SeededGenerator(seed: seed ^ 0x10_57)
         configuration.losesMemories = chance.chance(0.34)
+        if chance.chance(0.2) {
+            configuration.deployment.profile = configuration.profile.scaled(to: [.router: 2])
+        }
         // A group with too many failures starts again when an operator orders it.
         if generator.chance(0.1) {
             configuration.restartBudget = Int.random(in: 1...3, using: &generator)

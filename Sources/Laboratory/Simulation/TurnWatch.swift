@@ -38,6 +38,11 @@ struct TurnWatch {
             // After a lost node or a terminal failure, a group may be down for long. The rollout does not wait for it.
             if cause.kind == .nodeLost || isTerminal { changing.remove(group) }
             guard cause.kind == .planChanged else { return nil }
+            if [.planChanged, .deploymentChanged].contains(cause.reason),
+                plan?.group(group) == launched[group]?.group
+            {
+                return "\(group) is ended for a change, although its assignment is the same"
+            }
             defer { changing.insert(group) }
             let ranks = launched[group]?.group.ranks.map(\.node) ?? []
             guard departed.isDisjoint(with: ranks) else {

@@ -61,7 +61,7 @@ struct Controller: NodePart, Sendable {
     /// How long a decode group needs to notice that a prefill group is gone.
     var decodePatience = Duration.zero
     /// Why there is no plan, or no new plan.
-    var planFailure: String?
+    var planWait: PlanWait?
     var planAgainAt: Instant?
     /// When to compare the participants with the roster again even if nothing happened.
     var participantsDue: Instant?
@@ -239,7 +239,7 @@ struct Controller: NodePart, Sendable {
     /// The leader's notes for operators.
     var notes: [NodeNote] {
         [
-            planFailure.map { .planFailure($0) },
+            planWait.map { .planWaits($0) },
             unreachable.isEmpty ? nil : .unreachable(unreachable),
         ].compactMap { $0 }
     }

@@ -9,6 +9,7 @@
 import Base
 import ClusterState
 import Planning
+import Profiles
 import Supervision
 
 extension Controller {
@@ -39,10 +40,10 @@ extension Controller {
     /// Otherwise rank 0 of the prefill group on the same node, which also tries to open a store, may take the port
     /// first.
     func storePrerequisite(of group: PlannedGroup?) -> GroupWait? {
-        guard let group, group.store != nil, let owner = state.plan?.storeOwner else { return nil }
+        guard let group, let owner = group.storeOwner else { return nil }
         guard owner == group.name else {
             let store = state.record(of: owner)
-            let isThere = state.plan?.group(owner)?.role != .store || store.servesSince != nil
+            let isThere = owner != Role.store.group(0) || store.servesSince != nil
             if store.phase == .running, isThere { return nil }
             return .store(owner: owner, isStopped: !state.isWanted(owner))
         }
@@ -74,28 +75,10 @@ extension Controller {
     /// Why a generation must end because a node is drained by force and no spare can take its rank. Nil while another
     /// plan is under way, because that plan may have a spare.
     func forcedOut(_ record: GroupRecord) -> EndReason? {
-        guard !underway.contains(.plan), record.phase == .running,
+        guard isPlanCurrent, record.phase == .running,
             let (node, rank) = state.cordonedRank(of: record.launched, .force),
-            state.plan?.group(record.name)?.rank(of: node) != nil
+            state.plan?.group(record.name)?.ranks.contains(where: { isUnfit($0.node) }) != false
         else { return nil }
         return .forcedOut(RankPlace(rank, on: node))
-    }
-
-    /// Why a group is not launched on a node that is drained by force.
-    func drainPrerequisite(of group: PlannedGroup?) -> GroupWait? {
-        state.cordonedRank(of: group, .force).map { .spare(RankPlace($0.rank, on: $0.node)) }
-    }
-
-    /// How the plan differs from the running generation.
-    func difference(_ planned: PlannedGroup?, _ record: GroupRecord) -> EndReason {
-        guard let planned, let launched = record.launched else { return .planChanged }
-        for (index, before) in launched.ranks.enumerated()
-        where planned.ranks.indices.contains(index) && planned.ranks[index].node != before.node
-            && state.cordon(of: before.node)?.isDraining == true
-        {
-            return .drained(
-                RankPlace(NodeRank(index), on: before.node), successor: planned.ranks[index].node)
-        }
-        return planned == launched ? .deploymentChanged : .planChanged
     }
 }

@@ -1,5 +1,6 @@
 // The changes that a new deployment would make, for `POST /v1/diff`, and how the leader finds them.
 
+import Ascend
 public import Base
 import ClusterState
 public import Planning
@@ -38,56 +39,39 @@ public struct DeploymentDifference: Codable, Hashable, Sendable {
 }
 
 extension Controller {
-    /// What a deployment would change, or why this cannot be determined.
+    /// What a deployment would change, or why it would be refused.
     func preview(of new: Deployment) -> PeerAnswer {
-        do {
-            let difference = try difference(to: new)
-            return notAllowed(new).map { .refused($0) } ?? .document(Document(difference))
-        } catch {
-            return .refused(.noPreview(profile: new.profile.name, error: "\(error)"))
-        }
+        (notAllowed(new) ?? misfit(of: new)).map { .refused($0) }
+            ?? .document(Document(difference(to: new)))
     }
 
-    private func difference(to new: Deployment) throws -> DeploymentDifference {
-        let profile = new.profile
-        let next = try Planner.plan(
-            profile: profile, candidates: candidates(where: isUsable), previous: state.plan,
-            epoch: state.epoch.next
-        ).get()
-        let groups = try next.groups.map { try difference(of: $0, to: new) }
+    private func difference(to new: Deployment) -> DeploymentDifference {
+        let next = Scheduler.schedule(new, on: candidates(), keeping: keptPlan)
+        let groups = next.groups.map { difference(of: $0, to: new) }
         let restarting = Set(groups.filter { $0.change == .restarts }.map(\.group))
-        let ended = (state.plan?.groups ?? []).filter { next.group($0.name) == nil }
-        var also: [GroupName] = []
-        if let owner = next.storeOwner, restarting.contains(owner) {
-            also = next.groups.filter {
-                $0.store != nil && $0.name != owner && $0.role != .router
-                    && !restarting.contains($0.name)
-            }.map(\.name)
+        let ended = (state.plan?.names ?? []).filter { !next.contains($0) }
+        let also = next.groups.filter {
+            !restarting.contains($0.name) && !restarting.isDisjoint(with: $0.needs)
         }
         return DeploymentDifference(
             profile: new.profile.name, from: state.deployment?.profile.name,
-            groups: groups + ended.map { .init(group: $0.name, change: .ends) },
-            restartWithTheStore: also, storeOwner: next.storeOwner)
+            groups: groups + ended.map { .init(group: $0, change: .ends) },
+            restartWithTheStore: also.map(\.name), storeOwner: next.storeOwner)
     }
 
     private func difference(
         of group: PlannedGroup, to new: Deployment
-    ) throws -> DeploymentDifference.Group {
+    ) -> DeploymentDifference.Group {
         let record = state.record(of: group.name)
         let running = record.phase == .running ? record.launched : nil
-        var launches = view.launches
-        var before: [LaunchSpec] = []
-        if let running, let old = state.deployment(ofRevision: record.revision) {
-            before = try launches.specs(of: running, record.generation, old)
-            let same = try launches.specs(of: group, record.generation, new)
-            if running == group, before == same, old.engine == new.engine {
-                return .init(group: group.name, change: .none)
-            }
-        }
-        // The port where the ranks meet changes with each generation. Use the same generation, so that this does not
-        // count as a difference.
+        guard running != group else { return .init(group: group.name, change: .none) }
+        // Both launches use the same generation, so that its dist-init port does not count as a difference.
         let generation = running == nil ? record.generation.next : record.generation
-        let after = try launches.specs(of: group, generation, new)
+        let old = state.deployment(ofRevision: record.revision)
+        let before =
+            running.flatMap { old?.specs(of: $0, generation, interface: configuration.interface) }
+            ?? []
+        let after = new.specs(of: group, generation, interface: configuration.interface)
         let ranks = (0..<max(before.count, after.count)).map { rank in
             let old = rank < before.count ? before[rank] : nil
             let new = rank < after.count ? after[rank] : nil
@@ -98,5 +82,23 @@ extension Controller {
         return .init(
             group: group.name, change: running == nil ? .starts : .restarts,
             generation: record.generation.next, ranks: ranks)
+    }
+}
+
+extension Deployment {
+    /// The launch of every rank of a group, with the words of the engine program before the command.
+    fileprivate func specs(of group: PlannedGroup, _ generation: Generation, interface: String)
+        -> [LaunchSpec]
+    {
+        guard profile.hasCommand(for: group) else { return [] }
+        return group.ranks.indices.map { rank in
+            var spec = LaunchSpec.make(
+                profile: profile, modelPath: modelPath,
+                group: group.launched(in: generation, of: profile),
+                rank: NodeRank(rank), interface: interface)
+            if case .command(let prefix) = engine { spec.argv = prefix + spec.argv }
+            if let image = engine.image { spec.argv = image.words + spec.argv }
+            return spec
+        }
     }
 }

@@ -11,7 +11,7 @@ import WireProtocol
 
 extension Controller {
     mutating func reconcileGroups() {
-        let planned = state.plan?.groups.map(\.name) ?? []
+        let planned = state.plan?.names ?? []
         let orphaned = state.groups.filter { $0.phase == .running }.map(\.name)
             .filter { !planned.contains($0) }
         let names = (planned + orphaned + forgottenGroups).uniqued
@@ -61,13 +61,17 @@ extension Controller {
             if let amendment = amendDiagnosis(of: record, isLastChance: true) { return amendment }
             // An engine is launched with the number of its cluster. That number survives even if the record of the
             // launch is lost.
-            guard let group = state.plan?.group(name), view.participants.cluster != nil else {
+            guard isPlanCurrent, let group = state.plan?.group(name),
+                view.participants.cluster != nil
+            else {
                 return nil
             }
             return .launch(
                 group, record.generation.next, sglang: gates[name]?.sglang,
                 stoppedAt: stoppedAt(record))
         case .end(var cause, let isTerminal):
+            // The next plan may take the change back.
+            guard isPlanCurrent || cause.kind != .planChanged else { return nil }
             if !cause.leavesEngineSound { cause = diagnosed(cause, record) }
             return .end(
                 name, record.generation, cause, isTerminal: isTerminal,
@@ -112,11 +116,13 @@ extension Controller {
         var view = GroupView(
             phase: phase, generation: record.generation, failures: record.failures,
             ranks: rankViews(of: group, record))
-        view.isWanted = state.isWanted(name) || (planned == nil && record.phase != .running)
-        view.change = launchDiffers(record) ? difference(planned, record) : nil
+        let isRemoved = state.plan?.contains(name) != true
+        view.isWanted = state.isWanted(name) || (isRemoved && record.phase != .running)
+        view.unplaced = shortage(of: name)
+        view.change = change(of: record)
         view.heldBack = obstacle(toReplacing: record) ?? heldBack(record)
         // A group that the plan no longer has serves until its successors can start.
-        if planned == nil, view.heldBack != nil { view.isWanted = state.isWanted }
+        if isRemoved, view.heldBack != nil { view.isWanted = state.isWanted }
         view.hasServed = record.servesSince != nil || group?.role.isEngine != true
         view.lostDependency = lostDependencies(of: record).first
         view.silence = silence(before: group, record)
@@ -134,11 +140,11 @@ extension Controller {
             .compactMap { $0 }
     }
 
-    /// What must happen before a launch, in this order: the group needs its nodes, the nodes must be free, and the
+    /// What must happen before a launch, in this order: the nodes must be free, and the
     /// groups that it uses must run.
     private func prerequisites(of group: PlannedGroup?, _ record: GroupRecord) -> [GroupWait] {
         [
-            strangerPrerequisite(of: group), drainPrerequisite(of: group), unreportedHolder(record),
+            unreportedHolder(record),
             storePrerequisite(of: group), group?.role == .router ? routerPrerequisite : nil,
         ].compactMap { $0 }
     }
@@ -191,7 +197,7 @@ extension Controller {
 
     /// The router waits until one group of every role serves. Before that it could only answer with errors.
     private var routerPrerequisite: GroupWait? {
-        let workers = state.plan?.groups.filter { $0.role.isEngine } ?? []
+        let workers = state.plan?.wanted.filter { $0.role.isEngine } ?? []
         for role in Role.allCases {
             let ofRole = workers.filter { $0.role == role }
             let serves = ofRole.contains { conditions[$0.name]?.condition == .ready }

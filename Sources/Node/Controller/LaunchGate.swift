@@ -133,8 +133,7 @@ extension Controller {
 
     /// Whether a group serves, and the agreed deployment launches it differently or not at all.
     private func isOutdated(_ record: GroupRecord) -> Bool {
-        record.hasServed && record.revision != state.revision
-            && view.launches.isSame(record, state) != true
+        record.hasServed && record.revision != state.plan?.revision
     }
 
     /// Whether a planned group replaces an outdated one: under the same name, or on its nodes.
@@ -317,7 +316,7 @@ extension Controller {
             if now - unfitness.seenAt > configuration.gateInterval * 3 { unfitness.since = now }
             unfitness.seenAt = now
             unfit[key] = unfitness
-            if !wasUnfit, isUnfit(node), !isUsable(node) {
+            if !wasUnfit, isUnfit(node), eligibility(of: node) == .avoided {
                 log(
                     .warning,
                     "\(node) cannot run a rank of \(group), and is passed over where another "

@@ -61,7 +61,7 @@ extension Controller {
         let newer = reported.filter { $0.generation > state.record(of: $0.group).generation }
         let names = Set(newer.map(\.group)).filter(\.name.isSafeName).sorted()
         // Limit the new names: the agreed state keeps each group forever, and a node can invent names.
-        let known = Set(state.groups.map(\.name) + (state.plan?.groups ?? []).map(\.name))
+        let known = Set(state.groups.map(\.name) + (state.plan?.names ?? []))
         let unknown = names.filter { !known.contains($0) }
         let admitted = unknown.prefix(max(0, Self.groupLimit - state.groups.count))
         return names.filter { known.contains($0) || admitted.contains($0) }
@@ -75,20 +75,20 @@ extension Controller {
     func planWithForgotten(_ plan: Plan?, _ profile: Profile) -> Plan? {
         var kept = plan ?? Plan(epoch: .none, groups: [], spares: [])
         var shapes = profile.groupShapes.map { ($0.name, $0.role, $0.index, $0.nodes) }
-        if profile.router != nil { shapes.append((GroupName(Role.router.rawValue), .router, 0, 1)) }
+        shapes += (0..<profile.groups(of: .router)).map { (Role.router.group($0), .router, $0, 1) }
         for (name, role, index, nodes) in shapes {
             guard let forgotten = forgottenGeneration(of: name) else { continue }
             let held = kept.groups.firstIndex { $0.name == name }
             let ranks = (0..<nodes).map { index in
                 let node = forgotten.holders[NodeRank(index)]
-                let planned = held.flatMap { kept.groups[$0].ranks.dropFirst(index).first }
-                return node.map { PlannedRank(node: $0, address: "") } ?? planned
-                    ?? PlannedRank(node: NodeID(""), address: "")
+                let planned = kept.nodes(of: name).dropFirst(index).first
+                return PlannedRank(node: node ?? planned ?? NodeID(""), address: "")
             }
+            kept.unplaced.removeAll { $0.name == name }
             if let held {
                 kept.groups[held].ranks = ranks
             } else {
-                // The planner reads only the nodes of the ranks here.
+                // The scheduler reads only the nodes of the ranks here.
                 kept.groups.append(
                     PlannedGroup(
                         name: name, role: role, index: index, ranks: ranks,
@@ -102,7 +102,7 @@ extension Controller {
     /// Why the first plan waits although enough nodes are present. Engines run that the agreed state does not know, so
     /// all nodes lost their disks. A host without an agent may run more of these engines, and a plan without that host
     /// could end them.
-    func waitForRunningEngines(since start: Instant) -> (why: String, until: Instant)? {
+    func waitForRunningEngines(since start: Instant) -> (PlanWait?, Instant?)? {
         let reports = reports.all.values.flatMap(\.shards)
         let end = start + Self.holderPatience
         guard state.plan == nil, now < end,
@@ -110,10 +110,9 @@ extension Controller {
         else { return nil }
         let away = view.contacts.names.filter { view.hostAnswers($0) }
         guard !away.isEmpty else { return nil }
-        let why =
-            "engines run whose launch was lost when nodes lost their state. \(away.names) may run more of them: start "
-            + "the agent there. The cluster waits for it until \(wall.text(of: end, at: now))"
-        return (why, min(end, now + .seconds(1)))
+        return (
+            .runningEngines(away, until: wall.second(of: end, at: now)), min(end, now + .seconds(1))
+        )
     }
 
     /// The next step for the forgotten generation of a group: take it over, end it, or wait. Nil if there is none.
@@ -130,8 +129,10 @@ extension Controller {
             return step(.startOrder)
         }
         let planned = plan.group(name)
+        let role = plan.wanted.first { $0.name == name }?.role
+        let size = role.map { state.deployment?.profile.role($0)?.nodes ?? 1 }
         let isWhole =
-            planned?.ranks.indices.allSatisfy { forgotten.holders[NodeRank($0)] != nil } ?? false
+            size.map { (0..<$0).allSatisfy { forgotten.holders[NodeRank($0)] != nil } } ?? false
         let silent = silentHolders(besides: forgotten)
         guard isWhole || silent.isEmpty else { return step(.holders(silent)) }
         if let owner = plan.storeOwner, owner != name, planned?.store != nil, mayRunForgotten(owner)
@@ -144,7 +145,7 @@ extension Controller {
             } ?? false
         // The next plan places an engine where it runs. It does the same for a router if the node may keep it.
         let isPlanComing = underway.contains(.plan)
-        if isWhole, !isPlaced, planned?.role.isEngine == true || isPlanComing {
+        if isWhole, !isPlaced, role?.isEngine == true || isPlanComing {
             return step(.placement)
         }
         return step(

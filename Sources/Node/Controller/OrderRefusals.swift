@@ -21,6 +21,7 @@ extension Controller {
         case .uncordon(let node): unknown(node, among: members)
         case .apply(let deployment, _):
             tooLarge(action, limitBytes: 256 << 10) ?? notAllowed(deployment)
+                ?? misfit(of: deployment)
         case .record, .admit, .invite: tooLarge(action, limitBytes: 2000)
         case .restart(let group), .stop(let group?), .start(let group?): unknown(group)
         default: nil
@@ -37,14 +38,24 @@ extension Controller {
         configuration.allowance.objection(to: deployment, on: local).map { .notAllowed($0) }
     }
 
+    /// Refuses a deployment whose plan is invalid, or in which a group does not fit that is new or fits now.
+    func misfit(of deployment: Deployment) -> Refusal? {
+        guard let plan = state.plan else { return nil }
+        let next = Scheduler.schedule(deployment, on: candidates(), keeping: keptPlan)
+        if let error = Command.Action.plan(next).validationError { return .state(.invalid(error)) }
+        return next.unplaced.first { plan.unplaced($0.name) == nil }.map {
+            .doesNotFit($0.name, $0.reason)
+        }
+    }
+
     func unknown(_ node: NodeID, among nodes: [ConfiguredNode]) -> Refusal? {
         let known = nodes.map(\.node.name)
         return known.contains(node.name) ? nil : .unknownName(.node, node.name, known: known)
     }
 
     private func unknown(_ group: GroupName) -> Refusal? {
-        guard state.plan?.group(group) == nil else { return nil }
-        let known = (state.plan?.groups ?? []).map(\.name.name)
+        guard state.plan?.contains(group) != true else { return nil }
+        let known = (state.plan?.names ?? []).map(\.name)
         return .unknownName(.group, group.name, known: known)
     }
 
@@ -56,15 +67,9 @@ extension Controller {
 
     /// The next plan if a node is drained, provided that some of its ranks cannot move. Nil if all can move.
     private func planWithUnmoved(from node: NodeID) -> Plan? {
-        guard let profile = state.deployment?.profile, let plan = state.plan else { return nil }
-        let candidates = members.map { other in
-            other.candidate(
-                isUsable: absentSince(other.node) == nil && isUsable(other.node),
-                standing: other.node == node ? .draining : state.standing(of: other.node))
-        }
-        let next = Planner.plan(
-            profile: profile, candidates: candidates, previous: plan, epoch: state.epoch.next)
-        guard case .success(let next) = next else { return nil }
+        guard let deployment = state.deployment, let plan = state.plan else { return nil }
+        let next = Scheduler.schedule(
+            deployment, on: candidates(assuming: [node: .draining]), keeping: plan)
         return next.groups.contains { $0.rank(of: node) != nil } ? next : nil
     }
 

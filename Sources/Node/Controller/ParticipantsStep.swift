@@ -102,13 +102,6 @@ extension Controller {
         }
         return nil
     }
-
-    /// Why a group cannot be launched: a node of its plan was removed from the cluster. Nil if all its nodes belong to
-    /// the cluster.
-    func strangerPrerequisite(of group: PlannedGroup?) -> GroupWait? {
-        guard let group, let stranger = state.roster.stranger(in: group) else { return nil }
-        return .removedNode(stranger)
-    }
 }
 
 extension ReplicatedState {

@@ -20,97 +20,98 @@ extension Controller {
 
     mutating func reconcilePlan() {
         guard let deployment = state.deployment else { return }
-        planAgainAt = nil
-        let profile = deployment.profile
-        decodePatience = profile.decodePatience
-        let candidates = candidates { isUsable($0) }
-        if let wait = waitBeforeFirstPlan(profile, candidates) {
-            planAgainAt = wait.until
-            planFailure = wait.why
-        } else {
-            proposePlan(profile, candidates)
+        decodePatience = deployment.profile.decodePatience
+        let kept =
+            forgottenGroups.isEmpty ? keptPlan : planWithForgotten(keptPlan, deployment.profile)
+        var next = plans.schedule(deployment, on: candidates(), keeping: kept)
+        next.revision = state.revision
+        if state.plan == nil, let wait = waitBeforeFirstPlan(next) {
+            (planWait, planAgainAt) = wait
+            return
         }
+        // An absent node becomes unusable after some time, even if nothing else happens.
+        let limits = view.contacts.names.compactMap { absentSince($0) }.map {
+            $0 + timing.stableView
+        }
+        (planWait, planAgainAt) = (nil, limits.filter { $0 > now }.min())
+        if let plan = state.plan,
+            (plan.revision, plan.groups, plan.unplaced) == (
+                next.revision, next.groups, next.unplaced
+            )
+        {
+            return
+        }
+        planWait = Command.Action.plan(next).validationError.map { .invalid($0) }
+        propose(.plan(next), about: .plan)
     }
 
-    /// Why the first plan must wait, and until when. Nil if it can be made now.
-    private mutating func waitBeforeFirstPlan(
-        _ profile: Profile, _ candidates: [Candidate]
-    ) -> (why: String, until: Instant)? {
-        guard state.plan == nil else { return nil }
+    /// Whether the agreed plan is the one that this leader would make now.
+    var isPlanCurrent: Bool { planWait == nil && !underway.contains(.plan) }
+
+    /// The assignments that the next plan keeps if it can.
+    var keptPlan: Plan? {
+        state.planWithoutVoidMoves { absentSince($0) == nil && view.contacts.isMember($0) }
+    }
+
+    /// Why the first plan must wait, and when to look again. Nil if it can be made now.
+    private func waitBeforeFirstPlan(_ plan: Plan) -> (PlanWait?, Instant?)? {
         let graceEnd = reportTimes.since + timing.planGrace
         // Engines may already run, and the first plan must know them.
         let silent = view.contacts.names.first { absentSince($0) == nil && reports[$0] == nil }
-        if let silent, now < graceEnd {
-            return ("waits for the first report of \(silent)", graceEnd)
-        }
+        if let silent, now < graceEnd { return (.firstReport(silent), graceEnd) }
         if let wait = waitForRunningEngines(since: reportTimes.since) { return wait }
-        let absent = candidates.filter { !$0.isUsable }.map(\.node)
-        guard !absent.isEmpty, now < graceEnd else { return nil }
-        let present = plans.plan(
-            profile: profile, candidates: candidates.filter(\.isUsable), previous: nil,
-            epoch: state.epoch.next)
-        guard case .failure = present else { return nil }
-        let until = wall.text(of: graceEnd, at: now)
-        return ("waits for \(absent.names), not here yet, until \(until)", graceEnd)
+        let absent = members.map(\.node).filter { absentSince($0) != nil }
+        guard !absent.isEmpty, !plan.unplaced.isEmpty, now < graceEnd else { return nil }
+        return (.absentNodes(absent, until: wall.second(of: graceEnd, at: now)), graceEnd)
     }
 
-    private mutating func proposePlan(_ profile: Profile, _ candidates: [Candidate]) {
-        // An absent node becomes unusable after some time, even if nothing else happens.
-        let gates = view.contacts.names.compactMap { absentSince($0) }
-            .map { $0 + timing.stableView }
-        planAgainAt = gates.filter { $0 > now }.min()
-        let held = state.planWithoutVoidMoves {
-            absentSince($0) == nil && view.contacts.isMember($0)
-        }
-        let kept = forgottenGroups.isEmpty ? held : planWithForgotten(held, profile)
-        let planned = plans.plan(
-            profile: profile, candidates: candidates, previous: kept, epoch: state.epoch.next)
-        switch planned {
-        case .success(let plan):
-            planFailure = nil
-            guard plan.groups != state.plan?.groups else { return }
-            // The planner may return `kept` unchanged, with its old epoch.
-            let next = Plan(epoch: state.epoch.next, groups: plan.groups, spares: plan.spares)
-            planFailure = Command.Action.plan(next).validationError.map(\.text).map {
-                "the plan cannot be used: \($0). Check that `router.host` is an IP address"
-            }
-            propose(.plan(next), about: .plan)
-        case .failure(let failure): planFailure = "\(failure)"
+    /// The nodes of the cluster as input for the scheduler. `assumed` overrides what is known about some of them.
+    func candidates(assuming assumed: [NodeID: Candidate.Eligibility] = [:]) -> [Candidate] {
+        let holders = Set(forgottenGroups.compactMap(forgottenGeneration).flatMap(\.holders.values))
+        return members.map { member in
+            let known = eligibility(of: member.node)
+            let isTaken = known == .eligible && holders.contains(member.node)
+            return member.candidate(assumed[member.node] ?? (isTaken ? .ineligible : known))
         }
     }
 
-    /// The nodes of the cluster as input for the planner.
-    func candidates(where isUsable: (NodeID) -> Bool) -> [Candidate] {
-        members.map {
-            $0.candidate(isUsable: isUsable($0.node), standing: state.standing(of: $0.node))
-        }
-    }
-
-    /// Whether the planner may use a node. A rank moves only if its node is absent for long or cannot launch anything,
-    /// and only while its group does not run. A running engine keeps its nodes.
-    func isUsable(_ node: NodeID) -> Bool {
+    /// A rank leaves its node by itself only if the node is absent for long or cannot launch anything, and only while
+    /// its group does not run.
+    func eligibility(of node: NodeID) -> Candidate.Eligibility {
+        let ordered = state.eligibility(of: node)
         let isBlocked = isUnfit(node) || isOccupied(node)
-        if !isBlocked, absentSince(node) == nil { return true }
+        guard ordered != .unusable, isBlocked || absentSince(node) != nil else { return ordered }
         let running = state.groups.filter {
             $0.phase == .running && $0.launched?.rank(of: node) != nil
         }
-        // A running router does not protect its node, because a router follows its workers anyway.
-        if isBlocked, running.allSatisfy({ $0.launched?.role == .router }) { return false }
-        guard let absentSince = absentSince(node) else { return true }
-        // An absent node keeps its rank for a while, and gets no new one.
-        return !running.isEmpty
-            || !state.ranks(of: node).isEmpty
-                && now - absentSince < timing.stableView
+        let closed = ordered == .eligible ? .ineligible : ordered
+        if let since = absentSince(node) {
+            let isRecent = now - since < timing.stableView && !state.ranks(of: node).isEmpty
+            return isRecent || !running.isEmpty ? closed : .unusable
+        }
+        // A router starts within seconds, so it does not keep the ranks of other groups on a blocked node.
+        guard running.allSatisfy({ $0.launched?.role == .router }) else { return closed }
+        return ordered == .eligible && !isOccupied(node) ? .avoided : .draining
     }
 
-    // MARK: - Ranks of absent nodes
+    // MARK: - Groups without nodes
+
+    /// Why a wanted group has no nodes. Nil if it has them.
+    func shortage(of group: GroupName) -> GroupWait? {
+        guard let plan = state.plan, let unplaced = plan.unplaced(group) else { return nil }
+        let idle = members.map(\.node).filter { node in
+            eligibility(of: node) != .eligible
+                && !plan.groups.contains { $0.role.isEngine && $0.rank(of: node) != nil }
+        }
+        return .unplaced(unplaced.reason, idle.map { RejectedSpare($0, reasonAgainst($0)) })
+    }
 
     /// The other nodes without a rank in a plan that could not move the ranks of `node`.
     func rejectedSpares(for node: NodeID, in plan: Plan) -> [RejectedSpare] {
-        let idle = view.contacts.names.filter { other in
-            other != node && !plan.groups.contains { $0.rank(of: other) != nil }
+        let holders = Set(plan.names.flatMap(plan.nodes) + [node])
+        return view.contacts.names.filter { !holders.contains($0) }.map {
+            RejectedSpare($0, reasonAgainst($0))
         }
-        return idle.map { RejectedSpare($0, reasonAgainst($0)) }
     }
 
     private func reasonAgainst(_ node: NodeID) -> RejectedSpare.Reason {
@@ -122,7 +123,7 @@ extension Controller {
     /// Which node takes the rank of an absent node. The result has the time if the group does not run. Otherwise the
     /// rank moves when the generation ends. Nil if no node is absent, or if the node keeps its rank.
     mutating func takeover(of planned: PlannedGroup?, _ record: GroupRecord) -> Takeover? {
-        guard let planned, let profile = state.deployment?.profile,
+        guard let planned, let deployment = state.deployment,
             let lost = planned.ranks.firstIndex(where: { absentSince($0.node) != nil }),
             let since = absentSince(planned.ranks[lost].node)
         else { return nil }
@@ -133,11 +134,8 @@ extension Controller {
                 && other.launched?.rank(of: node) != nil
         }
         guard !holdsAnother else { return nil }
-        let candidates = candidates { $0 != node && isUsable($0) }
-        let next = plans.plan(
-            profile: profile, candidates: candidates, previous: state.plan, epoch: state.epoch.next)
-        // The rank stays if no other node can take it.
-        guard case .success(let plan) = next else { return .noPlan }
+        let plan = plans.schedule(
+            deployment, on: candidates(assuming: [node: .unusable]), keeping: state.plan)
         guard let ranks = plan.group(planned.name)?.ranks, ranks.indices.contains(lost),
             ranks[lost].node != node
         else { return .noSpare(rejectedSpares(for: node, in: plan)) }

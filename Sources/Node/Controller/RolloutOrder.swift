@@ -10,16 +10,30 @@ import Supervision
 import WireProtocol
 
 extension Controller {
-    /// Whether the plan or the deployment needs a different launch from the one that runs.
-    func launchDiffers(_ record: GroupRecord) -> Bool {
-        guard state.plan?.group(record.name) == record.launched else { return true }
-        guard record.revision != state.revision else { return false }
-        // A generation that has not served yet loses nothing by a restart. Ranks that have not started yet could not
-        // start any more.
-        guard record.phase == .running, record.servesSince != nil,
-            let isSame = view.launches.isSame(record, state)
-        else { return true }
-        return !isSame
+    /// Why a running generation must be replaced. Nil if it runs what the plan wants.
+    func change(of record: GroupRecord) -> EndReason? {
+        guard record.phase == .running, let launched = record.launched else { return nil }
+        guard let planned = state.plan?.group(record.name) else { return .planChanged }
+        guard planned != launched else { return hasStaleWorkers(record) ? .workersChanged : nil }
+        for (index, (before, after)) in zip(launched.ranks, planned.ranks).enumerated()
+        where before.node != after.node && state.cordon(of: before.node)?.isDraining == true {
+            return .drained(RankPlace(NodeRank(index), on: before.node), successor: after.node)
+        }
+        return record.revision != state.revision ? .deploymentChanged : .planChanged
+    }
+
+    /// Whether a router that cannot change its workers lacks one that serves, or has one that is no longer wanted.
+    private func hasStaleWorkers(_ router: GroupRecord) -> Bool {
+        guard let group = router.launched, group.role == .router, let plan = state.plan,
+            reports[group.ranks[0].node]?.notes.contains(.fixedWorkers(router.shard(.master)))
+                == true
+        else { return false }
+        let serving = state.groups.filter(\.hasServed).compactMap(\.launched).filter(
+            \.role.isEngine)
+        return serving.contains {
+            plan.group($0.name) == $0 && !router.workers.contains(PlannedWorker($0))
+        }
+            || router.workers.contains { !plan.contains($0.group) }
     }
 
     // MARK: - Order of the groups
@@ -27,28 +41,31 @@ extension Controller {
     /// Why a generation that must be replaced keeps running for now. Nil if it may end.
     func heldBack(_ record: GroupRecord) -> GroupWait? {
         // A new leader assumes that a group that has served still serves, even before it gets the reports.
-        guard let plan = state.plan, record.hasServed, launchDiffers(record),
-            let place = plan.groups.firstIndex(where: { $0.name == record.name }),
-            !isInTheWay(record)
+        guard let plan = state.plan, record.hasServed, change(of: record) != nil,
+            let role = plan.group(record.name)?.role, !isInTheWay(record)
         else { return nil }
-        let isRollout = record.revision != state.revision
+        let isRollout = record.revision != plan.revision
         if isRollout, state.isRolloutAtOnce { return obstacle(toMoving: record) }
-        // Only a changed router waits for its turn. Otherwise the router restarts as soon as no worker has to wait.
-        if !isRollout, plan.groups[place].role == .router { return stayingWorker(in: plan) }
         // All groups that share a store wait for it.
-        guard plan.groups[place].role != .store else { return nil }
-        for (index, other) in plan.groups.enumerated()
-        where index != place && other.role != .router && state.isWanted(other.name) {
-            let theirs = state.record(of: other.name)
-            let hasTurn = index < place || !theirs.hasServed || isInTheWay(theirs)
-            if hasTurn, theirs.phase == .running, launchDiffers(theirs) {
-                return .turn(of: other.name)
+        guard role != .store else { return nil }
+        let isRouter = role == .router
+        if isRouter, !isRollout, let worker = stayingWorker(in: plan) { return worker }
+        var isEarlier = true
+        for (name, otherRole) in plan.wanted where state.isWanted(name) {
+            if name == record.name {
+                isEarlier = false
+                continue
             }
-            if !serves(theirs), isRollout || isDownByOrder(theirs) {
-                return .service(of: other.name)
-            }
+            // Only routers wait for routers. Outside of a rollout, they wait for nothing else.
+            guard
+                otherRole == .router ? isRouter && plan.group(name) != nil : !isRouter || isRollout
+            else { continue }
+            let theirs = state.record(of: name)
+            let hasTurn = isEarlier || !theirs.hasServed || isInTheWay(theirs)
+            if hasTurn, change(of: theirs) != nil { return .turn(of: name) }
+            if !serves(theirs), isRollout || isDownByOrder(theirs) { return .service(of: name) }
         }
-        return obstacle(toMoving: record)
+        return isRouter && !isRollout ? nil : obstacle(toMoving: record)
     }
 
     /// A router that restarted before its workers would look for them at places where none runs yet.

@@ -29,7 +29,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var wanted: Wanted
     public var members: [Member]
     public var groups: [Group]
-    public var router: Router?
+    public var routers: [Router]
     /// Whether everything that the profile wants serves, so that requests are answered.
     public var ready: Bool
     /// Whether requests are answered, as far as is known, even if something else is wrong. Nil if this is not known.
@@ -105,7 +105,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var why: String
         public var standing = Standing()
         public var master: String?
-        public var url: String
+        /// Nil if the group has never had nodes.
+        public var url: String?
         public var bootstrapPort: UInt16?
         /// The number of launches that followed a failure, a lost node or a changed plan.
         public var restarts: Int
@@ -186,8 +187,10 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     }
 
     public struct Router: Codable, Hashable, Sendable {
-        public var node: String
-        public var url: String
+        public var name: String
+        /// Nil if the router has never had a node.
+        public var node: String?
+        public var url: String?
         public var state: GroupCondition
         public var generation: UInt64
         public var pid: Int32?
@@ -202,18 +205,24 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
 }
 
 extension ClusterStatus {
-    /// The engine groups, and the router as a group of one rank.
-    public var allGroups: [Group] {
-        guard let router else { return groups }
-        let rank = Rank(
-            rank: 0, node: router.node, state: Rank.State(ofRouter: router.state), pid: router.pid,
-            restarts: router.restarts, since: router.since, why: "")
-        let group = Group(
-            name: Role.router.rawValue, role: .router, generation: router.generation,
-            state: router.state, why: router.why, standing: router.standing, url: router.url,
-            restarts: router.restarts, lastFailure: router.lastFailure, repairs: router.repairs,
-            lastRestart: router.lastRestart, ranks: [rank])
-        return groups + [group]
+    /// The engine groups and the routers.
+    public var allGroups: [Group] { groups + routers.map(\.group) }
+}
+
+extension ClusterStatus.Router {
+    /// The router as a group of one rank.
+    public var group: ClusterStatus.Group {
+        let rank = node.map {
+            ClusterStatus.Rank(
+                rank: 0, node: $0, state: .init(ofRouter: state), pid: pid, restarts: restarts,
+                since: since, why: "")
+        }
+        return ClusterStatus.Group(
+            name: name, role: .router, generation: generation, state: state, why: why,
+            standing: standing, url: url,
+            restarts: restarts, lastFailure: lastFailure, repairs: repairs,
+            lastRestart: lastRestart,
+            ranks: rank.map { [$0] } ?? [])
     }
 }
 

@@ -20,37 +20,37 @@ struct GroupJudgement {
 extension StatusReport {
     /// The groups of the plan whose last launch failed, even if they will be launched again.
     var failedGroups: [GroupName] {
-        (state.plan?.groups ?? []).map(\.name).filter { group in
+        (state.plan?.names ?? []).filter { group in
             [.failed, .backoff].contains(judgement(of: state.record(of: group)).condition)
         }
     }
 
-    func status(of group: PlannedGroup) -> ClusterStatus.Group {
-        let record = state.record(of: group.name)
+    func status(of name: GroupName, _ role: Role) -> ClusterStatus.Group {
+        let record = state.record(of: name)
         let judgement = judgement(of: record)
         let condition = judgement.condition
-        let shown = record.phase == .running ? record.launched ?? group : group
+        let shown = state.shownGroup(name)
         let ledger = state.restartLedger
-        let restart = ledger.last(of: group.name)
+        let restart = ledger.last(of: name)
         return ClusterStatus.Group(
-            name: group.name.name, role: group.role,
+            name: name.name, role: role,
             generation: record.generation.value, state: condition, why: judgement.why,
             standing: judgement.standing,
-            master: shown.distInit.flatMap { _ in shown.ranks.first?.node.name },
-            url: "\(shown.role == .store ? "tcp" : "http")://\(shown.http)",
-            bootstrapPort: shown.bootstrap?.port, restarts: record.restarts,
+            master: shown?.distInit.flatMap { _ in shown?.ranks.first?.node.name },
+            url: shown.map { "\(role == .store ? "tcp" : "http")://\($0.http)" },
+            bootstrapPort: shown?.bootstrap?.port, restarts: record.restarts,
             lastFailure: record.lastFailure.map { ClusterStatus.Failure($0) },
-            gate: leaderView[group.name]?.gate ?? [],
-            repairs: restart.map { _ in RepairSummary(ledger.tally(of: group.name)) },
+            gate: leaderView[name]?.gate ?? [],
+            repairs: restart.map { _ in RepairSummary(ledger.tally(of: name)) },
             lastRestart: restart.map(RestartSummary.init),
-            ranks: rankStatus(of: shown, record, condition))
+            ranks: shown.map { rankStatus(of: $0, record, condition) } ?? [])
     }
 
-    func routerStatus(_ group: PlannedGroup) -> ClusterStatus.Router {
-        let status = status(of: group)
+    func routerStatus(_ name: GroupName) -> ClusterStatus.Router {
+        let status = status(of: name, .router)
         let rank = status.ranks.first
         return ClusterStatus.Router(
-            node: rank?.node ?? "", url: status.url, state: status.state,
+            name: name.name, node: rank?.node, url: status.url, state: status.state,
             generation: status.generation, pid: rank?.pid, restarts: status.restarts,
             since: rank?.since, why: status.why, standing: status.standing,
             lastFailure: status.lastFailure, repairs: status.repairs,
@@ -174,9 +174,9 @@ extension StatusReport {
         }
     }
 
-    /// Whether requests are answered. This needs the router and one group of every role. A store does not answer
+    /// Whether requests are answered. This needs one group of every role, and one of the routers. A store does not answer
     /// requests. A restarted agent does not know the groups until a leader has contacted it.
-    func serving(_ groups: [ClusterStatus.Group], _ router: ClusterStatus.Router?) -> Bool? {
+    func serving(_ groups: [ClusterStatus.Group]) -> Bool? {
         guard view.agreed.isCaughtUp else { return nil }
         let engines = groups.filter { $0.role != .store }
         guard !engines.isEmpty else {
@@ -187,7 +187,7 @@ extension StatusReport {
         let ofRoles = engines.map { group in
             engines.filter { $0.role == group.role }.map(\.standing.serving).anyHolds
         }
-        return (ofRoles + (router.map { [$0.standing.serving] } ?? [])).allHold
+        return ofRoles.allHold
     }
 }
 

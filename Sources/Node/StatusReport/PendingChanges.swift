@@ -35,10 +35,10 @@ extension StatusReport {
         let pending = plan.groups.map(\.name).filter { name in
             let record = state.record(of: name)
             return record.phase == .running && record.revision != state.revision
-                && view.launches.isSame(record, state) != true
+
         }
         guard !pending.isEmpty else { return nil }
-        let down = plan.groups.map(\.name).first { name in
+        let down = plan.names.first { name in
             state.isWanted(name) && !pending.contains(name) && !state.record(of: name).hasServed
         }
         var why: String?

@@ -11,7 +11,7 @@ extension StatusReport {
     // MARK: - Reasons
 
     func reasons(
-        _ groups: [ClusterStatus.Group], _ router: ClusterStatus.Router?,
+        _ groups: [ClusterStatus.Group], _ routers: [ClusterStatus.Router],
         _ quorum: ClusterStatus.Quorum
     ) -> [String] {
         var reasons: [String] = []
@@ -40,11 +40,13 @@ extension StatusReport {
                         + (serves ? "" : "; no \(group.role) group serves")
                 ))
         }
-        if let router, router.state != .ready {
+        let lacksWorkers = !ofGroups.isEmpty
+        for router in routers where router.state != .ready {
             // If the router lacks workers, the reasons above already explain it.
-            let follows = router.state == .degraded && !ofGroups.isEmpty
+            let follows = router.state == .degraded && lacksWorkers
             let urgency = follows ? 3 : urgency(router.state)
-            ofGroups.append((urgency, "the router is \(text(router.state, router.why))"))
+            let name = routers.count == 1 ? "the router" : router.name
+            ofGroups.append((urgency, "\(name) is \(text(router.state, router.why))"))
         }
         // Groups that need an operator come first. Groups of the same urgency stay in the plan's order.
         return reasons + ofGroups.sorted { $0.urgency < $1.urgency }.map(\.text)

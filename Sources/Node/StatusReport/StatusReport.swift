@@ -34,11 +34,11 @@ struct StatusReport: NodePart {
 
     /// The status of the cluster as this node knows it now.
     var status: ClusterStatus {
-        let groups = state.plan?.groups ?? []
-        let engines = groups.filter { $0.role != .router }.map { status(of: $0) }
-        let router = groups.first { $0.role == .router }.map { routerStatus($0) }
+        let groups = state.plan?.wanted ?? []
+        let engines = groups.filter { $0.role != .router }.map { status(of: $0.name, $0.role) }
+        let routers = groups.filter { $0.role == .router }.map { routerStatus($0.name) }
         let quorum = quorumStatus
-        let reasons = blockingConnectionProblems.map(\.text) + reasons(engines, router, quorum)
+        let reasons = blockingConnectionProblems.map(\.text) + reasons(engines, routers, quorum)
         return ClusterStatus(
             node: local.name, cluster: configuration.cluster,
             version: configuration.version, page: agent.page, term: consensus.term.value,
@@ -46,8 +46,9 @@ struct StatusReport: NodePart {
             ageSeconds: view.leaderViewAt.map { (now - $0).inSeconds }, epoch: state.epoch.value,
             profile: state.deployment?.profile.name,
             wanted: state.isWanted ? .running : .stopped,
-            members: memberStatus, groups: engines, router: router,
-            ready: reasons.isEmpty, serving: serving(engines, router), reasons: reasons,
+            members: memberStatus, groups: engines, routers: routers,
+            ready: reasons.isEmpty, serving: serving(engines + routers.map(\.group)),
+            reasons: reasons,
             notes: [unagreedFile, rolloutNote, differingFiles].compactMap { $0 }
                 + unaskedNotes + probationNotes + nodeNotes + gateNotes + clockNotes
                 + connectionProblems.map(\.text),
@@ -68,8 +69,8 @@ struct StatusReport: NodePart {
 
     /// Why the leader cannot make a plan. The leader may be another node.
     var planFailure: String? {
-        for case .planFailure(let why) in view.leader.map({ notes(of: $0.node) }) ?? [] {
-            return why
+        for case .planWaits(let wait) in view.leader.map({ notes(of: $0.node) }) ?? [] {
+            return wait.text
         }
         return nil
     }
@@ -91,7 +92,8 @@ struct StatusReport: NodePart {
                 plan: plan, previous: view.agreed.previousPlan,
                 candidates: members.map {
                     $0.candidate(
-                        isUsable: absentSince($0.node) == nil, standing: state.standing(of: $0.node)
+                        state.cordon(of: $0.node)?.isDraining == true
+                            ? .draining : state.eligibility(of: $0.node)
                     )
                 })
         }
@@ -137,7 +139,7 @@ struct StatusReport: NodePart {
             let notes = notes(of: node).filter { note in
                 switch note {
                 // The reasons and `differingFiles` already contain these notes.
-                case .planFailure, .deploymentDifference: false
+                case .planWaits, .deploymentDifference, .fixedWorkers: false
                 default: true
                 }
             }

@@ -25,11 +25,26 @@ extension [NodeID] {
     func names(after introduction: String) -> String { isEmpty ? "" : introduction + names }
 }
 
+extension PlanWait {
+    var text: String {
+        switch self {
+        case .firstReport(let node): "waits for the first report of \(node)"
+        case .runningEngines(let nodes, let until):
+            "engines run whose launch was lost when nodes lost their state. \(nodes.names) may run more of them: "
+                + "start the agent there. The cluster waits for it until \(until.secondText)"
+        case .absentNodes(let nodes, let until):
+            "waits for \(nodes.names), not here yet, until \(until.secondText)"
+        case .invalid(let error):
+            "the plan cannot be used: \(error.text). Check that `router.host` is an IP address"
+        }
+    }
+}
+
 extension NodeNote {
     /// The note as a sentence about that node.
     public func text(on node: NodeID) -> String {
         switch self {
-        case .planFailure(let why): "no new plan can be made: \(why)"
+        case .planWaits(let wait): "no new plan can be made: \(wait.text)"
         case .deploymentDifference(let file, let settings, let more):
             "on \(node) in \(settings.joined(separator: ", "))\(more > 0 ? " and \(more) more" : ""). "
                 + "To apply that file, run there: glm-agent apply \(file)"
@@ -43,7 +58,13 @@ extension NodeNote {
             "\(nodes.names) \(nodes.count == 1 ? "does" : "do") not reach \(node), which "
                 + "leads, though other nodes hear them: look at the network between them and the leader"
         case .notAllowed(let objection): "no engine can start: \(objection)"
-        case .router(let text): text
+        case .fixedWorkers(let shard): "\(shard.group) restarts when its workers change"
+        case .openBreaker(let router, let worker, let http):
+            "\(router): requests to \(worker) at http://\(http) have failed, so its circuit breaker is "
+                + "open; see `glm-agent logs \(worker)/0`"
+        case .unregisteredWorker(let router, let worker, let http):
+            "\(router): \(worker) serves at http://\(http), but is not registered; see `glm-agent logs \(router)`"
+        case .routerWarning(let router, let warning): "\(router): \(warning)"
         case .ofFormerCluster(let shard):
             "\(shard) was launched by another cluster, which this node was in before. This cluster has a "
                 + "\(shard.group) of its own. The engine keeps running, and no other engine starts on \(node). "

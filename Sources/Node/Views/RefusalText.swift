@@ -44,7 +44,8 @@ extension Refusal {
         case .tooLarge(let bytes, let limit):
             "the order has \(bytes) bytes, and the limit is \(limit)"
         case .notAllowed(let objection): objection
-        case .noPreview(let profile, let error): "\(profile): \(error)"
+        case .doesNotFit(let group, let failure):
+            "\(group) would not fit: \(failure). Nothing is changed"
         case .noSpare(let node, let ranks, let spares):
             "no spare can take \(ranks.text) of \(node): \(spares.text); nothing is changed. To stop "
                 + ranks.map(\.group.name).sorted().joined(separator: ", ")

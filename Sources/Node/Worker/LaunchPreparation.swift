@@ -53,7 +53,8 @@ extension Worker {
             if let router { profile = try profile.withRouter(router) }
             var spec = try LaunchSpec.make(
                 profile: profile, modelPath: deployment.modelPath, group: group, rank: shard.rank,
-                interface: configuration.interface, sglang: software.version)
+                interface: configuration.interface, sglang: software.version,
+                workers: state.record(of: shard.group).workers)
             if isRehearsal { spec.selectRehearsedVersion(of: profile) }
             if let program = software.version.map({ "SGLang \($0)" })
                 ?? software.router?.value?.joined(separator: " "), !spec.translations.isEmpty
@@ -73,8 +74,8 @@ extension Worker {
     /// What a shard is launched from. Nil if it can no longer be launched, and then the shard fails. The next
     /// generation may already be agreed before this node may act on it, and a waiting shard would block it.
     private mutating func launchable(_ shard: ShardID) -> (PlannedGroup, Deployment)? {
-        guard let group = launchedGroup(of: shard), let deployment,
-            state.record(of: shard.group).revision == state.revision,
+        guard let group = launchedGroup(of: shard),
+            let deployment = deployment(ofRevision: state.record(of: shard.group).revision),
             deployment.profile.hasCommand(for: group)
         else {
             drive(shard, checked?.objection.map { .failed($0) } ?? .superseded)

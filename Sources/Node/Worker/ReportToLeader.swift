@@ -124,7 +124,7 @@ extension Worker {
         if let objection = checked?.objection {
             notes.append(.notAllowed(objection))
         }
-        notes += (router?.notes ?? []).map { .router($0) }
+        notes += router?.notes ?? []
         return notes
     }
 

@@ -13,7 +13,7 @@ struct RunningRouter: Sendable {
     let http: Endpoint
     var machine: RouterMachine
     /// What operators should know about a router with fixed workers.
-    var notes: [String] = []
+    var notes: [NodeNote] = []
 }
 
 extension Worker {
@@ -21,7 +21,7 @@ extension Worker {
     /// according to the leader gets requests again. For a group that is starting, the router uses its own health
     /// checks.
     mutating func reconcileRouter() {
-        let running = shards.keys.first { $0.group.name == Role.router.rawValue }
+        let running = shards.keys.filter { launchedGroup(of: $0)?.role == .router }.min()
         guard let running, let group = wantedShards[running], shards[running]?.isRunning == true
         else {
             router = nil
@@ -31,28 +31,30 @@ extension Worker {
             router = RunningRouter(
                 shard: running, http: group.http, machine: RouterMachine(at: now))
         }
-        var serving: [RouterWorker] = []
-        var gone: Set<String> = []
-        for planned in group.workers {
-            let record = state.record(of: planned.group)
-            let worker = record.launched.map(PlannedWorker.init) ?? planned
-            let url = "http://\(worker.http)"
-            if record.phase != .running {
-                gone.insert(url)
-            } else if isServing(worker.group) {
-                serving.append(
-                    RouterWorker(url: url, role: worker.role, bootstrapPort: worker.bootstrapPort))
-            }
-            // The group runs at a different address than the router was launched with. One of the two has not moved
-            // yet.
-            if planned.http != worker.http { gone.insert("http://\(planned.http)") }
+        let engines = state.groups.filter { $0.launched?.role.isEngine == true }
+        let workers = engines.filter { $0.phase == .running }.compactMap(\.launched).map(
+            PlannedWorker.init)
+        let serving = workers.filter { isServing($0.group) }.map {
+            RouterWorker(url: $0.url, role: $0.role, bootstrapPort: $0.bootstrapPort)
         }
-        gone.subtract(serving.map(\.url))
+        let kept = Set(workers.map(\.url))
+        let gone: StaleWorkers =
+            knowsAllWorkers
+            ? .allExcept(kept)
+            : .only(
+                Set(engines.compactMap(\.launched).map { PlannedWorker($0).url }).subtracting(kept))
         let now = now
         router?.machine.want(serving: serving, gone: gone, at: now)
         if let call = router?.machine.tick(at: now) {
             actions.append(.callRouter(running, group.http, call))
         }
+    }
+
+    /// Whether every engine that runs is in the state. A group that was never launched may have an engine whose launch
+    /// was lost with the disks of nodes.
+    private var knowsAllWorkers: Bool {
+        view.agreed.isCaughtUp
+            && state.plan?.names.allSatisfy { state.record(of: $0).phase != .idle } == true
     }
 
     private func isServing(_ group: GroupName) -> Bool {
@@ -67,39 +69,35 @@ extension Worker {
             actions.append(.callRouter(shard, http, call))
         }
         if case .failed = answer { return }
-        var notes: [String] = []
+        var notes: [NodeNote] = []
         if case .fixed(let admits) = answer { notes = fixedRouterNotes(of: shard, admits) }
         for note in notes where router?.notes.contains(note) == false {
-            log(.warning, note)
+            log(.warning, note.text(on: local))
         }
+        if case .fixed = answer { notes.append(.fixedWorkers(shard)) }
         router?.notes = notes
     }
 
     /// Names the workers that get no requests. The router is not restarted for them: it registers a worker and closes a
     /// circuit breaker by itself when the worker answers.
-    private mutating func fixedRouterNotes(of shard: ShardID, _ admits: [String: Bool]) -> [String]
-    {
-        var notes: [String] = []
-        for worker in launchedGroup(of: shard)?.workers ?? [] {
-            let url = "http://\(worker.http)"
-            if admits[url] == false {
+    private func fixedRouterNotes(of shard: ShardID, _ admits: [String: Bool]) -> [NodeNote] {
+        let record = state.record(of: shard.group)
+        var notes: [NodeNote] = []
+        for worker in record.workers {
+            if admits[worker.url] == false {
+                notes.append(.openBreaker(router: shard.group, worker: worker.group, worker.http))
+            } else if admits[worker.url] == nil, isServing(worker.group) {
                 notes.append(
-                    "requests to \(worker.group) at \(url) have failed, so its circuit breaker is "
-                        + "open; see `glm-agent logs \(worker.group)/0`")
-            } else if admits[url] == nil, isServing(worker.group) {
-                notes.append(
-                    "\(worker.group) serves at \(url), but is not registered; see `glm-agent logs router`"
-                )
+                    .unregisteredWorker(router: shard.group, worker: worker.group, worker.http))
             }
         }
-        // The launch has already reported a profile that cannot be read or translated.
-        if let deployment = state.deployment(
-            ofRevision: state.record(of: shard.group).revision),
-            let program = SGLang.known.routers.last(where: \.hasFixedWorkers),
-            let profile = try? deployment.profile.withRouter(program.command)
+        // The launch has already reported a profile that cannot be translated.
+        if let program = SGLang.known.routers.last(where: \.hasFixedWorkers),
+            let profile = try? state.deployment(ofRevision: record.revision)?.profile.withRouter(
+                program.command)
         {
-            notes += profile.routerWarnings
+            notes += profile.routerWarnings.map { .routerWarning(router: shard.group, $0) }
         }
-        return notes.map { "router: \($0)" }
+        return notes
     }
 }

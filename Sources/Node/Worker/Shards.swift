@@ -44,7 +44,7 @@ extension Worker {
     /// launch may be lost. Therefore only the agreed end of its own generation or a newer generation ends it.
     private func mayEnd(_ shard: ShardID) -> Bool {
         if view.isFenced(shard) { return true }
-        if formerCluster(of: shard) != nil { return state.standing(of: local) == .draining }
+        if formerCluster(of: shard) != nil { return state.cordon(of: local)?.isDraining == true }
         let known = state.record(of: shard.group)
         let isOver = known.generation == shard.generation && known.phase != .running
         return shard.generation < known.generation || view.agreed.isCaughtUp && isOver

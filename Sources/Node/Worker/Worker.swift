@@ -76,6 +76,14 @@ struct Worker: NodePart, Sendable {
     /// node starts comes from this value.
     var deployment: Deployment? { checked?.objection == nil ? checked?.deployment : nil }
 
+    /// The deployment of a revision. Nil if it is not known, or if this node's file does not allow it.
+    func deployment(ofRevision revision: UInt64) -> Deployment? {
+        guard revision != state.revision else { return deployment }
+        return state.deployment(ofRevision: revision).flatMap {
+            configuration.allowance.objection(to: $0, on: local) == nil ? $0 : nil
+        }
+    }
+
     private mutating func checkDeployment() {
         checked = state.deployment.map {
             ($0, configuration.allowance.objection(to: $0, on: local))
@@ -135,7 +143,7 @@ struct Worker: NodePart, Sendable {
         let shards: [ShardID: ShardMachine]
         let findings: [ShardID: ShardFindings]
         let notes: [NodeNote]
-        let routerNotes: [String]?
+        let routerNotes: [NodeNote]?
         let inventory: SentInventory?
 
         init(_ worker: Worker) {

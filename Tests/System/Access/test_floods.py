@@ -103,7 +103,7 @@ class Floods(Lab):
         for node in self.nodes:
             self.start(node, ["prlimit", "--nofile=1024"])
         self.wait_until_ready()
-        self.router = self.status()["router"]["url"]
+        self.router = self.status()["routers"][0]["url"]
 
     def use(self):
         """The most open files and the most memory in MB of an agent."""

@@ -85,7 +85,7 @@ class History:
     def saw_status(self, status):
         if status["leader"]:
             self.leaders[status["term"]].add(status["leader"])
-        for group in [*status.get("groups", ()), *filter(None, [status.get("router")])]:
+        for group in [*status.get("groups", ()), *status.get("routers", ())]:
             self.restarts.saw_generation(group.get("name", "router"), group["generation"])
 
     def saw_plan(self, node, plan):

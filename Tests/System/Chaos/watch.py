@@ -42,8 +42,8 @@ class Watch:
                 if (status["epoch"] not in self.history.plans.known
                         and (plan := self.cluster.plan(node))):
                     self.history.saw_plan(self.cluster.name(node), plan)
-                if status["quorum"]["ok"] and status["router"]:
-                    best = status["router"]["url"]
+                if status["quorum"]["ok"] and status["routers"]:
+                    best = status["routers"][0]["url"]
             if best:
                 self.router_file.write_text(best)
 

@@ -85,7 +85,7 @@ struct ShimFiles: Codable {
     var launch: Record<ShardLaunch>
     var status: Record<ShimStatus>
     var claim: Record<ShimClaim>
-    var scheduler: Scheduler
+    var scheduler: SchedulerProcess
 
     static func seeds() throws -> [ShimFiles] {
         let machine = try ServingCluster.start.machine(1)
@@ -101,7 +101,7 @@ struct ShimFiles: Codable {
             return ShimFiles(
                 launch: Record(launch), status: Record(status),
                 claim: Record(ShimClaim(shim: process)),
-                scheduler: Scheduler(identity: process, ranks: "PP1 TP3"))
+                scheduler: SchedulerProcess(identity: process, ranks: "PP1 TP3"))
         }
     }
 

@@ -61,10 +61,9 @@ func readProfile(_ text: String) throws {
 private func render(_ profile: Profile) throws {
     _ = (profile.json, profile.yaml, profile.decodePatience)
     let nodes = (1...8).map {
-        Candidate(node: NodeID("n\($0)"), address: "10.0.0.\($0)", isUsable: true)
+        Candidate(node: NodeID("n\($0)"), address: "10.0.0.\($0)")
     }
-    let plan = try Planner.plan(profile: profile, candidates: nodes, previous: nil, epoch: Epoch(1))
-        .get()
+    let plan = try profile.plan(on: nodes)
     for group in plan.groups {
         _ = PortMap(profile: profile, group: group, rank: .master, generation: Generation(2))
     }

@@ -109,7 +109,7 @@ class ServingCluster(NodesTest):
     def ready_engines(self):
         wait_until("the cluster is ready", lambda: self.nodes[0].status()["ready"])
         status = self.nodes[0].status()
-        return [status["router"]["pid"]] + [rank["pid"] for group in status["groups"] for rank in group["ranks"]]
+        return [status["routers"][0]["pid"]] + [rank["pid"] for group in status["groups"] for rank in group["ranks"]]
 
     def temporarily(self, node, command, undo):
         node.sh(command)

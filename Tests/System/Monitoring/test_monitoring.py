@@ -127,7 +127,7 @@ class Prometheus(Lab):
 
     @contextlib.contextmanager
     def load(self):
-        url, is_over = self.status()["router"]["url"], threading.Event()
+        url, is_over = self.status()["routers"][0]["url"], threading.Event()
 
         def client():
             while not is_over.is_set():

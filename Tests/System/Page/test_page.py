@@ -118,18 +118,18 @@ class Page(unittest.TestCase):
 
     def test_a_load_balancer_finds_only_the_node_of_the_router(self):
         for node in NODES:
-            self.assertEqual(self.probes(node), [200, 200, 200 if node == self.status["router"]["node"] else 503])
+            self.assertEqual(self.probes(node), [200, 200, 200 if node == self.status["routers"][0]["node"] else 503])
 
     def test_a_busy_cluster_is_shown_by_a_follower(self):
         self.open(next(node for node in NODES if node != self.status["leader"]))
         expect(self.find("#verdict")).to_have_text("✓ Serving")
-        expect(self.find("#group-router")).to_contain_text(self.status["router"]["url"])
+        expect(self.find("#group-router")).to_contain_text(self.status["routers"][0]["url"])
         expect(self.find("#group-decode-0 .node b")).to_have_text(["node-3", "node-4"])
         expect(self.find("#spares .die")).to_have_count(16)
         expect(self.find(".die.used")).to_have_count(4 * 16)
         expect(self.find("#events")).to_contain_text("ready")
         expect(self.find(".error")).to_have_count(0)
-        with clients(self.status["router"]["url"], 12):
+        with clients(self.status["routers"][0]["url"], 12):
             expect(self.find(".figures strong")).to_have_text([re.compile("[1-9]")] * 4)
             expect(self.find(".chain li")).to_have_count(5)
             expect(self.find(".chain > .warning")).to_have_text(re.compile("waiting for prefill.*bottleneck"))

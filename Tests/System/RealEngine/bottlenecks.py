@@ -64,7 +64,7 @@ def cluster(program, model, profile, **overrides):
 @contextlib.contextmanager
 def requests(agents):
     status = agents.status()
-    url = (status["router"] or status["groups"][0])["url"] + "/v1/completions"
+    url = (status["routers"] or status["groups"])[0]["url"] + "/v1/completions"
     done = threading.Event()
 
     def client():

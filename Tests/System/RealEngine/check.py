@@ -63,7 +63,7 @@ def wait_until_ready(agents, decode_generation):
 
 
 def chat(agents, request):
-    url = agents.status()["router"]["url"]
+    url = agents.status()["routers"][0]["url"]
     code, text = ask(f"{url}/v1/chat/completions", request | {"model": "tiny"})
     if code != 200:
         sys.exit(f"FAILED  the router answers the chat with {code}: {text}")
@@ -120,7 +120,7 @@ def check_metrics(agents, request):
         return agents.status()["traffic"]
 
     wait_for("metrics that omit probes and test requests", lambda: traffic()["bottleneck"]["kind"] == "idle")
-    url = agents.status()["router"]["url"] + "/v1/chat/completions"
+    url = agents.status()["routers"][0]["url"] + "/v1/chat/completions"
     tokens, window = 16, traffic()["window_seconds"]
     request = request | {"model": "tiny", "stream": True, "max_tokens": tokens, "ignore_eos": True}
     start, ends = time.monotonic(), []
@@ -145,7 +145,7 @@ def check_metrics(agents, request):
 
 def check_killed_shard(agents):
     def other_processes():
-        return [agents.group("prefill-0")["ranks"][0]["pid"], agents.status()["router"]["pid"]]
+        return [agents.group("prefill-0")["ranks"][0]["pid"], agents.status()["routers"][0]["pid"]]
 
     before = other_processes()
     os.kill(agents.group("decode-0")["ranks"][1]["pid"], signal.SIGKILL)

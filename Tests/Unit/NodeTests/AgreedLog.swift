@@ -114,10 +114,16 @@ struct AgreedLog {
     /// Commits the deployment and a plan with all nodes.
     mutating func plan() throws -> Plan {
         agree(.seed(configuration.deployment, from: configuration.local))
-        let plan = try Planner.plan(
-            profile: profile, candidates: configuration.nodes.map { $0.candidate(isUsable: true) },
-            previous: nil, epoch: applied.state.epoch.next
-        ).get()
+        return replan()
+    }
+
+    /// Commits a plan for the agreed deployment.
+    @discardableResult mutating func replan() -> Plan {
+        let state = applied.state
+        var plan = Scheduler.schedule(
+            state.deployment ?? configuration.deployment,
+            on: configuration.nodes.map { $0.candidate() }, keeping: state.plan)
+        plan.revision = state.revision
         agree(.plan(plan))
         return plan
     }

@@ -22,6 +22,8 @@ enum Shape: String {
     case wideDecode = "glm-5.1-w4a8-1p1d-48p-in65k-out1k5-prefix100-33ms"
     /// Four prefill groups with one node each, and decode-0 with two nodes.
     case fourPrefills = "glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms"
+    /// One mixed group of two nodes.
+    case mixed = "glm-5.1-w4a8-16p-in3k5-out1k5-50ms"
 }
 
 struct Cluster {

@@ -56,7 +56,7 @@ import WireProtocol
         settle()
         #expect(log.applied.state.deployment == log.configuration.deployment)
         #expect(log.applied.state.plan == nil)
-        #expect(controller.planFailure == "waits for the first report of node-4")
+        #expect(controller.planWait == .firstReport(NodeID("node-4")))
         report(from: log.configuration.nodes)
         settle()
         #expect(log.applied.state.plan != nil)
@@ -68,7 +68,7 @@ import WireProtocol
         report(from: log.configuration.nodes)
         settle()
         #expect(log.applied.state.plan == nil)
-        #expect(controller.planFailure?.hasSuffix("`router.host` is an IP address") == true)
+        #expect(controller.planWait?.text.hasSuffix("`router.host` is an IP address") == true)
     }
 
     @Test mutating func `a full roster takes no new node, but a member still gets a token`() throws

@@ -166,7 +166,7 @@ import WireProtocol
         for index in cluster.indices {
             let explanation = try #require(try cluster.machine(index).planExplanation)
             #expect(explanation.ranks[0].reason == .configuredOrder)
-            #expect(explanation.ranks.allSatisfy { !$0.isWaitedFor })
+            #expect(explanation.unplaced.isEmpty)
             #expect(explanation.idle.map(\.isSpare) == [true])
         }
     }

@@ -21,8 +21,8 @@ import WireProtocol
 
     @Test func `without a plan the status gives the reason`() throws {
         let log = try AgreedLog()
-        let status = report(log, notes: [.planFailure("node-4 is away")]).status
-        #expect(status.reasons == ["no plan: node-4 is away"])
+        let status = report(log, notes: [.planWaits(.firstReport(NodeID("node-4")))]).status
+        #expect(status.reasons == ["no plan: waits for the first report of node-4"])
         #expect(status.leader == "node-1")
         #expect(!status.ready)
     }
@@ -55,7 +55,10 @@ import WireProtocol
     }
 
     @Test(arguments: [
-        (NodeNote.planFailure("no node"), "no new plan can be made: no node"),
+        (
+            NodeNote.planWaits(.firstReport(NodeID("a"))),
+            "no new plan can be made: waits for the first report of a"
+        ),
         (.untuned(setting: "swap", wasTried: true), "host setting not applied: swap"),
         (
             .failingWebhook(name: "ops", error: "HTTP 404"),

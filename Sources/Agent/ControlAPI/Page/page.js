@@ -247,7 +247,7 @@ function groupCard(data, group) {
   const body = hues
     ? element("div.nodes", {}, group.ranks.filter(member).map((rank) => nodeTile(data, member(rank), group, rank)))
     : element("div.heading", {},
-      element("b", {}, group.node ?? group.ranks[0].node), element("p", {}, group.url), logLink(group.name));
+      element("b", {}, group.node ?? group.ranks?.[0]?.node ?? "no node"), element("p", {}, group.url ?? ""), logLink(group.name));
   return element(`article.card.group.${hues?.[index % hues.length] ?? "service"}`, { id: `group-${group.name}` },
     element("div.heading", {},
       element("h3", {}, group.name), badge(tone, isStale ? `was ${group.state}` : group.state)),
@@ -259,8 +259,8 @@ function groupCard(data, group) {
 }
 
 function groupList(data) {
-  const { router, groups, members } = data.status;
-  const cards = [router && { name: "router", ...router }, ...groups].filter(Boolean).map((group) => groupCard(data, group));
+  const { routers, groups, members } = data.status;
+  const cards = [...routers, ...groups].map((group) => groupCard(data, group));
   const placed = new Set(groups.filter((group) => HUES[group.role]).flatMap((group) => group.ranks.map((rank) => rank.node)));
   const free = members.filter((member) => !placed.has(member.node));
   const usable = free.filter((member) => member.state === "alive" && !member.cordon);

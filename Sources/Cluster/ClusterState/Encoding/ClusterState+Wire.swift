@@ -33,7 +33,7 @@ extension GroupRecord: CBORRecord {
         output.record(
             name, generation, phase, launched, revision, failures, restarts,
             isStoppedByOperator, launchedAt, servesSince, lastFailure, storeGeneration,
-            formerCluster, sglang)
+            formerCluster, sglang, workers)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -51,6 +51,7 @@ extension GroupRecord: CBORRecord {
         storeGeneration = try fields.next()
         formerCluster = try fields.next()
         sglang = try fields.next()
+        workers = try fields.next()
     }
 }
 

@@ -44,6 +44,7 @@ extension EndReason: CBORRecord {
         case .failedAfterLoss(let place, let problem): output.record(6, place, problem)
         case .planChanged: output.record(7)
         case .deploymentChanged: output.record(8)
+        case .workersChanged: output.record(17)
         case .drained(let place, let successor): output.record(9, place, successor)
         case .launchLost: output.record(10)
         case .softwareChanged(let node): output.record(16, node)
@@ -70,6 +71,7 @@ extension EndReason: CBORRecord {
         case 6: self = try .failedAfterLoss(of: fields.next(), fields.next())
         case 7: self = .planChanged
         case 8: self = .deploymentChanged
+        case 17: self = .workersChanged
         case 9: self = try .drained(fields.next(), successor: fields.next())
         case 10: self = .launchLost
         case 16: self = try .softwareChanged(on: fields.next())

@@ -4,7 +4,7 @@ import Ascend
 import Base
 public import CBOR
 public import Planning
-import Profiles
+public import Profiles
 
 extension Deployment: CBORRecord {
     public func write(to output: inout CBORWriter) {
@@ -43,23 +43,67 @@ extension EngineKind: CBORRecord {
 }
 
 extension Plan: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(epoch, groups, spares) }
+    public func write(to output: inout CBORWriter) {
+        output.record(epoch, revision, groups, unplaced, spares)
+    }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(epoch: fields.next(), groups: fields.next(), spares: fields.next())
+        try self.init(
+            epoch: fields.next(), revision: fields.next(), groups: fields.next(),
+            unplaced: fields.next(), spares: fields.next())
     }
 }
 
 extension PlannedGroup: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(name, role, index, ranks, distInit, http, bootstrap, store, workers)
+        output.record(name, role, index, ranks, distInit, http, bootstrap, store, needs, launchHash)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             name: fields.next(), role: fields.next(), index: fields.next(), ranks: fields.next(),
             distInit: fields.next(), http: fields.next(), bootstrap: fields.next(),
-            store: fields.next(), workers: fields.next())
+            store: fields.next(), needs: fields.next(), launchHash: fields.next())
+    }
+}
+
+extension LaunchHash: CBORWrapper {
+    public var wrapped: Bits { Bits(value) }
+    public init(wrapped: Bits) { self.init(wrapped.value) }
+}
+
+extension UnplacedGroup: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        output.record(name, role, formerNodes, reason)
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(
+            name: fields.next(), role: fields.next(), formerNodes: fields.next(),
+            reason: fields.next())
+    }
+}
+
+extension PlanFailure: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        switch self {
+        case .notEnoughNodes(let needed, let usable): output.record(1, needed, usable)
+        case .noSuperPodFits(let group, let nodes): output.record(2, group, nodes)
+        case .portCollision(let first, let second, let port): output.record(3, first, second, port)
+
+        }
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        switch try fields.choice() {
+        case 1: self = try .notEnoughNodes(needed: fields.next(), usable: fields.next())
+        case 2: self = try .noSuperPodFits(group: fields.next(), nodes: fields.next())
+        case 3:
+            self = try .portCollision(
+                first: fields.next(), second: fields.next(), port: fields.next())
+
+        default: throw fields.invalid(Self.self)
+        }
     }
 }
 

@@ -67,7 +67,10 @@ extension LedgerEvent {
 }
 
 extension LedgerEvent.GroupNodes {
-    fileprivate var text: String { "\(group) on \(nodes.map(\.name).joined(separator: "+"))" }
+    fileprivate var text: String {
+        nodes.isEmpty
+            ? "\(group) does not fit" : "\(group) on \(nodes.map(\.name).joined(separator: "+"))"
+    }
 }
 
 extension RestartRecord {

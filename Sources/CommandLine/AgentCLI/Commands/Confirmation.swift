@@ -81,7 +81,7 @@ extension Stakes {
     /// Asks the serving engines, and reads the events.
     init(of status: ClusterStatus, _ invocation: Invocation) throws {
         for group in status.groups where group.standing.serving == true && group.role != .store {
-            requests[group.role.rawValue, default: []].append(Self.requests(at: group.url))
+            requests[group.role.rawValue, default: []].append(group.url.flatMap(Self.requests))
         }
         load = Self.lastLoad(try invocation.control.events())
     }
@@ -103,7 +103,9 @@ extension Stakes {
         var launches: [GroupName: WallTime] = [:]
         var loads: [GroupName: Duration] = [:]
         for event in events {
-            guard let group = event.group, group.name != Role.router.rawValue else { continue }
+            guard let group = event.group, !group.name.hasPrefix(Role.router.rawValue) else {
+                continue
+            }
             switch event.kind {
             case .launched: launches[group] = event.time
             case .ready: loads[group] = launches[group].map { event.time - $0 }

@@ -53,12 +53,13 @@ extension Profile {
 
     /// A first plan for nodes with these addresses.
     func plan(at addresses: [String]) throws -> Plan {
-        try plan(on: addresses.map { Candidate(node: NodeID($0), address: $0, isUsable: true) })
+        try planOrFail(on: addresses.map { Candidate(node: NodeID($0), address: $0) })
     }
 
-    func plan(on nodes: [Candidate]) throws -> Plan {
-        try Planner.plan(profile: self, candidates: nodes, previous: nil, epoch: Epoch.none.next)
-            .mapError { CommandFailure("\(name) cannot be placed: \($0)") }.get()
+    func planOrFail(on nodes: [Candidate]) throws -> Plan {
+        do { return try plan(on: nodes) } catch {
+            throw CommandFailure("\(name) cannot be placed: \(error)")
+        }
     }
 }
 

@@ -30,7 +30,7 @@ func renderProfile(_ invocation: Invocation) throws -> ExitCode {
     let plan: Plan
     let rendered: RenderedPlan
     do {
-        plan = try profile.plan(on: nodeList(list))
+        plan = try profile.planOrFail(on: nodeList(list))
         rendered = try RenderedPlan(
             profile: profile, modelPath: model, plan: plan, sglang: sglang,
             interface: { _ in interface })
@@ -82,7 +82,7 @@ private func nodeList(_ text: String) throws -> [Candidate] {
                 "--nodes has \(other.address == address ? address : name) twice; "
                     + "a node can hold only one rank of a group")
         }
-        nodes.append(Candidate(node: NodeID(name), address: address, isUsable: true))
+        nodes.append(Candidate(node: NodeID(name), address: address))
     }
     return nodes
 }

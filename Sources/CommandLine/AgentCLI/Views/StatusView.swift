@@ -21,7 +21,7 @@ struct StatusView {
     var text: String {
         // The summary already shows the first reason.
         let list = status.reasons.count > 1 ? reasons : []
-        return paragraphs(summary, list, table(of: status.groups), router, members, notes, page)
+        return paragraphs(summary, list, table(of: status.groups), routers, members, notes, page)
     }
 
     /// The text for small terminals: one line per group, those with the most serious problems first, and then the
@@ -29,7 +29,7 @@ struct StatusView {
     var sortedText: String {
         // Lines that are cut here appear in full below.
         let head = (summary + overview).map(cut)
-        return paragraphs(head, reasons, table(of: sortedGroups), router, members, notes, page)
+        return paragraphs(head, reasons, table(of: sortedGroups), routers, members, notes, page)
     }
 
     // MARK: - Parts
@@ -162,14 +162,19 @@ struct StatusView {
         return [head, "first: \(diagnosis.summary); more: glm-agent why \(group.name)"]
     }
 
-    private var router: [String] {
-        guard let router = status.router, let group = status.allGroups.last else { return [] }
-        var table = Table("NODE", "STATE", "GEN#", "PID#", "RESTARTS#", "SINCE", "DETAIL")
-        table.add(
-            router.node, Table.Cell.state(of: group), router.generation, router.pid,
-            router.restarts, screen.age(of: router.since), detail(of: group, or: place(of: group)))
-        for note in past(of: group) { table.addNote(note) }
-        return [screen.styled("ROUTER", .heading)] + screen.lines(table)
+    private var routers: [String] {
+        guard !status.routers.isEmpty else { return [] }
+        var table = Table("ROUTER", "NODE", "STATE", "GEN#", "PID#", "RESTARTS#", "SINCE", "DETAIL")
+        for router in status.routers {
+            let group = router.group
+            table.add(
+                router.name, router.node, Table.Cell.state(of: group), router.generation,
+                router.pid,
+                router.restarts, screen.age(of: router.since),
+                detail(of: group, or: place(of: group)))
+            for note in past(of: group) { table.addNote(note) }
+        }
+        return [screen.styled("ROUTERS", .heading)] + screen.lines(table)
     }
 
     private var reasons: [String] { section("NOT READY BECAUSE", status.reasons) }

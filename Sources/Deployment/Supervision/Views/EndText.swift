@@ -31,6 +31,8 @@ extension EndReason {
         case .failedAfterLoss(let place, let problem): "\(Self.loss(place, false)); \(problem.text)"
         case .planChanged: "the plan has changed"
         case .deploymentChanged: "its deployment has changed"
+        case .workersChanged:
+            "its workers have changed, and this router takes them only at its start"
         case .drained(let place, let successor):
             "\(place.node) is drained: \(successor) takes rank \(place.rank)"
         case .softwareChanged(let node): "the software on \(node) has changed since its examination"

@@ -1,6 +1,7 @@
 // The sentences about the condition of a group, for the status and the log.
 
 public import Base
+import Profiles
 
 extension GroupReason {
     public var text: String {
@@ -63,8 +64,8 @@ extension GroupWait {
             "for \(place.holder)" + clause("; ", takeover?.text)
         case .firstReport(let node): "for the first report of \(node)"
         case .staleReport(let node): "for \(node) to end what it runs"
-        case .removedNode(let node): "for a node in place of \(node), which was removed"
-        case .spare(let place): "for a spare: \(place.holder), is drained"
+        case .unplaced(let failure, let nodes):
+            "for nodes: \(failure.fact); " + (nodes.isEmpty ? failure.remedy : nodes.text)
         case .decodeTimeout(let time):
             "until decode has noticed that the previous generation is gone, "
                 + "\(time.wholeSeconds) after its end"
@@ -112,7 +113,7 @@ extension Takeover {
         switch self {
         case .successor(let place, let time):
             "\(place.node) takes rank \(place.rank)" + clause(" at ", time?.secondText)
-        case .noPlan: "no other node can take it"
+
         case .noSpare(let spares): "no other node can take it: \(spares.text)"
         }
     }

@@ -59,9 +59,9 @@ struct Status {
         }
     }
 
-    /// The router as a group of one rank.
+    /// The first router as a group of one rank.
     var router: Group? {
-        guard let router = json["router"], router != .null else { return nil }
+        guard let router = json.elements("routers").first else { return nil }
         let pid = router["pid"]?.integerValue.map { Int32($0) }
         return Group(
             name: "router", generation: router.number("generation"), state: router.text("state"),

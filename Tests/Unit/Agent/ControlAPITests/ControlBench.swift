@@ -134,7 +134,7 @@ final class RememberingAgent: ControlSource {
             node: "node-1", cluster: "c", version: "0", term: 1, leader: leader,
             quorum: .init(have: 1, need: 2, voters: 3, ok: false), ageSeconds: nil, epoch: 0,
             profile: nil,
-            wanted: wanted, members: members, groups: groups, router: nil, ready: false,
+            wanted: wanted, members: members, groups: groups, routers: [], ready: false,
             reasons: [])
         status.serving = serving
         return status

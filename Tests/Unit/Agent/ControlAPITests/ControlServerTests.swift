@@ -234,16 +234,16 @@ import WireProtocol
         bench.agent.planExplanation = PlanExplanation(
             plan: plan(2, ["a", "c"], spares: ["d"]), previous: plan(1, ["a", "b"], spares: []),
             candidates: ["a", "b", "c", "d"].map {
-                Candidate(node: NodeID($0), address: "10.0.0.1", isUsable: $0 != "c")
+                Candidate(node: NodeID($0), address: "10.0.0.1")
             })
         let answer = try JSONValue(parsing: try bench.send(.get, "/v1/plan").body)
         #expect(
             answer["explanation"] == [
                 "no new plan", "mixed-0 rank 0: a keeps it",
                 "mixed-0 rank 1: c takes it from b, which was drained, out of reach or unfit",
-                "mixed-0 rank 1 waits for c, which is gone, or for a spare",
+
                 "b has no rank: it was unreachable or unfit when the plan was made",
-                "d is a spare: every rank has a node",
+                "d is a spare",
             ])
     }
 

@@ -56,7 +56,7 @@ extension EnginesTests {
         }
 
         /// The engine on the second of two nodes with four dies each.
-        private func start(_ bench: Workbench) throws -> [Scheduler] {
+        private func start(_ bench: Workbench) throws -> [SchedulerProcess] {
             try Files.makeDirectories("\(bench.state)/ascend/debug/plog")
             let layout = SchedulerLayout(dies: [8, 9, 10, 11], tensorPerNode: 4)
             let spec = LaunchSpec(
@@ -75,7 +75,7 @@ extension EnginesTests {
 
         /// The findings in CANN's logs after the end of the engine, and the resulting diagnosis.
         private func judge(
-            _ bench: Workbench, _ texts: [(Scheduler, String)]
+            _ bench: Workbench, _ texts: [(SchedulerProcess, String)]
         ) throws -> FailureDiagnosis {
             for (scheduler, text) in texts {
                 let name = "plog-\(scheduler.identity.processID)_1.log"
@@ -96,7 +96,9 @@ extension EnginesTests {
                     }, nodes: [NodeID("a"), NodeID("b")]))
         }
 
-        private func process(_ scheduler: Scheduler) -> Int32 { scheduler.identity.processID }
+        private func process(_ scheduler: SchedulerProcess) -> Int32 {
+            scheduler.identity.processID
+        }
 
         @Test func `a rank that the root rank misses is named with its node and die`() throws {
             let bench = try Workbench()

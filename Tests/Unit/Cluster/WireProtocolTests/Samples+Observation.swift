@@ -136,7 +136,7 @@ extension Sample {
                 NodeReport(
                     node: NodeID("node-3"), applied: LogIndex(7), shards: [],
                     notes: [
-                        .planFailure("no node is usable"),
+                        .planWaits(.firstReport(NodeID("node-4"))),
                         .deploymentDifference(file: "/a.yaml", settings: ["model_path"], more: 2),
                         .nodesDifference("lacks node-9 (10.0.0.9)"),
                         .settingsDifference(
@@ -147,7 +147,7 @@ extension Sample {
 
     private static var limitedWait: GroupSummary {
         var group = GroupSummary(group: GroupName("decode-0"), condition: .degraded)
-        (group.until, group.then) = (time, .noPlan)
+        (group.until, group.then) = (time, .noSpare([]))
         return group
     }
 

@@ -4,6 +4,7 @@ import Base
 import CBOR
 import ClusterState
 import Diagnosis
+import Profiles
 import Supervision
 import Testing
 import WireProtocol
@@ -166,7 +167,7 @@ private let takeovers: [(Takeover, String)] = [
         .successor(RankPlace(NodeRank(1), on: spare), at: Sample.time),
         "n5 takes rank 1 at 2026-11-24T19:05:28Z"
     ),
-    (.noPlan, "no other node can take it"),
+
     (.noSpare([]), "no other node can take it: every other node holds a rank"),
     (
         .noSpare([RejectedSpare(node, .absent), RejectedSpare(spare, .unfit)]),
@@ -187,8 +188,21 @@ private let waits: [(GroupWait, String)] = [
     (.absentRank(second, nil), "for n2, which holds rank 1"),
     (.firstReport(node), "for the first report of n2"),
     (.staleReport(node), "for n2 to end what it runs"),
-    (.removedNode(node), "for a node in place of n2, which was removed"),
-    (.spare(second), "for a spare: n2, which holds rank 1, is drained"),
+    (
+        .unplaced(.notEnoughNodes(needed: 4, usable: 3), [RejectedSpare(node, .absent)]),
+        "for nodes: the deployment needs 4 nodes, but 3 are usable; n2 is out of reach"
+    ),
+    (
+        .unplaced(.noSuperPodFits(group: prefill, nodes: 2), []),
+        "for nodes: prefill-0 needs 2 free nodes in one super pod, but no super pod has so many; "
+            + "add nodes of one super pod, or choose a smaller profile"
+    ),
+    (
+        .unplaced(.portCollision(first: "a", second: "b", port: 80), []),
+        "for nodes: a and b would both use port 80 of one node; "
+            + "change the ports or the step of the role in the profile"
+    ),
+
     (
         .decodeTimeout(minute),
         "until decode has noticed that the previous generation is gone, 60 s after its end"

@@ -31,7 +31,7 @@ extension Sample {
                 {groups: 2, nodes: 1, devices: [[0], [1]], ports: {http: 8000, bootstrap: 8998, step: 10},
                  arguments: {--disaggregation-mode: prefill}}
               decode: {groups: 1, nodes: 1, devices: 1, ports: {http: 8001}, arguments: {--disaggregation-mode: decode}}
-            store: {port: 24670}
+            store: {port: 24670, process: standalone}
             router: {groups: 2, command: [route], host: "{address}", port: 6688}
             benchmark: {command: [bench]}
             deviations: {router argument --host: {published: a, ours: b, why: c}}
@@ -77,18 +77,16 @@ extension Sample {
         name: GroupName("router"), role: .router, index: 0,
         ranks: [PlannedRank(node: NodeID("node-1"), address: "10.0.0.1")], distInit: nil,
         http: endpoint("0.0.0.0", 6688), bootstrap: nil, store: nil,
-        workers: [
-            PlannedWorker(
-                group: GroupName("prefill-0"), role: .prefill, http: endpoint("10.0.0.1", 8000),
-                bootstrapPort: 8998),
-            PlannedWorker(
-                group: GroupName("decode-0"), role: .decode, http: endpoint("fd00::3", 65535),
-                bootstrapPort: nil),
-        ])
+        needs: [GroupName("store")], launchHash: LaunchHash(.max))
 
     private static func plan(_ epoch: UInt64) -> Plan {
         Plan(
-            epoch: Epoch(epoch), groups: [prefill, decode, router], spares: [NodeID("node-4")])
+            epoch: Epoch(epoch), groups: [prefill, decode, router],
+            unplaced: [
+                UnplacedGroup(
+                    name: GroupName("prefill-1"), role: .prefill, formerNodes: [NodeID("node-5")],
+                    reason: .notEnoughNodes(needed: 5, usable: 4))
+            ], spares: [NodeID("node-4")])
     }
 
     private static let failure = EndCause(

@@ -43,7 +43,8 @@ import WireProtocol
         let record = state.record(of: group.name)
         guard state.plan?.group(group.name) == group else {
             let groups = (state.plan?.groups ?? []) + [group]
-            return .plan(Plan(epoch: state.epoch.next, groups: groups, spares: []))
+            return .plan(
+                Plan(epoch: state.epoch.next, revision: state.revision, groups: groups, spares: []))
         }
         switch record.phase {
         case .running where generator.chance(0.2): return .settle(group.name, record.generation)

@@ -159,7 +159,7 @@ import Testing
     @Test func `a group that does not serve has no address in the output`() {
         var status = StatusSamples.stopped
         status.groups[0].state = .starting
-        status.router?.state = .stopped
+        status.routers[0].state = .stopped
         let text = StatusView(status: status, screen: Screen(colour: false, now: StatusSamples.now))
             .text
         #expect(!text.contains("http://"))

@@ -169,8 +169,8 @@ import Testing
                 restarts: 0, since: nil, why: "")
         ]
         status.groups = [group]
-        status.router?.node = "n1"
-        status.router?.pid = router
+        status.routers[0].node = "n1"
+        status.routers[0].pid = router
         status.rollout = rollout.map {
             .init(profile: "new", pending: $0.pending, waits: $0.waits, isHalted: $0.isHalted)
         }

@@ -50,7 +50,7 @@ import YAML
         case .formed: status.members[2].state = .suspect
         case .elected: status.leader = nil
         case .planned: status.groups = []
-        case .launched: status.router?.pid = nil
+        case .launched: status.routers[0].pid = nil
         case .ready: status.ready = false
         }
         let statuses = [ClusterStatus?](repeating: status, count: 4)
@@ -70,8 +70,8 @@ import YAML
             #expect(RehearsalPhase.whatIsGivenUp([sample.status]) == nil, "\(sample.name)")
         }
         var status = StatusSamples.ready
-        status.router?.state = .failed
-        status.router?.why = "5 failures in a row"
+        status.routers[0].state = .failed
+        status.routers[0].why = "5 failures in a row"
         let others: [ClusterStatus?] = [nil, StatusSamples.ready]
         #expect(
             RehearsalPhase.whatIsGivenUp(others + [status])

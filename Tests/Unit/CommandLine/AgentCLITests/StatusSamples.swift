@@ -29,7 +29,7 @@ enum StatusSamples {
         var status = idle
         status.serving = true
         for index in status.groups.indices { status.groups[index].standing = serves }
-        status.router?.standing = serves
+        status.routers[0].standing = serves
         return status
     }()
 
@@ -39,7 +39,7 @@ enum StatusSamples {
         profile: "glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms", wanted: .running,
         members: members([.alive, .alive, .alive, .alive]),
         groups: [prefill(state: .ready), decode],
-        router: router(state: .ready), ready: true, reasons: [])
+        routers: [router(state: .ready)], ready: true, reasons: [])
 
     static let backoff: ClusterStatus = {
         var status = ready
@@ -123,7 +123,7 @@ enum StatusSamples {
         status.groups[0].restarts = 1
         status.groups[0].lastFailure = failure
         status.notes = ["node-1 has another deployment in its file than is agreed (of-old)"]
-        status.router?.lastFailure = .init(
+        status.routers[0].lastFailure = .init(
             generation: 1, time: start, kind: .nodeLost,
             why: "node-1, which held rank 0, is gone", node: "node-1", rank: 0, logTail: [])
         return status
@@ -192,9 +192,9 @@ enum StatusSamples {
                 rank: 0, node: node, state: .unwatched, pid: nil, restarts: 0, since: nil,
                 why: "the agent of \(node) is out of reach")
         }
-        status.router?.standing = unknown
-        status.router?.pid = nil
-        status.router?.since = nil
+        status.routers[0].standing = unknown
+        status.routers[0].pid = nil
+        status.routers[0].since = nil
         return status
     }()
 
@@ -206,7 +206,7 @@ enum StatusSamples {
         ageSeconds: nil, epoch: 0,
         profile: nil,
         wanted: .running, members: members([.alive, .alive, .alive, .alive]), groups: [],
-        router: nil, ready: false, reasons: ["no leader is elected yet"])
+        routers: [], ready: false, reasons: ["no leader is elected yet"])
 
     private static func members(_ states: [MemberState]) -> [ClusterStatus.Member] {
         states.enumerated().map { index, state in
@@ -257,7 +257,8 @@ enum StatusSamples {
 
     private static func router(state: GroupCondition) -> ClusterStatus.Router {
         .init(
-            node: "node-1", url: "http://10.0.0.1:6688", state: state, generation: 1, pid: 4100,
+            name: "router", node: "node-1", url: "http://10.0.0.1:6688", state: state,
+            generation: 1, pid: 4100,
             restarts: 0, since: start, why: "", lastFailure: nil)
     }
 }

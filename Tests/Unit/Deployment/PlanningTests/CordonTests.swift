@@ -18,10 +18,9 @@ import Testing
     ) -> [Candidate] {
         nodes(count, down: down, pods: pods).enumerated().map { index, node in
             Candidate(
-                node: node.node, address: node.address, isUsable: node.isUsable,
-                superPod: node.superPod,
-                standing: draining.contains(index + 1)
-                    ? .draining : cordoned.contains(index + 1) ? .cordoned : .open)
+                node: node.node, address: node.address, superPod: node.superPod,
+                eligibility: draining.contains(index + 1)
+                    ? .draining : cordoned.contains(index + 1) ? .ineligible : node.eligibility)
         }
     }
 
@@ -39,13 +38,13 @@ import Testing
     @Test func `each rank of a drained node moves to a spare node, and no other rank moves`() throws
     {
         let before = try plan(profile, nodes(6))
-        let after = try plan(profile, candidates(6, draining: [2]), after: before, epoch: 2)
+        let after = try plan(profile, candidates(6, draining: [2]), after: before)
         #expect(told(after) == "prefill-0: n1 n5; decode-0: n3 n4; router: n1; spares: n6")
     }
 
     @Test func `the router leaves a drained node`() throws {
         let before = try plan(profile, nodes(5))
-        let after = try plan(profile, candidates(5, draining: [1]), after: before, epoch: 2)
+        let after = try plan(profile, candidates(5, draining: [1]), after: before)
         #expect(told(after) == "prefill-0: n5 n2; decode-0: n3 n4; router: n5")
     }
 
@@ -56,31 +55,33 @@ import Testing
             candidates(5, draining: [2], down: [5]),
             candidates(5, draining: [2], pods: ["a", "a", "a", "a", "b"]),
         ] {
-            #expect(try plan(profile, candidates, after: before, epoch: 2).groups == before.groups)
+            #expect(try plan(profile, candidates, after: before).groups == before.groups)
         }
     }
 
     @Test func `a cordoned spare node does not take the rank of a lost node`() throws {
         let before = try plan(profile, nodes(6))
         let after = try plan(
-            profile, candidates(6, cordoned: [5], down: [3]), after: before, epoch: 2)
+            profile, candidates(6, cordoned: [5], down: [3]), after: before)
         #expect(told(after) == "prefill-0: n1 n2; decode-0: n6 n4; router: n1")
     }
 
-    @Test func `with too few open nodes there is no plan, and the error names the cordoned nodes`()
-        throws
-    {
-        let told = failure(profile, candidates(5, cordoned: [2], draining: [4]))
+    @Test func `a cordoned node without a rank does not count as usable`() throws {
         #expect(
-            told == "too few nodes are available: n2, n4 are cordoned; end this "
-                + "(glm-agent uncordon n2), or add nodes")
-        #expect(failure(profile, candidates(3, cordoned: [2])).hasPrefix("needs 4 nodes"))
+            failure(profile, candidates(5, cordoned: [2], draining: [4]))
+                == .notEnoughNodes(needed: 4, usable: 3))
+    }
+
+    @Test func `a group without nodes gets the only spare before a drain does`() throws {
+        let before = try plan(profile, nodes(5))
+        let after = try plan(profile, candidates(5, draining: [2], down: [4]), after: before)
+        #expect(told(after) == "prefill-0: n1 n2; decode-0: n3 n5; router: n1")
     }
 
     @Test func `a node that returns after a drain is a spare node`() throws {
         let before = try plan(profile, nodes(5))
-        let drained = try plan(profile, candidates(5, draining: [2]), after: before, epoch: 2)
-        let after = try plan(profile, nodes(5), after: drained, epoch: 3)
+        let drained = try plan(profile, candidates(5, draining: [2]), after: before)
+        let after = try plan(profile, nodes(5), after: drained)
         #expect(after.groups == drained.groups)
         #expect(after.spares == [NodeID("n2")])
     }
@@ -88,7 +89,7 @@ import Testing
     @Test func `the plan explains that a rank moved because its node was drained`() throws {
         let before = try plan(profile, nodes(5))
         let drained = candidates(5, draining: [2])
-        let after = try plan(profile, drained, after: before, epoch: 2)
+        let after = try plan(profile, drained, after: before)
         let told = PlanExplanation(plan: after, previous: before, candidates: drained)
         #expect(told.ranks[1].reason == .moved(from: NodeID("n2"), because: .drained))
         #expect(told.idle.map(\.isCordoned) == [true])

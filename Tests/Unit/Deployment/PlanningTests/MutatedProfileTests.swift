@@ -29,9 +29,7 @@ import Testing
         guard let damaged = try? Profile.parse(text, file: "seed-\(seed).yaml") else { return }
         #expect((try? Profile.parse(damaged.yaml, file: "again")) == damaged, "seed \(seed)")
         let count = damaged.groupShapes.map(\.nodes).reduce(0, +)
-        let result = Planner.plan(
-            profile: damaged, candidates: nodes(count), previous: nil, epoch: Epoch(1))
-        guard case .success(let plan) = result else { return }
+        guard let plan = try? damaged.plan(on: nodes(count)) else { return }
         let rendered = try RenderedPlan(
             profile: damaged, modelPath: "/w", plan: plan, interface: { _ in "eth0" })
         #expect(!rendered.scripts.isEmpty, "seed \(seed)")

@@ -31,14 +31,14 @@ import Testing
     @Test func `if the previous plan is unknown, the explanation says so and does not guess`()
         throws
     {
-        let later = try plan(profile, nodes(4), epoch: 7)
+        let later = try plan(profile, nodes(4), after: plan(profile, nodes(4)))
         #expect(reasons(later, after: nil, on: nodes(4)) == Array(repeating: .forgotten, count: 5))
     }
 
     @Test func `the explanation names a removed node as the reason for a moved rank`() throws {
         let first = try plan(profile, nodes(4))
         let others = nodes(5).filter { $0.node != NodeID("n2") }
-        let second = try plan(profile, others, after: first, epoch: 2)
+        let second = try plan(profile, others, after: first)
         #expect(
             reasons(second, after: first, on: others)[1]
                 == .moved(from: NodeID("n2"), because: .notConfigured))
@@ -47,8 +47,8 @@ import Testing
     @Test func `if a planned move did not happen, its spare node is not called unusable`() throws {
         let first = try plan(profile, nodes(5))
         let others = nodes(5).filter { $0.node != NodeID("n2") }
-        let moved = try plan(profile, others, after: first, epoch: 2)
-        let back = try plan(profile, nodes(5), after: first, epoch: 3)
+        let moved = try plan(profile, others, after: first)
+        let back = try plan(profile, nodes(5), after: first)
         #expect(
             reasons(back, after: moved, on: nodes(5))[1]
                 == .moved(from: NodeID("n5"), because: .notMoved))
@@ -57,7 +57,7 @@ import Testing
     @Test func `the explanation names groups that the new profile no longer has`() throws {
         let first = try plan(profile, nodes(4))
         let mixed = try ProfileCatalog.profile(named: "glm-5.1-w4a8-16p-in3k5-out1k5-50ms")
-        let second = try plan(mixed, nodes(4), after: first, epoch: 2)
+        let second = try plan(mixed, nodes(4), after: first)
         let explanation = PlanExplanation(plan: second, previous: first, candidates: nodes(4))
         #expect(explanation.ended.map(\.name) == ["prefill-0", "decode-0", "router"])
         #expect(explanation.ranks.map(\.reason) == [.configuredOrder, .configuredOrder])

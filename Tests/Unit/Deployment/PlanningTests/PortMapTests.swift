@@ -69,12 +69,8 @@ import Testing
                 environment: {ASCEND_RT_VISIBLE_DEVICES: "{devices}"}
                 arguments: {--pp-size: 2}
             """, file: "sharers.yaml")
-        let outcome = Planner.plan(
-            profile: profile, candidates: nodes(3), previous: nil, epoch: Epoch(1))
-        #expect(throws: PlanFailure.self) { try outcome.get() }
-        guard case .failure(let failure) = outcome else { return }
         #expect(
-            failure
+            failure(profile, nodes(3))
                 == .portCollision(
                     first: "prefill-0 HTTP", second: "prefill-1 HTTP", port: 8000))
     }
@@ -84,9 +80,7 @@ import Testing
     {
         let profile = try ProfileCatalog.profile(named: ProfileCatalog.names[0])
         #expect(profile.store != nil)
-        let plan = try Planner.plan(
-            profile: profile, candidates: nodes(6), previous: nil, epoch: Epoch(1)
-        ).get()
+        let plan = try profile.plan(on: nodes(6))
         for group in plan.groups {
             let map = PortMap(
                 profile: profile, group: group, rank: .master, generation: Generation(1))

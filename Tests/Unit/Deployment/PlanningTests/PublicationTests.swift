@@ -122,7 +122,7 @@ private struct Comparison {
             let spec = LaunchSpec.make(
                 profile: profile, modelPath: fixture.model, plan: plan, group: router.name,
                 rank: .master, interface: fixture.interface)
-            let workers = router.workers.filter { $0.role == .prefill }.map { worker in
+            let workers = plan.workers.filter { $0.role == .prefill }.map { worker in
                 ["prefill_url": "http://\(worker.http)"]
                     .merging(["bootstrap_port": "\(worker.bootstrapPort ?? 0)"]) { first, _ in first
                     }

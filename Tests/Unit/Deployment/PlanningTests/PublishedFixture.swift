@@ -52,14 +52,12 @@ struct PublishedFixture {
     /// The nodes of the fixture in the published order. All are usable.
     var candidates: [Candidate] {
         shards.enumerated().map { index, shard in
-            Candidate(node: NodeID("n\(index + 1)"), address: shard.address, isUsable: true)
+            Candidate(node: NodeID("n\(index + 1)"), address: shard.address)
         }
     }
 
     func plan(_ profile: Profile) throws -> Plan {
-        try Planner.plan(
-            profile: profile, candidates: candidates, previous: nil, epoch: Epoch(1)
-        ).get()
+        try profile.plan(on: candidates)
     }
 }
 

@@ -5,9 +5,7 @@ import Testing
 
 @Suite struct RehearsedVersionTests {
     private func versions(_ profile: Profile) throws -> [String] {
-        let plan = try Planner.plan(
-            profile: profile, candidates: nodes(8), previous: nil, epoch: Epoch(1)
-        ).get()
+        let plan = try profile.plan(on: nodes(8))
         var spec = LaunchSpec.make(
             profile: profile, modelPath: "/m", group: plan.groups[0], rank: .master, interface: "lo"
         )

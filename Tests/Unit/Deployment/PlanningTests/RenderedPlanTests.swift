@@ -181,7 +181,7 @@ import Testing
     @Test func `an IPv6 address before a port is written in brackets`() throws {
         let profile = try ProfileCatalog.profile(named: ProfileCatalog.names[0])
         let candidates = (1...4).map { number in
-            Candidate(node: NodeID("n\(number)"), address: "fd00::\(number)", isUsable: true)
+            Candidate(node: NodeID("n\(number)"), address: "fd00::\(number)")
         }
         let made = try plan(profile, candidates)
         let spec = LaunchSpec.make(

@@ -30,14 +30,14 @@ import Testing
     {
         let profile = try Self.profile("process: standalone")
         let read = try Profile.parse(profile.yaml, file: "again")
-        #expect(read == profile, "it is replicated as text")
+        #expect(read == profile)
         let made = try plan(profile, nodes(6))
         #expect(made.storeOwner == GroupName("store"))
         let store = try #require(made.group(GroupName("store")))
         let first = try #require(made.group(GroupName("prefill-0")))
         #expect(store.ranks == [first.ranks[0]] && store.http == first.store)
         #expect(made.spares.isEmpty && made.groups.last?.role == .router)
-        #expect(made.groups.last?.workers.map(\.role) == [.prefill, .prefill, .decode])
+        #expect(made.workers.map(\.role) == [.prefill, .prefill, .decode])
 
         let spec = LaunchSpec.make(
             profile: profile, modelPath: "/m", plan: made, group: store.name, rank: .master,

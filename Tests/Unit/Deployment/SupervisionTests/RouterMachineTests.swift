@@ -50,7 +50,7 @@ import Testing
     @Test func `a group whose generation has ended is removed from the router by its identity`() {
         var bench = Bench()
         bench.workers = ["http://p", "http://d"]
-        bench.machine.want(serving: [Self.decode], gone: ["http://p"], at: bench.now)
+        bench.machine.want(serving: [Self.decode], gone: .only(["http://p"]), at: bench.now)
         bench.run(for: .seconds(30))
         #expect(bench.workers == ["http://d"])
         #expect(bench.orders == [.remove(identity: "id of http://p", url: "http://p")])
@@ -58,7 +58,7 @@ import Testing
 
     @Test func `a group that serves again is added again, also after the router lost its list`() {
         var bench = Bench()
-        bench.machine.want(serving: [Self.prefill, Self.decode], gone: [], at: bench.now)
+        bench.machine.want(serving: [Self.prefill, Self.decode], gone: .only([]), at: bench.now)
         bench.run(for: .seconds(5))
         #expect(bench.workers == ["http://p", "http://d"])
         bench.workers = []
@@ -70,10 +70,11 @@ import Testing
     @Test func `a group that restarts twice within seconds is added twice`() {
         var bench = Bench()
         for _ in 0..<2 {
-            bench.machine.want(serving: [Self.prefill, Self.decode], gone: [], at: bench.now)
+            bench.machine.want(
+                serving: [Self.prefill, Self.decode], gone: .only([]), at: bench.now)
             bench.run(for: .seconds(3))
             #expect(bench.workers == ["http://p", "http://d"])
-            bench.machine.want(serving: [], gone: ["http://p", "http://d"], at: bench.now)
+            bench.machine.want(serving: [], gone: .only(["http://p", "http://d"]), at: bench.now)
             bench.run(for: .seconds(2))
             #expect(bench.workers.isEmpty)
         }
@@ -82,14 +83,14 @@ import Testing
     @Test func `workers that start, and workers that an operator added, are not removed`() {
         var bench = Bench()
         bench.workers = ["http://by-hand", "http://p"]
-        bench.machine.want(serving: [Self.decode], gone: [], at: bench.now)
+        bench.machine.want(serving: [Self.decode], gone: .only([]), at: bench.now)
         bench.run(for: .seconds(30))
         #expect(bench.workers == ["http://by-hand", "http://p", "http://d"])
     }
 
     @Test func `a worker that the list does not show yet is not added twice`() {
         var bench = Bench()
-        bench.machine.want(serving: [Self.decode], gone: [], at: bench.now)
+        bench.machine.want(serving: [Self.decode], gone: .only([]), at: bench.now)
         #expect(bench.machine.tick(at: bench.now) == .list)
         #expect(bench.machine.answered(.listed([]), at: bench.now) == .add(Self.decode))
         #expect(bench.machine.answered(.done, at: bench.now) == nil)
@@ -107,7 +108,7 @@ import Testing
     @Test func `a router that does not answer is asked again every second`() {
         var bench = Bench()
         bench.answers = false
-        bench.machine.want(serving: [Self.decode], gone: [], at: bench.now)
+        bench.machine.want(serving: [Self.decode], gone: .only([]), at: bench.now)
         bench.run(for: .seconds(20))
         #expect((15...21).contains(bench.calls.count))
         bench.answers = true
@@ -120,7 +121,8 @@ import Testing
         bench.workers = ["http://x", "http://y", "http://p"]
         bench.kept = ["http://x", "http://y"]
         bench.machine.want(
-            serving: [Self.decode], gone: ["http://x", "http://y", "http://p"], at: bench.now)
+            serving: [Self.decode], gone: .only(["http://x", "http://y", "http://p"]), at: bench.now
+        )
         bench.run(for: .seconds(6))
         #expect(bench.workers == ["http://x", "http://y", "http://d"])
         bench.calls = []
@@ -137,7 +139,7 @@ import Testing
     @Test func `a change during a pending call needs no timer`() {
         var bench = Bench()
         #expect(bench.machine.tick(at: bench.now) == .list)
-        bench.machine.want(serving: [Self.decode], gone: [], at: bench.now)
+        bench.machine.want(serving: [Self.decode], gone: .only([]), at: bench.now)
         #expect(bench.machine.nextDeadline == nil)
         #expect(bench.machine.answered(.listed([]), at: bench.now) == .add(Self.decode))
     }

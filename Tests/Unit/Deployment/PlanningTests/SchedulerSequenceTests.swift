@@ -1,4 +1,4 @@
-// Nodes fail and return in random order. The rules of the planner hold between each plan and the
+// Nodes fail and return in random order. The rules of the scheduler hold between each plan and the
 // next.
 
 import Base
@@ -6,9 +6,9 @@ import Planning
 import Profiles
 import Testing
 
-@Suite struct PlannerSequenceTests {
+@Suite struct SchedulerSequenceTests {
     @Test(arguments: UInt64(1)...24)
-    func `the planner keeps its rules in any sequence of node failures`(seed: UInt64) throws {
+    func `the scheduler keeps its rules in any sequence of node failures`(seed: UInt64) throws {
         var random = SeededGenerator(seed: seed)
         let profile = try profile(&random)
         let needed = profile.groupShapes.map(\.nodes).reduce(0, +)
@@ -19,12 +19,12 @@ import Testing
             let node = Int.random(in: 1...count, using: &random)
             if down.remove(node) == nil { down.insert(node) }
             let candidates = nodes(count, down: down)
-            let next = try plan(profile, candidates, after: previous, epoch: UInt64(epoch))
-            let again = try plan(profile, candidates, after: previous, epoch: UInt64(epoch))
+            let next = try plan(profile, candidates, after: previous)
+            let again = try plan(profile, candidates, after: previous)
             let context = "seed \(seed), step \(epoch): \(told(next)), down \(down.sorted())"
             #expect(next == again, "\(context)")
             checkPlan(next, profile, candidates, context)
-            if let previous { checkStep(previous, next, candidates, epoch, context) }
+            if let previous { checkStep(previous, next, candidates, context) }
             previous = next
         }
     }
@@ -45,12 +45,14 @@ import Testing
     private func checkPlan(
         _ plan: Plan, _ profile: Profile, _ candidates: [Candidate], _ context: String
     ) {
-        let usable = candidates.filter(\.isUsable).map(\.node)
+        let usable = candidates.filter { $0.eligibility == .eligible }.map(\.node)
         var devices: [NodeID: Set<Int>] = [:]
         var ports: [NodeID: [PortClaim]] = [:]
         for shape in profile.groupShapes {
             let group = plan.group(shape.name)
-            #expect(group?.ranks.count == shape.nodes, "\(context)")
+            #expect(
+                (group?.ranks.count == shape.nodes) != (plan.unplaced(shape.name) != nil),
+                "\(context)")
             for (rank, holder) in (group?.ranks ?? []).enumerated() {
                 #expect(
                     devices[holder.node, default: []].isDisjoint(with: shape.devices), "\(context)")
@@ -62,28 +64,31 @@ import Testing
             }
         }
         #expect(plan.spares == usable.filter { devices[$0] == nil }, "\(context)")
-        let waits = plan.groups.contains { group in
-            group.role != .router && group.ranks.contains { !usable.contains($0.node) }
+        #expect(plan.groups.flatMap(\.ranks).allSatisfy { usable.contains($0.node) }, "\(context)")
+        for shape in profile.groupShapes
+        where plan.unplaced(shape.name) != nil && plan.storeOwner != nil {
+            #expect(
+                plan.spares.count < shape.nodes, "\(shape.name) waits beside spares; \(context)")
         }
-        #expect(!waits || plan.spares.isEmpty, "a group waits beside a spare; \(context)")
-        if let router = plan.group(GroupName("router")) {
-            #expect(usable.isEmpty || usable.contains(router.ranks[0].node), "\(context)")
-            #expect(router.workers.map(\.http) == plan.groups.dropLast().map(\.http), "\(context)")
-        }
+        #expect(plan.routers.isEmpty == (usable.isEmpty || profile.router == nil), "\(context)")
     }
 
     /// Rules for two consecutive plans.
     private func checkStep(
-        _ previous: Plan, _ next: Plan, _ candidates: [Candidate], _ epoch: Int, _ context: String
+        _ previous: Plan, _ next: Plan, _ candidates: [Candidate], _ context: String
     ) {
-        let usable = Set(candidates.filter(\.isUsable).map(\.node))
-        let isSame = previous.groups == next.groups && previous.spares == next.spares
-        #expect(next.epoch == (isSame ? previous.epoch : Epoch(UInt64(epoch))), "\(context)")
-        for (before, after) in zip(previous.groups, next.groups) where before.role != .router {
+        let usable = Set(candidates.filter { $0.eligibility == .eligible }.map(\.node))
+        for before in previous.groups where before.role != .router {
+            guard let after = next.group(before.name) else {
+                #expect(before.ranks.contains { !usable.contains($0.node) }, "\(context)")
+                continue
+            }
             if before.ranks.allSatisfy({ usable.contains($0.node) }) {
                 var expected = before
                 // The transfer store runs on the node of the first group and moves with it.
-                expected.store = after.store
+                if before.store != after.store {
+                    (expected.store, expected.launchHash) = (after.store, after.launchHash)
+                }
                 #expect(after == expected, "\(before.name) was not affected; \(context)")
             }
             for (held, holds) in zip(before.ranks, after.ranks) where held != holds {

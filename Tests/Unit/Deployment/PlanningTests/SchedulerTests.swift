@@ -47,8 +47,8 @@ func nodes(_ count: Int, down: Set<Int> = [], pods: [String?] = []) -> [Candidat
     (1...count).map { number in
         Candidate(
             node: NodeID("n\(number)"), address: "10.0.0.\(number)",
-            isUsable: !down.contains(number),
-            superPod: number <= pods.count ? pods[number - 1] : nil)
+            superPod: number <= pods.count ? pods[number - 1] : nil,
+            eligibility: down.contains(number) ? .unusable : .eligible)
     }
 }
 
@@ -59,27 +59,25 @@ func told(_ plan: Plan) -> String {
     }
     let spares =
         plan.spares.isEmpty ? [] : ["spares: \(plan.spares.map(\.name).joined(separator: " "))"]
-    return (groups + spares).joined(separator: "; ")
+    let unplaced = plan.unplaced.map { "\($0.name) does not fit" }
+    return (groups + unplaced + spares).joined(separator: "; ")
 }
 
-func plan(
-    _ profile: Profile, _ candidates: [Candidate], after previous: Plan? = nil, epoch: UInt64 = 1
-) throws -> Plan {
-    try Planner.plan(
-        profile: profile, candidates: candidates, previous: previous, epoch: Epoch(epoch)
-    ).get()
+func plan(_ profile: Profile, _ candidates: [Candidate], after previous: Plan? = nil) throws -> Plan
+{
+    Scheduler.schedule(
+        Deployment(profile: profile, modelPath: "/w", engine: .sglang), on: candidates,
+        keeping: previous)
 }
 
-func failure(_ profile: Profile, _ candidates: [Candidate], after previous: Plan? = nil) -> String {
-    let result = Planner.plan(
-        profile: profile, candidates: candidates, previous: previous, epoch: Epoch(1))
-    switch result {
-    case .success(let plan): return told(plan)
-    case .failure(let failure): return "\(failure)"
-    }
+/// Why the first group without nodes does not fit.
+func failure(_ profile: Profile, _ candidates: [Candidate], after previous: Plan? = nil)
+    -> PlanFailure?
+{
+    try? plan(profile, candidates, after: previous).unplaced.first?.reason
 }
 
-@Suite struct PlannerTests {
+@Suite struct SchedulerTests {
     @Test(arguments: [
         ("glm-5.1-w4a8-16p-in3k5-out1k5-50ms", 3, "mixed-0: n1 n2; spares: n3"),
         (
@@ -119,7 +117,7 @@ func failure(_ profile: Profile, _ candidates: [Candidate], after previous: Plan
         let router = try #require(made.group(GroupName("router")))
         #expect(router.http == Endpoint(host: "127.0.0.1", port: 6688))
         #expect(
-            router.workers.map { "\($0.group) \($0.http) \($0.bootstrapPort ?? 0)" } == [
+            made.workers.map { "\($0.group) \($0.http) \($0.bootstrapPort ?? 0)" } == [
                 "prefill-0 10.0.0.1:8000 8998", "prefill-1 10.0.0.3:8000 8999",
                 "decode-0 10.0.0.5:8001 0",
             ])
@@ -177,8 +175,7 @@ func failure(_ profile: Profile, _ candidates: [Candidate], after previous: Plan
         let devices = NamedValue("ASCEND_RT_VISIBLE_DEVICES", "8,9,10,11,12,13,14,15")
         #expect(spec.environment.contains(devices))
         #expect(
-            failure(profile, nodes(1)) == "needs 2 nodes, but 1 are configured; add 1 to "
-                + "the node list, or choose a smaller profile")
+            failure(profile, nodes(1)) == .notEnoughNodes(needed: 2, usable: 1))
     }
 
     @Test func `groups with the same port do not share a node`() throws {
@@ -187,38 +184,35 @@ func failure(_ profile: Profile, _ candidates: [Candidate], after previous: Plan
             told(try plan(profile, nodes(3)))
                 == "prefill-0: n1; prefill-1: n2; decode-0: n3; router: n1")
         #expect(
-            failure(profile, nodes(2)) == "prefill-0 HTTP and prefill-1 HTTP would both use port "
-                + "8000 of one node; change the ports or the step of the role in the profile")
+            failure(profile, nodes(2))
+                == .portCollision(first: "prefill-0 HTTP", second: "prefill-1 HTTP", port: 8000))
     }
 
     @Test func `an engine port that the agent uses is refused`() throws {
         let profile = try shape(prefill: (1, 1), decode: (1, 1))
-        let result = Planner.plan(
-            profile: profile, candidates: nodes(2), previous: nil, epoch: Epoch(1),
-            agentPorts: [8001])
         #expect(
-            result
-                == .failure(
-                    .portCollision(first: "decode-0 HTTP", second: "the agent", port: 8001)))
+            throws: PlanFailure.portCollision(
+                first: "decode-0 HTTP", second: "the agent", port: 8001)
+        ) {
+            try profile.plan(on: nodes(2), agentPorts: [8001])
+        }
     }
 
     @Test func `the error for too few nodes contains the missing number`() throws {
         let profile = try ProfileCatalog.profile(named: ProfileCatalog.names[0])
-        #expect(failure(profile, nodes(3)).hasPrefix("needs 4 nodes, but 3 are configured; add 1"))
-        #expect(failure(profile, []).hasPrefix("needs 4 nodes, but 0 are configured; add 4"))
+        #expect(
+            failure(profile, nodes(3))?.fact == "the deployment needs 4 nodes, but 3 are usable")
+        #expect(failure(profile, []) == .notEnoughNodes(needed: 4, usable: 0))
     }
 
-    @Test func `unusable nodes are skipped, or waited for if there are too few others`() throws {
+    @Test func `an unusable node gets no rank, even if a group then does not fit`() throws {
         let profile = try ProfileCatalog.profile(named: ProfileCatalog.names[0])
         #expect(
             told(try plan(profile, nodes(6, down: [1, 4])))
                 == "prefill-0: n2 n3; decode-0: n5 n6; router: n2")
         let waiting = try plan(profile, nodes(4, down: [3]))
-        #expect(told(waiting) == "prefill-0: n1 n2; decode-0: n3 n4; router: n1")
-        let ranks = PlanExplanation(
-            plan: waiting, previous: nil, candidates: nodes(4, down: [3])
-        ).ranks
-        #expect(ranks.map(\.isWaitedFor) == [false, false, true, false, false])
+        #expect(told(waiting) == "prefill-0: n1 n2; router: n1; decode-0 does not fit; spares: n4")
+        #expect(waiting.unplaced.map(\.reason) == [.notEnoughNodes(needed: 4, usable: 3)])
     }
 }
 
@@ -229,14 +223,14 @@ func failure(_ profile: Profile, _ candidates: [Candidate], after previous: Plan
         profile = try ProfileCatalog.profile(named: ProfileCatalog.names[0])
     }
 
-    @Test func `if nothing changes, the planner returns the current plan`() throws {
+    @Test func `if nothing changes, the assignments stay`() throws {
         let first = try plan(profile, nodes(5))
-        #expect(try plan(profile, nodes(5), after: first, epoch: 2) == first)
+        #expect(try plan(profile, nodes(5), after: first).groups == first.groups)
     }
 
     @Test func `a spare node takes a dead node's rank, and no other rank moves`() throws {
         let first = try plan(profile, nodes(6))
-        let second = try plan(profile, nodes(6, down: [3]), after: first, epoch: 2)
+        let second = try plan(profile, nodes(6, down: [3]), after: first)
         #expect(told(second) == "prefill-0: n1 n2; decode-0: n5 n4; router: n1; spares: n6")
         #expect(second.epoch == Epoch(2))
         #expect(second.groups[0] == first.groups[0])
@@ -250,42 +244,48 @@ func failure(_ profile: Profile, _ candidates: [Candidate], after previous: Plan
         #expect(explanation.idle.map(\.node.name) == ["n3", "n6"])
         #expect(explanation.idle.map(\.isSpare) == [false, true])
         // The returned node becomes a spare node, and no rank moves back.
-        let third = try plan(profile, nodes(6), after: second, epoch: 3)
+        let third = try plan(profile, nodes(6), after: second)
         #expect(third.groups == second.groups)
         #expect(third.spares == [NodeID("n3"), NodeID("n6")])
     }
 
-    @Test func `without a spare node, the rank stays and the group waits`() throws {
+    @Test func `without a spare node the group does not fit, and later returns to its ranks`()
+        throws
+    {
         let first = try plan(profile, nodes(4))
-        let second = try plan(profile, nodes(4, down: [2]), after: first, epoch: 2)
-        #expect(second == first)
+        let second = try plan(profile, nodes(4, down: [2]), after: first)
+        #expect(told(second) == "decode-0: n3 n4; router: n1; prefill-0 does not fit; spares: n1")
+        #expect(second.groups[0] == first.groups[1])
+        #expect(try plan(profile, nodes(4), after: second).groups == first.groups)
     }
 
     @Test func `the router leaves an unusable node and does not return`() throws {
         let first = try plan(profile, nodes(4))
-        let second = try plan(profile, nodes(4, down: [1]), after: first, epoch: 2)
-        #expect(told(second) == "prefill-0: n1 n2; decode-0: n3 n4; router: n2")
-        let third = try plan(profile, nodes(4), after: second, epoch: 3)
-        #expect(third == second)
-        // The router's list of workers follows when the first rank of a group moves.
-        let fourth = try plan(profile, nodes(5, down: [1]), after: third, epoch: 4)
-        #expect(told(fourth) == "prefill-0: n5 n2; decode-0: n3 n4; router: n2")
-        #expect(fourth.groups[2].workers[0].http.host == "10.0.0.5")
+        let second = try plan(profile, nodes(4, down: [1]), after: first)
+        #expect(told(second) == "decode-0: n3 n4; router: n3; prefill-0 does not fit; spares: n2")
+        let third = try plan(profile, nodes(4), after: second)
+        #expect(third.routers == second.routers)
+        // The router's assignment stays when the first rank of a group moves.
+        let fourth = try plan(profile, nodes(5, down: [1]), after: third)
+        #expect(told(fourth) == "prefill-0: n5 n2; decode-0: n3 n4; router: n3")
+        #expect(fourth.workers[0].http.host == "10.0.0.5" && fourth.routers == third.routers)
     }
 
     @Test func `a node that is no longer configured is replaced`() throws {
         let first = try plan(profile, nodes(4))
         let others = nodes(5).filter { $0.node != NodeID("n2") }
-        let second = try plan(profile, others, after: first, epoch: 2)
+        let second = try plan(profile, others, after: first)
         #expect(told(second) == "prefill-0: n1 n5; decode-0: n3 n4; router: n1")
-        #expect(failure(profile, Array(others.dropLast()), after: first).hasPrefix("needs 4 nodes"))
+        #expect(
+            failure(profile, Array(others.dropLast()), after: first)
+                == .notEnoughNodes(needed: 4, usable: 3))
     }
 
     @Test func `a changed address changes only the plan of its own groups`() throws {
         let first = try plan(profile, nodes(4))
         var moved = nodes(4)
-        moved[3] = Candidate(node: NodeID("n4"), address: "10.1.0.4", isUsable: true)
-        let second = try plan(profile, moved, after: first, epoch: 2)
+        moved[3] = Candidate(node: NodeID("n4"), address: "10.1.0.4")
+        let second = try plan(profile, moved, after: first)
         #expect(second.groups[0] == first.groups[0])
         #expect(second.groups[1].ranks[1].address == "10.1.0.4")
     }
@@ -295,14 +295,14 @@ func failure(_ profile: Profile, _ candidates: [Candidate], after previous: Plan
         #expect(told(first) == "prefill-0: n2 n3; decode-0: n4 n5; router: n2; spares: n6")
         let four = try ProfileCatalog.profile(
             named: "glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms")
-        let second = try plan(four, nodes(6), after: first, epoch: 2)
+        let second = try plan(four, nodes(6), after: first)
         #expect(
             told(second)
                 == "prefill-0: n2; prefill-1: n1; prefill-2: n3; prefill-3: n6; decode-0: n4 n5; "
                 + "router: n2")
         let mixed = try ProfileCatalog.profile(named: "glm-5.1-w4a8-16p-in3k5-out1k5-50ms")
         #expect(
-            told(try plan(mixed, nodes(6), after: second, epoch: 3))
+            told(try plan(mixed, nodes(6), after: second))
                 == "mixed-0: n1 n2; spares: n3 n4 n5 n6")
     }
 }
@@ -331,48 +331,46 @@ func failure(_ profile: Profile, _ candidates: [Candidate], after previous: Plan
         let pods = ["a", "a", "a", "b", "b", "b"]
         #expect(
             failure(profile, nodes(6, pods: pods))
-                == "decode-0 needs 4 free nodes in one super pod, but no super pod has so many; "
-                + "add nodes of one super pod, or choose a smaller profile")
+                == .noSuperPodFits(group: GroupName("decode-0"), nodes: 4))
     }
 
     @Test func `only a spare node of the same super pod can take a rank`() throws {
         let profile = try ProfileCatalog.profile(named: ProfileCatalog.names[0])
         let pods = ["a", "a", "a", "a", "b", "a"]
         let first = try plan(profile, nodes(6, pods: pods))
-        let second = try plan(profile, nodes(6, down: [2], pods: pods), after: first, epoch: 2)
+        let second = try plan(profile, nodes(6, down: [2], pods: pods), after: first)
         #expect(told(second) == "prefill-0: n1 n6; decode-0: n3 n4; router: n1; spares: n5")
-        let third = try plan(profile, nodes(6, down: [2, 3], pods: pods), after: second, epoch: 3)
-        #expect(third.groups == second.groups, "n5 is of another super pod")
+        let third = try plan(profile, nodes(6, down: [2, 3], pods: pods), after: second)
+        #expect(third.unplaced.map(\.name.name) == ["decode-0"], "n5 is of another super pod")
     }
 
-    @Test func `a group that lost all its nodes moves to another super pod as a whole`() throws {
+    @Test func `a group without room in its super pod moves to another super pod as a whole`()
+        throws
+    {
         let profile = try ProfileCatalog.profile(named: ProfileCatalog.names[0])
         let pods = ["a", "a", "a", "a", "b", "b"]
         let first = try plan(profile, nodes(6, pods: pods))
-        let half = try plan(profile, nodes(6, down: [3], pods: pods), after: first, epoch: 2)
-        #expect(half.groups == first.groups)
-        let second = try plan(profile, nodes(6, down: [3, 4], pods: pods), after: half, epoch: 3)
-        #expect(told(second) == "prefill-0: n1 n2; decode-0: n5 n6; router: n1")
+        let half = try plan(profile, nodes(6, down: [3], pods: pods), after: first)
+        #expect(told(half) == "prefill-0: n1 n2; decode-0: n5 n6; router: n1; spares: n4")
     }
 
     @Test func `the search for free nodes ends even with many super pods`() throws {
         let pods = (0..<20).map { "p\($0 / 2)" }
         let large = try shape(prefill: (4, 2), decode: (1, 3))
-        #expect(failure(large, nodes(20, pods: pods)).hasPrefix("decode-0 needs 3 free nodes"))
+        #expect(
+            failure(large, nodes(20, pods: pods))
+                == .noSuperPodFits(group: GroupName("decode-0"), nodes: 3))
         // Each of the 11 groups would fit alone, but there are only 10 super pods with two nodes.
         let many = try shape(prefill: (10, 2), decode: (1, 2))
         let two = nodes(24, pods: pods + ["x", "y", "z", "w"])
-        #expect(failure(many, two).hasPrefix("prefill-0 needs 2 free nodes in one super pod"))
+        #expect(failure(many, two) == .noSuperPodFits(group: GroupName("prefill-9"), nodes: 2))
     }
 }
 
 @Suite struct LargePlanTests {
     @Test func `two hundred groups are placed on a thousand nodes in super pods`() throws {
-        let plan = try Planner.plan(
-            profile: shape(prefill: (120, 4), decode: (80, 4)),
-            candidates: nodes(1000, pods: (0..<1000).map { "pod\($0 / 48)" }), previous: nil,
-            epoch: Epoch(1)
-        ).get()
+        let plan = try shape(prefill: (120, 4), decode: (80, 4)).plan(
+            on: nodes(1000, pods: (0..<1000).map { "pod\($0 / 48)" }))
         #expect(plan.groups.count == 201 && plan.spares.count == 200)
     }
 }

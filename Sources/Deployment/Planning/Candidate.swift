@@ -1,0 +1,37 @@
+// A node as the scheduler sees it.
+
+public import Base
+
+/// A node of the cluster. Candidates are in the configured order.
+public struct Candidate: Hashable, Sendable {
+    /// What the scheduler may do with a node.
+    public enum Eligibility: Hashable, Sendable {
+        case eligible
+        /// The node keeps its ranks but gets no new one. It is cordoned, or it has just become unreachable.
+        case ineligible
+        /// The node keeps or gets a rank only if no eligible node can take it. The launch gate has found errors on it.
+        case avoided
+        /// The node keeps a rank only if no eligible node can take it, and gets no new one.
+        case draining
+        /// The node has no rank.
+        case unusable
+    }
+
+    public let node: NodeID
+    public let address: String
+    /// The super pod of the node. All nodes of a group must be in the same one. Nil if it is unknown.
+    public let superPod: String?
+    public let eligibility: Eligibility
+
+    public init(
+        node: NodeID, address: String, superPod: String? = nil, eligibility: Eligibility = .eligible
+    ) {
+        (self.node, self.address, self.superPod) = (node, address, superPod)
+        self.eligibility = eligibility
+    }
+
+    /// Whether the ranks of the node stay even if another node could take them.
+    var keepsRanks: Bool { eligibility == .eligible || eligibility == .ineligible }
+    var takesNewRanks: Bool { eligibility == .eligible || eligibility == .avoided }
+    var rank: PlannedRank { PlannedRank(node: node, address: address) }
+}

@@ -1,0 +1,38 @@
+// Identifies what a group runs. A running group restarts only if its assignment differs from the one that it was
+// launched with. The hash is the part of the assignment that stands for the commands.
+
+import Ascend
+import Base
+import Profiles
+
+/// The first 64 bits of the SHA-256 of the commands of all ranks.
+///
+/// The hash does not depend on the numbers of groups, a router's workers, the generation, the network interfaces or the
+/// installed SGLang. Every version of glm-agent must compute the same hash, or an upgrade would restart all groups.
+public struct LaunchHash: Hashable, Sendable {
+    public let value: UInt64
+
+    public init(_ value: UInt64) { self.value = value }
+
+    /// The hash of a group for which the deployment has a command.
+    public init(of group: PlannedGroup, in deployment: Deployment) {
+        let engine: [[String]] =
+            switch deployment.engine {
+            case .sglang: [["sglang"]]
+            case .rehearsal: [["rehearsal"]]
+            case .command(let words): [["command"], words]
+            case .container(let image): [["image"], image.words]
+            }
+        let ranks = group.ranks.indices.flatMap { rank in
+            let spec = LaunchSpec.make(
+                profile: deployment.profile, modelPath: deployment.modelPath, group: group,
+                rank: NodeRank(rank), interface: "{interface}")
+            let dies = spec.schedulers?.dies.map(String.init) ?? []
+            return [
+                spec.argv, spec.environmentLines, spec.hostLines, dies, [spec.servedModel ?? ""],
+            ]
+        }
+        let text = (engine + ranks).map { words in words.map { "\($0.utf8.count):\($0)" }.joined() }
+        value = UInt64(sha256(text.joined(separator: "\n")).prefix(16), radix: 16) ?? 0
+    }
+}
