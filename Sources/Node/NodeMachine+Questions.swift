@@ -86,7 +86,7 @@ extension NodeMachine {
     }
 
     /// Why there is no plan, or why a new one cannot be made. Empty if there is nothing to report.
-    public var planNotes: [String] { report.planNotes }
+    public var planNotes: [String] { report.whyNoPlan.map { [$0.text] } ?? [] }
 
     /// Why each rank of the plan is on its node. Nil before the first plan.
     public var planExplanation: PlanExplanation? { report.planExplanation }

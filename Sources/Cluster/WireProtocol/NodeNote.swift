@@ -5,6 +5,28 @@ public import Base
 import CBOR
 public import ClusterState
 public import Doctor
+public import Planning
+
+/// How the list of nodes in a file differs from the roster.
+public enum NodeDifference: Codable, Hashable, Sendable {
+    case unknown(ConfiguredNode)
+    case missing(ConfiguredNode)
+    case address(NodeID, listed: String, agreed: String)
+    case superPod(NodeID, listed: String?, agreed: String?)
+}
+
+/// A setting with its value in the file of this node, and in that of the leader.
+public struct SettingDifference: Codable, Hashable, Sendable {
+    public let name: String
+    public let here: String
+    public let there: String
+
+    public init(_ name: String, here: String, there: String) {
+        self.name = name
+        self.here = here
+        self.there = there
+    }
+}
 
 /// A note of one node.
 public enum NodeNote: WireDocument, Hashable, Sendable {
@@ -13,14 +35,14 @@ public enum NodeNote: WireDocument, Hashable, Sendable {
     /// The node's file has another deployment than the agreed one. The first settings that differ are named, without
     /// their values, which may be secrets. `more` counts the others.
     case deploymentDifference(file: String, settings: [String], more: Int)
-    /// The node's file lists other nodes than the committed roster. The text lists the differences.
-    case nodesDifference(String)
-    /// The node's file has other settings than the leader's file. The text lists the differences.
-    case settingsDifference(String, from: NodeID)
+    /// The node's file lists other nodes than the committed roster.
+    case nodesDifference([NodeDifference])
+    /// The node's file has other settings than the leader's file.
+    case settingsDifference([SettingDifference], from: NodeID)
     /// This node leads, and these nodes reach other nodes but not this one.
     case unreachable([NodeID])
     /// The node's file does not allow the agreed deployment.
-    case notAllowed(String)
+    case notAllowed(Allowance.Objection)
     /// The router cannot change its workers, so the leader restarts it for that.
     case fixedWorkers(ShardID)
     /// Such a router sends no requests to this group.

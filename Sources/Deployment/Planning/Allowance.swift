@@ -9,8 +9,16 @@ import YAML
 /// What a deployment may use on one node.
 public struct Allowance: Sendable {
     /// The lists of the field `allow` in the configuration file.
-    public enum Kind: String, CaseIterable, Hashable, Sendable {
+    public enum Kind: String, Codable, CaseIterable, Hashable, Sendable {
         case programs, directories, images, settings
+    }
+
+    /// Why the file of a node does not allow a deployment.
+    public enum Objection: Codable, Hashable, Sendable {
+        /// That list lacks the entry. Secrets in the entry are masked.
+        case unlisted(String, in: Kind, on: NodeID)
+        /// `error` is the diagnostic of the profile's reader.
+        case invalidProfile(name: String, error: String)
     }
 
     /// One thing that a deployment uses.
@@ -28,14 +36,14 @@ public struct Allowance: Sendable {
         self.lists = lists
     }
 
-    /// Why the file of that node does not allow the deployment, and the remedy. Nil if it allows it.
-    public func objection(to deployment: Deployment, on node: NodeID) -> String? {
+    /// Why the file of that node does not allow the deployment. Nil if it allows it.
+    public func objection(to deployment: Deployment, on node: NodeID) -> Objection? {
         guard deployment != own else { return nil }
         let profile: Profile
         do {
             profile = try deployment.parsed()
         } catch {
-            return "the profile \(deployment.profile.name) cannot be read: \(error)"
+            return .invalidProfile(name: deployment.profile.name, error: "\(error)")
         }
         let uses = deployment.engine.uses + profile.uses(modelPath: deployment.modelPath)
         // Other weights are usually in the same parent directory as the current ones.
@@ -46,8 +54,7 @@ public struct Allowance: Sendable {
         let directories = (lists[.directories] ?? []) + [own.modelPath] + weights
         guard let use = unknown(among: uses.filter { !isListed($0, directories) }).first
         else { return nil }
-        return "the file of \(node) does not allow `\(use.shownText)`. Add it to "
-            + "`allow.\(use.kind.rawValue)` in the files of all nodes, with `glm-agent config push`"
+        return .unlisted(use.shownText, in: use.kind, on: node)
     }
 
     /// The uses that neither the file's own deployment nor a published profile has.
@@ -104,6 +111,18 @@ extension Allowance.Use {
     fileprivate var shownText: String {
         guard kind != .settings else { return String(text.prefix { $0 != "=" }) }
         return text.split(separator: " ").map(String.init).masked.joined(separator: " ")
+    }
+}
+
+extension Allowance.Objection {
+    /// The reason and the remedy, for the operator.
+    public var text: String {
+        switch self {
+        case .unlisted(let entry, let list, let node):
+            "the file of \(node) does not allow `\(entry)`. Add it to "
+                + "`allow.\(list.rawValue)` in the files of all nodes, with `glm-agent config push`"
+        case .invalidProfile(let name, let error): "the profile \(name) cannot be read: \(error)"
+        }
     }
 }
 

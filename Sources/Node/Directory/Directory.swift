@@ -63,7 +63,7 @@ struct Directory: NodePart, Sendable {
     /// How the deployment in this node's file differs from the agreed one. Nil if they are the same.
     var deploymentDifference: NodeNote?
     /// How the nodes in this node's file differ from the agreed ones.
-    var nodesDifference: String?
+    var nodesDifference: NodeNote?
 
     /// The memories of the other nodes.
     var memories = MemorySurvey()

@@ -10,7 +10,7 @@ extension Directory {
     var notes: [NodeNote] {
         [
             view.agreed.isCaughtUp ? deploymentDifference : nil,
-            view.agreed.isCaughtUp ? nodesDifference.map { .nodesDifference($0) } : nil,
+            view.agreed.isCaughtUp ? nodesDifference : nil,
             settingsDifference,
         ].compactMap { $0 }
     }
@@ -27,44 +27,42 @@ extension Directory {
     }
 
     /// Compares the nodes in the file with the agreed ones. This takes long in a large cluster.
-    func compareNodes() -> String? {
+    func compareNodes() -> NodeNote? {
         guard state.roster.contains(local), state.roster.nodes != configuration.nodes else {
             return nil
         }
-        var differences: [String] = []
+        var differences: [NodeDifference] = []
         for listed in configuration.nodes {
             guard let known = state.roster.entry(of: listed.node)?.node else {
-                differences.append(
-                    "names \(listed.node) (\(listed.address)), which is not a node of the cluster")
+                differences.append(.unknown(listed))
                 continue
             }
             if known.address != listed.address {
                 differences.append(
-                    "has \(listed.node) at \(listed.address), and it is at \(known.address)")
+                    .address(listed.node, listed: listed.address, agreed: known.address))
             }
             if known.superPod != listed.superPod {
-                let (own, agreed) = (listed.superPod ?? "none", known.superPod ?? "none")
                 differences.append(
-                    "has super_pod \(own) for \(listed.node), and \(agreed) is agreed")
+                    .superPod(listed.node, listed: listed.superPod, agreed: known.superPod))
             }
         }
         for known in state.roster.nodes
         where !configuration.nodes.contains(where: { $0.node == known.node }) {
-            differences.append("lacks \(known.node) (\(known.address))")
+            differences.append(.missing(known))
         }
-        return differences.isEmpty ? nil : differences.joined(separator: ", ")
+        return differences.isEmpty ? nil : .nodesDifference(differences)
     }
 
     /// The settings in the leader's file apply. If the files differ, the next leader may behave differently.
     private var settingsDifference: NodeNote? {
         guard let leader = view.leader?.node, leader != local else { return nil }
-        let differences = configuration.settings.compactMap { own -> String? in
+        let differences = configuration.settings.compactMap { own -> SettingDifference? in
             guard let theirs = leaderView.settings.first(where: { $0.name == own.name }),
                 theirs.value != own.value
             else { return nil }
-            return "\(own.name) is \(own.value) here and \(theirs.value) there"
+            return SettingDifference(own.name, here: own.value, there: theirs.value)
         }
         return differences.isEmpty
-            ? nil : .settingsDifference(differences.joined(separator: ", "), from: leader)
+            ? nil : .settingsDifference(differences, from: leader)
     }
 }

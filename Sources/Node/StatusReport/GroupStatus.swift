@@ -63,15 +63,16 @@ extension StatusReport {
         group.ranks.enumerated().map { index, planned in
             let shard = record.shard(NodeRank(index))
             let reported = self.report(of: planned.node)?[shard]
-            let why = whyUnknown(planned.node)
+            let isKnown = hasCurrentReport(of: planned.node)
             // The rank may still run, because no report says that it has ended.
             let hasEnded = reported?.state.isOver == true
-            let isUnwatched = why != nil && record.phase == .running && !hasEnded
+            let isUnwatched = !isKnown && record.phase == .running && !hasEnded
             guard let report = reported, !isUnwatched else {
                 return ClusterStatus.Rank(
                     rank: index, node: planned.node.name,
                     state: isUnwatched ? .unwatched : .absent, pid: nil,
-                    restarts: record.restarts, since: nil, why: why ?? "")
+                    restarts: record.restarts, since: nil,
+                    why: isKnown ? "" : missingReportText(of: planned.node))
             }
             // Only rank 0 can show that the engine serves. The other ranks stay in the state `loading`.
             let takesPart =
@@ -112,10 +113,9 @@ extension StatusReport {
         }
     }
 
-    /// Why this node cannot know what runs on another node now. Nil if it can.
-    func whyUnknown(_ node: NodeID) -> String? {
-        if absentSince(node) != nil { return "the agent of \(node) is out of reach" }
-        return report(of: node) != nil ? nil : "no report from the agent of \(node) yet"
+    /// Whether this node knows what runs on another node now.
+    func hasCurrentReport(of node: NodeID) -> Bool {
+        absentSince(node) == nil && report(of: node) != nil
     }
 
     // MARK: - How current the status is

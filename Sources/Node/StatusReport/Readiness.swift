@@ -7,49 +7,55 @@ import Consensus
 import Supervision
 import WireProtocol
 
+/// One reason why the cluster is not ready.
+enum NotReady: Hashable {
+    case connection(ConnectionProblem)
+    case outside(OutsideCluster)
+    case noLeader(NoLeader)
+    case stopped
+    case noPlan(NoPlan)
+    /// `isRoleDown`: no other group of its role serves either.
+    case group(ClusterStatus.Group, isRoleDown: Bool)
+    case router(ClusterStatus.Group, isOnlyRouter: Bool)
+}
+
+/// Why there is no plan, or no new one.
+enum NoPlan: Hashable {
+    case leaderWaits(PlanWait)
+    case noLeader(NoLeader)
+    /// This node has not heard yet what is agreed.
+    case behind(NodeID)
+    case noDeployment
+    case underway
+}
+
 extension StatusReport {
     // MARK: - Reasons
 
-    func reasons(
-        _ groups: [ClusterStatus.Group], _ routers: [ClusterStatus.Router],
-        _ quorum: ClusterStatus.Quorum
-    ) -> [String] {
-        var reasons: [String] = []
-        if let outside { return [outside.text] }
-        if !quorum.ok {
-            let isEnough = quorum.have >= quorum.need
-            reasons.append(
-                "\(isEnough ? "no leader" : "no quorum"): \(quorum.why ?? ""); "
-                    + "engines continue to run, and nothing is restarted")
-        }
-        guard state.isWanted else {
-            return reasons + ["the deployment is stopped by the operator"]
-        }
+    /// The reasons, most important first. Empty if the cluster is ready.
+    func reasons(_ groups: [ClusterStatus.Group], routers: [ClusterStatus.Group]) -> [NotReady] {
+        var reasons = blockingConnectionProblems.map { NotReady.connection($0) }
+        if let outside { return reasons + [.outside(outside)] }
+        if let why = whyNoLeader { reasons.append(.noLeader(why)) }
+        guard state.isWanted else { return reasons + [.stopped] }
         // Without a leader, the reason above already explains the missing plan.
-        if state.plan == nil, quorum.ok {
-            reasons.append("no plan: \(planFailure ?? whyUnplanned)")
+        if state.plan == nil, consensus.hasQuorum, let why = whyNoPlan {
+            reasons.append(.noPlan(why))
         }
-        var ofGroups: [(urgency: Int, text: String)] = []
-        for group in groups where group.state != .ready {
+        let ofGroups = groups.filter { $0.state != .ready }.map { group in
             let serves = groups.contains { $0.role == group.role && $0.standing.serving != false }
-            ofGroups.append(
-                (
-                    urgency(group.state),
-                    "\(group.name) \(group.standing.serving == true ? "serves, but is" : "is") "
-                        + text(group.state, group.why)
-                        + (serves ? "" : "; no \(group.role) group serves")
-                ))
+            return (
+                urgency: urgency(group.state), reason: NotReady.group(group, isRoleDown: !serves)
+            )
         }
-        let lacksWorkers = !ofGroups.isEmpty
-        for router in routers where router.state != .ready {
+        let ofRouters = routers.filter { $0.state != .ready }.map { router in
             // If the router lacks workers, the reasons above already explain it.
-            let follows = router.state == .degraded && lacksWorkers
-            let urgency = follows ? 3 : urgency(router.state)
-            let name = routers.count == 1 ? "the router" : router.name
-            ofGroups.append((urgency, "\(name) is \(text(router.state, router.why))"))
+            let follows = router.state == .degraded && !ofGroups.isEmpty
+            let reason = NotReady.router(router, isOnlyRouter: routers.count == 1)
+            return (urgency: follows ? 3 : urgency(router.state), reason: reason)
         }
         // Groups that need an operator come first. Groups of the same urgency stay in the plan's order.
-        return reasons + ofGroups.sorted { $0.urgency < $1.urgency }.map(\.text)
+        return reasons + (ofGroups + ofRouters).sorted { $0.urgency < $1.urgency }.map(\.reason)
     }
 
     private func urgency(_ state: GroupCondition) -> Int {
@@ -61,16 +67,15 @@ extension StatusReport {
         }
     }
 
-    private func text(_ state: GroupCondition, _ why: String) -> String {
-        switch state {
-        case .stopped: "stopped by the operator"
-        case .backoff: "down until its next launch" + detail(why)
-        default: state.rawValue + detail(why)
+    /// Nil if there is a plan, and nothing keeps the leader from making a new one.
+    var whyNoPlan: NoPlan? {
+        for case .planWaits(let wait) in view.leader.map({ notes(of: $0.node) }) ?? [] {
+            return .leaderWaits(wait)
         }
-    }
-
-    private func detail(_ why: String) -> String {
-        why.isEmpty ? "" : ": \(why)"
+        guard state.plan == nil else { return nil }
+        if let why = whyNoLeader { return .noLeader(why) }
+        guard view.agreed.isCaughtUp else { return .behind(local) }
+        return state.deployment == nil ? .noDeployment : .underway
     }
 
     // MARK: - The quorum

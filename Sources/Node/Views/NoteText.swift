@@ -3,6 +3,7 @@
 public import Base
 import ClusterState
 import Doctor
+import Planning
 import Supervision
 public import WireProtocol
 
@@ -49,15 +50,18 @@ extension NodeNote {
             "on \(node) in \(settings.joined(separator: ", "))\(more > 0 ? " and \(more) more" : ""). "
                 + "To apply that file, run there: glm-agent apply \(file)"
         case .nodesDifference(let differences):
-            "its file differs from the cluster: it \(differences); the cluster uses the agreed nodes: make "
+            "its file differs from the cluster: it \(differences.map(\.text).joined(separator: ", ")); "
+                + "the cluster uses the agreed nodes: make "
                 + "`nodes` the same, or use `glm-agent members add` and `remove`"
         case .settingsDifference(let differences, let leader):
-            "its file has other settings than that of \(leader), which leads: \(differences); every leader "
-                + "uses its own file: make them the same on every node, then restart the agents"
+            "its file has other settings than that of \(leader), which leads: "
+                + differences.map { "\($0.name) is \($0.here) here and \($0.there) there" }.joined(
+                    separator: ", ")
+                + "; every leader uses its own file: make them the same on every node, then restart the agents"
         case .unreachable(let nodes):
             "\(nodes.names) \(nodes.count == 1 ? "does" : "do") not reach \(node), which "
                 + "leads, though other nodes hear them: look at the network between them and the leader"
-        case .notAllowed(let objection): "no engine can start: \(objection)"
+        case .notAllowed(let objection): "no engine can start: \(objection.text)"
         case .fixedWorkers(let shard): "\(shard.group) restarts when its workers change"
         case .openBreaker(let router, let worker, let http):
             "\(router): requests to \(worker) at http://\(http) have failed, so its circuit breaker is "
@@ -112,6 +116,20 @@ extension NodeNote {
     }
 
     private static let raftWaits = "the Raft votes and the log of this node wait for it"
+}
+
+extension NodeDifference {
+    fileprivate var text: String {
+        switch self {
+        case .unknown(let node):
+            "names \(node.node) (\(node.address)), which is not a node of the cluster"
+        case .missing(let node): "lacks \(node.node) (\(node.address))"
+        case .address(let node, let listed, let agreed):
+            "has \(node) at \(listed), and it is at \(agreed)"
+        case .superPod(let node, let listed, let agreed):
+            "has super_pod \(listed ?? "none") for \(node), and \(agreed ?? "none") is agreed"
+        }
+    }
 }
 
 extension ConnectionProblem {

@@ -3,6 +3,7 @@
 import Base
 import ClusterState
 import Consensus
+import Planning
 import Supervision
 public import WireProtocol
 import YAML
@@ -43,7 +44,7 @@ extension Refusal {
         case .tooManyQuestions(let node): "too many questions of \(node) are open"
         case .tooLarge(let bytes, let limit):
             "the order has \(bytes) bytes, and the limit is \(limit)"
-        case .notAllowed(let objection): objection
+        case .notAllowed(let objection): objection.text
         case .doesNotFit(let group, let failure):
             "\(group) would not fit: \(failure). Nothing is changed"
         case .noSpare(let node, let ranks, let spares):

@@ -21,7 +21,7 @@ public struct HostPlan: Sendable {
     /// In the plan's order. Empty before the first plan.
     public let shards: [ShardOfPlan]
     /// Why this node may not launch the group that was asked for. Nil if it may.
-    public var objection: String?
+    public var objection: Allowance.Objection?
 }
 
 /// A shard that the plan assigns to this node.

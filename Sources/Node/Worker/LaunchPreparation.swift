@@ -78,7 +78,7 @@ extension Worker {
             let deployment = deployment(ofRevision: state.record(of: shard.group).revision),
             deployment.profile.hasCommand(for: group)
         else {
-            drive(shard, checked?.objection.map { .failed($0) } ?? .superseded)
+            drive(shard, checked?.objection.map { .failed($0.text) } ?? .superseded)
             return nil
         }
         return (group.launched(in: shard.generation, of: deployment.profile), deployment)

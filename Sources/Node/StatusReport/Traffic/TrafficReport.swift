@@ -27,7 +27,7 @@ extension StatusReport {
         guard record.hasServed, let group = record.launched else { return .failure(.notServing) }
         var shards: [EngineMetrics] = []
         for (index, node) in group.ranks.map(\.node).enumerated() {
-            guard whyUnknown(node) == nil else { return .failure(.noReport(node)) }
+            guard hasCurrentReport(of: node) else { return .failure(.noReport(node)) }
             let shard = ShardID(
                 group: record.name, generation: record.generation, rank: NodeRank(index))
             switch report(of: node)?.metrics.first(where: { $0.shard == shard })?.reading {

@@ -138,9 +138,12 @@ extension Sample {
                     notes: [
                         .planWaits(.firstReport(NodeID("node-4"))),
                         .deploymentDifference(file: "/a.yaml", settings: ["model_path"], more: 2),
-                        .nodesDifference("lacks node-9 (10.0.0.9)"),
+                        .nodesDifference([
+                            .address(NodeID("node-9"), listed: "10.0.0.9", agreed: "10.0.1.9")
+                        ]),
                         .settingsDifference(
-                            "timing.stable_view is 60 s here and 30 s there", from: NodeID("node-1")
+                            [SettingDifference("notify", here: "off", there: "checksum 0a1b2c")],
+                            from: NodeID("node-1")
                         ), .skippedEntry(.unreadable),
                     ]))),
     ]

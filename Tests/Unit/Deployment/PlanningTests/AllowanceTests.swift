@@ -31,7 +31,7 @@ import Testing
         -> String?
     {
         Allowance(own: Self.image("hub:5000/sglang:1"), lists: lists)
-            .objection(to: deployment, on: NodeID("node-1"))
+            .objection(to: deployment, on: NodeID("node-1"))?.text
     }
 
     @Test func `every published profile, other weights and another tag need no setting`() {

@@ -1,0 +1,112 @@
+// Facts that an operator should know, although they do not prevent serving.
+
+import Base
+import ClusterState
+import Consensus
+import Diagnosis
+import Doctor
+import Planning
+import Profiles
+import WireProtocol
+
+/// One note of the status.
+enum StatusNote: Hashable {
+    /// No deployment is agreed yet. The file of that node names this profile.
+    case unagreed(profile: String, on: NodeID)
+    case rollout(RolloutProgress)
+    /// The files of these nodes differ from that revision. The note describes the file of one of them.
+    case differingFiles([NodeID], revision: UInt64, NodeNote, of: NodeID)
+    /// These nodes could not be asked for their logs, so orders may be lost.
+    case unasked([NodeID])
+    /// The state directory of these voters is new or an older copy, or their vote is being added or removed.
+    case onProbation([NodeID])
+    /// These nodes report the same note.
+    case reported(NodeNote, by: [NodeID])
+    /// A finding of the launch gate that does not block, with the nodes that have it.
+    case gate(evidence: String, isAccepted: Bool, on: [NodeID])
+    /// A finding that blocks a router. The entry of a router in the status has no list of findings.
+    case blockedRouter(GroupName, GateFinding)
+    case clock(of: NodeID, aheadMicroseconds: Int64, than: NodeID)
+    case connection(ConnectionProblem)
+}
+
+extension StatusReport {
+    var notes: [StatusNote] {
+        let unasked = state.unasked.filter { absentSince($0) != nil }
+        let single: [StatusNote?] = [
+            state.deployment == nil
+                ? .unagreed(profile: configuration.deployment.profile.name, on: local) : nil,
+            rollout.map { .rollout($0) }, differingFiles,
+            unasked.isEmpty ? nil : .unasked(unasked),
+            consensus.onProbation.isEmpty ? nil : .onProbation(consensus.onProbation),
+        ]
+        return single.compactMap { $0 } + nodeNotes + gateNotes + routerNotes + clockNotes
+            + connectionProblems.map { .connection($0) }
+    }
+
+    func notes(of node: NodeID) -> [NodeNote] { report(of: node)?.notes ?? [] }
+
+    /// One note about all files that have another deployment than the agreed one. It describes the file of this node,
+    /// or else the first one.
+    private var differingFiles: StatusNote? {
+        let files = view.contacts.names.compactMap { node in
+            notes(of: node).first { if case .deploymentDifference = $0 { true } else { false } }
+                .map { (node: node, note: $0) }
+        }
+        return (files.first { $0.node == local } ?? files.first).map {
+            .differingFiles(files.map(\.node), revision: state.revision, $0.note, of: $0.node)
+        }
+    }
+
+    /// The notes of all nodes. A note that several nodes share appears once.
+    private var nodeNotes: [StatusNote] {
+        let nodes = view.contacts.names
+        return nodes.flatMap { notes(of: $0) }.uniqued.compactMap { note in
+            switch note {
+            // The reasons and `differingFiles` already contain the first two. The third is only for the leader.
+            case .planWaits, .deploymentDifference, .fixedWorkers: nil
+            default: .reported(note, by: nodes.filter { notes(of: $0).contains(note) })
+            }
+        }
+    }
+
+    /// A finding that several nodes or checks share appears once.
+    private var gateNotes: [StatusNote] {
+        let lists = leaderView.groups.flatMap { group in
+            [GateFinding.Standing.accepted, .unknown].map { standing in
+                group.gate.filter { $0.standing == standing }
+            }
+        }
+        return lists.flatMap { findings in
+            findings.map { finding in
+                StatusNote.gate(
+                    evidence: finding.text, isAccepted: finding.standing == .accepted,
+                    on: findings.filter { $0.text == finding.text }.compactMap(\.node).uniqued)
+            }
+        }.uniqued
+    }
+
+    private var routerNotes: [StatusNote] {
+        leaderView.groups.filter { state.plan?.group($0.group)?.role == .router }.flatMap {
+            router in
+            router.gate.filter { $0.standing == .blocks }.map {
+                StatusNote.blockedRouter(router.group, $0)
+            }
+        }.uniqued
+    }
+
+    /// The largest clock difference that is tolerated, in microseconds. With a larger one, the logs of two nodes are
+    /// hard to compare.
+    private static let clockTolerance: Int64 = 1_000_000
+
+    /// The nodes whose clocks certainly differ from this node's clock by more than the tolerance.
+    private var clockNotes: [StatusNote] {
+        view.contacts.names.compactMap { node in
+            guard node != local, absentSince(node) == nil,
+                let ahead = clocks.ahead(of: node, at: now), ahead.isSane,
+                ahead.earliest > Self.clockTolerance || ahead.latest < -Self.clockTolerance
+            else { return nil }
+            return .clock(of: node, aheadMicroseconds: ahead.middle, than: local)
+        }
+    }
+}

@@ -1,0 +1,126 @@
+// The sentences of the status: why the cluster is not ready, and its notes.
+
+import Base
+import ClusterState
+import Doctor
+import Supervision
+import WireProtocol
+
+extension NotReady {
+    var text: String {
+        switch self {
+        case .connection(let problem): problem.text
+        case .outside(let outside): outside.text
+        case .noLeader(let why):
+            "\(why.lacksQuorum ? "no quorum" : "no leader"): \(why.text); "
+                + "engines continue to run, and nothing is restarted"
+        case .stopped: "the deployment is stopped by the operator"
+        case .noPlan(let why): "no plan: \(why.text)"
+        case .group(let group, let isRoleDown):
+            "\(group.name) \(group.standing.serving == true ? "serves, but is" : "is") \(group.stateText)"
+                + (isRoleDown ? "; no \(group.role) group serves" : "")
+        case .router(let router, let isOnly):
+            "\(isOnly ? "the router" : router.name) is \(router.stateText)"
+        }
+    }
+}
+
+extension NoLeader {
+    fileprivate var lacksQuorum: Bool { if case .noQuorum = cause { true } else { false } }
+}
+
+extension ClusterStatus.Group {
+    fileprivate var stateText: String {
+        let detail = why.isEmpty ? "" : ": \(why)"
+        return switch state {
+        case .stopped: "stopped by the operator"
+        case .backoff: "down until its next launch" + detail
+        default: state.rawValue + detail
+        }
+    }
+}
+
+extension NoPlan {
+    var text: String {
+        switch self {
+        case .leaderWaits(let wait): wait.text
+        case .noLeader(let why): "only a leader can plan, and there is none: \(why.text)"
+        case .behind(let node): "\(node) has not heard yet from the leader what is agreed"
+        case .noDeployment: "the leader has yet to agree on a deployment with the others"
+        case .underway: "the leader is making the plan"
+        }
+    }
+}
+
+extension StatusNote {
+    var text: String {
+        switch self {
+        case .unagreed(let profile, let node):
+            "nothing is agreed yet; the file of \(node) names \(profile); the file of the first leader decides "
+                + "the deployment"
+        case .rollout(let rollout): rollout.text
+        case .differingFiles(let nodes, let revision, let note, let node):
+            "\(nodes.names) started with a file that has no effect, because it differs "
+                + "from revision \(revision): \(note.text(on: node))"
+        case .unasked(let nodes):
+            "\(nodes.names) did not answer when the nodes compared what they remember of the cluster: an "
+                + "order that only \(nodes.count == 1 ? "it remembers" : "they remember") is lost"
+        case .onProbation(let nodes):
+            "\(nodes.names) \(nodes.count == 1 ? "is" : "are") on probation: the state directory is new or a copy, "
+                + "or the vote is changing. \(nodes.count == 1 ? "Its vote does" : "Their votes do") not count in "
+                + "full until the node knows again what is agreed. Leave the other voters running until then"
+        case .reported(let note, let nodes): "\(nodes.names): \(note.text(on: nodes[0]))"
+        case .gate(let evidence, let isAccepted, let nodes):
+            "\(isAccepted ? "accepted by launch_gate" : "the launch gate could not find out"): \(evidence)"
+                + (nodes.isEmpty ? "" : " (\(nodes.names))")
+        case .blockedRouter(let router, let finding):
+            "\(router) cannot start: \(finding.text); \(finding.remedy)"
+        case .clock(let node, let ahead, let local):
+            "the clock of \(node) is \(abs(ahead) / 1_000_000).\(abs(ahead) / 100_000 % 10) s "
+                + "\(ahead > 0 ? "ahead of" : "behind") that of \(local): "
+                + "logs of the two cannot be compared by time; set up NTP on both"
+        case .connection(let problem): problem.text
+        }
+    }
+}
+
+extension RolloutProgress {
+    fileprivate var isHalted: Bool { if case .failure = wait { true } else { false } }
+
+    fileprivate var text: String {
+        let names = pending.map(\.name).joined(separator: ", ")
+        guard let wait, isHalted else {
+            return "\(profile) is rolled out group by group: \(names) still to come"
+                + (wait.map { ", \($0.text)" } ?? "")
+        }
+        return "the roll-out of \(profile) has stopped, since \(wait.text); \(names) "
+            + "\(pending.count == 1 ? "is" : "are") left as before. Correct the file and "
+            + "apply it again (glm-agent apply FILE), or apply the previous file"
+    }
+}
+
+extension RolloutProgress.Wait {
+    fileprivate var text: String {
+        switch self {
+        case .gate(let group, let finding):
+            "until \(group) can start with it (\(finding.node.map { "\($0): " } ?? "")\(finding.text))"
+        case .service(let group): "until \(group) serves"
+        case .failure(let group, let reason): "\(group) does not come up: \(reason.text)"
+        }
+    }
+}
+
+extension ClusterStatus.Rollout {
+    init(_ rollout: RolloutProgress) {
+        self.init(
+            profile: rollout.profile, pending: rollout.pending.map(\.name),
+            waits: rollout.wait?.text, isHalted: rollout.isHalted)
+    }
+}
+
+extension StatusReport {
+    func missingReportText(of node: NodeID) -> String {
+        absentSince(node) == nil
+            ? "no report from the agent of \(node) yet" : "the agent of \(node) is out of reach"
+    }
+}
