@@ -67,7 +67,7 @@ extension NodeMachine {
 
     /// All data for a status report.
     func report(at now: Instant, wall: WallTime, agent: AgentFacts = AgentFacts()) -> StatusReport {
-        var findings = controller?.findings ?? [:]
+        var findings = controller?.cluster.findings ?? [:]
         findings[configuration.local] = worker.currentFindings
         return StatusReport(
             view: view(at: now, wall: wall), consensus: consensus, membership: membership,

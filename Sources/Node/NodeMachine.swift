@@ -91,7 +91,7 @@ public struct NodeMachine: Sendable {
         case .other(let forDirectory): stepParts(input, directory: forDirectory)
         }
         if !senders.held.isEmpty { releaseHeldMessages() }
-        if controller?.shownView != nil { leaderViewAt = now }
+        if controller?.publisher.shownView != nil { leaderViewAt = now }
         actions += self.actions
         self.actions.removeAll(keepingCapacity: true)
         return nextDeadline
@@ -106,7 +106,7 @@ public struct NodeMachine: Sendable {
         partsDeadline = worker.nextDeadline
         guard let steps = controller?.step(input, seeing: view) else { return }
         perform(steps)
-        if let shown = controller?.shownView { leaderView = shown }
+        if let shown = controller?.publisher.shownView { leaderView = shown }
         partsDeadline = earlier(partsDeadline, controller?.nextDeadline)
     }
 
@@ -157,8 +157,8 @@ public struct NodeMachine: Sendable {
             configuration: configuration, agreed: agreed, consensus: consensus,
             nodes: directory.nodes, streams: directory.streams,
             clocks: isLeader ? directory.clocks : ClockComparison(),
-            reportTimes: isLeader ? controller?.reportTimes : nil,
-            reports: (isLeader ? controller?.reports.all : nil) ?? requests.reader.reports,
+            reportTimes: isLeader ? controller?.cluster.reportTimes : nil,
+            reports: (isLeader ? controller?.cluster.reports.all : nil) ?? requests.reader.reports,
             leaderView: leaderView, leaderViewAt: leaderViewAt,
             at: now, wall: wall)
     }
@@ -273,7 +273,7 @@ public struct NodeMachine: Sendable {
         case .roster(let news): return .other(forDirectory: .roster(news, from: sender))
         case .memory(let memory): return .other(forDirectory: .memory(memory, from: sender))
         case .report, .findings, .inventory:
-            controller?.hear(message, from: sender, at: now)
+            controller?.cluster.hear(message, from: sender, at: now)
             return .periodic
         case .view(let view):
             if sender == consensus.leader { (leaderView, leaderViewAt) = (view, now) }
@@ -288,7 +288,7 @@ public struct NodeMachine: Sendable {
             perform(requests.answered(id, answer, by: sender, applied: agreed.index))
         case .reportsWanted(let mark):
             let changes =
-                controller?.reports.changes(after: mark)
+                controller?.cluster.reports.changes(after: mark)
                 ?? ReportChanges(mark: nil, isWhole: false, reports: [ownReport])
             send(.reports(changes), to: sender)
         case .reports(let changes):
@@ -314,9 +314,9 @@ public struct NodeMachine: Sendable {
             if change.member.state.isGone {
                 if node == consensus.leader { driveConsensus(.leaderSuspected(node)) }
                 perform(requests.lost(node))
-                controller?.forgetReports(of: node)
+                controller?.cluster.forgetReports(of: node)
             } else if change.before.isGone {
-                controller?.cameBack(node, at: now)
+                controller?.cluster.cameBack(node, at: now)
             }
         }
         consensus.memoryRank = directory.memoryRank
@@ -341,7 +341,7 @@ public struct NodeMachine: Sendable {
         var message = message
         if case .report(let report) = message { message = .report(withNotes(report)) }
         if controller != nil {
-            controller?.hear(message, from: configuration.local, at: now)
+            controller?.cluster.hear(message, from: configuration.local, at: now)
         } else if let leader = consensus.leader {
             send(message, to: leader)
         }
@@ -357,7 +357,7 @@ public struct NodeMachine: Sendable {
         return report
     }
 
-    private mutating func perform(_ steps: [Controller.Step]) {
+    private mutating func perform(_ steps: [StepQueue.Step]) {
         for step in steps {
             switch step {
             case .act(let action): actions.append(action)
@@ -374,12 +374,8 @@ public struct NodeMachine: Sendable {
         }
     }
 
-    /// The controller with the current view, for use between two steps.
-    private var currentController: Controller? {
-        var current = controller
-        current?.view = view
-        return current
-    }
+    /// The checks of orders, with the current view. Nil if another node leads.
+    private var admission: OrderAdmission? { controller?.admission(seeing: view) }
 
     private mutating func log(_ level: LogLevel, _ text: String) {
         actions.append(.log(level, text))
@@ -399,8 +395,9 @@ public struct NodeMachine: Sendable {
             case .lacksLeader(let id):
                 actions.append(.answer(id, .refused(report.refusalWithoutLeader)))
             case .compare(let deployment, let id):
-                let planner = currentController ?? Controller(view, term: consensus.term, seed: 0)
-                actions.append(.answer(id, planner.preview(of: deployment)))
+                let planner = controller ?? Controller(view, term: consensus.term, seed: 0)
+                let preview = DeploymentPreview(admission: planner.admission(seeing: view))
+                actions.append(.answer(id, preview.answer(for: deployment)))
             case .settled(let subject, let isRefused):
                 if subject == .succession, !isRefused { handedOverAt = now }
                 controller?.settled(subject, isRefused: isRefused, at: now)
@@ -421,7 +418,8 @@ public struct NodeMachine: Sendable {
         case .members(let order): serve(order, for: asker, by: requester)
         // A replaced leader may not know yet that it no longer leads. Therefore a majority must confirm this leader.
         case .confirm: driveConsensus(.read(requests.newRead(for: asker)))
-        case .inventory(let node): answer(asker, controller?.sentInventory(of: node) ?? deposed)
+        case .inventory(let node):
+            answer(asker, controller?.cluster.sentInventory(of: node) ?? deposed)
         case .examine(let question, let index):
             let action = requests.work(.examine(asker, question.bounded), for: asker)
             guard case .examine = action, index > agreed.index else {
@@ -439,8 +437,8 @@ public struct NodeMachine: Sendable {
     private mutating func serve(
         _ order: MembersOrder, for asker: Recipient, by requester: Requester
     ) {
-        guard let controller = currentController else { return answer(asker, deposed) }
-        if let refusal = controller.refusal(of: order, consensus) {
+        guard let cluster = admission?.cluster else { return answer(asker, deposed) }
+        if let refusal = MemberAdmission(cluster: cluster).refusal(of: order, consensus) {
             return answer(asker, .refused(refusal))
         }
         switch order {
@@ -460,7 +458,7 @@ public struct NodeMachine: Sendable {
     private mutating func propose(
         _ action: Command.Action, for asker: Recipient, by requester: Requester
     ) {
-        if let refusal = currentController?.refusal(of: action) {
+        if let refusal = admission?.refusal(of: action) {
             return answer(asker, .refused(refusal))
         }
         if consensus.role == .leader, consensus.participants.cluster == nil {
@@ -502,7 +500,7 @@ public struct NodeMachine: Sendable {
                 perform(requests.hear(effect, applied: agreed.index))
             case .rejected(let reason, let sender): rejected(reason, from: sender)
             case .wentOn(let forgetful):
-                controller?.unasked = directory.unasked
+                controller?.roster.unasked = directory.unasked
                 log(.warning, directory.continuationText(without: forgetful))
             case .disk(let node, let news):
                 log(news == .trusted ? .info : .warning, "\(node) \(news)")
@@ -517,7 +515,7 @@ public struct NodeMachine: Sendable {
         let command = AppliedLog.command(of: entry)
         var result = PeerAnswer.accepted(.done)
         if requests.isAwaited(entry), let order = command?.action {
-            let unmoved = currentController?.unmoved(by: order)
+            let unmoved = admission?.unmoved(by: order)
             result = .accepted(state.consequence(of: order, unmoved: unmoved))
         }
         let (refusal, events) = agreed.apply(entry, command)
@@ -561,14 +559,16 @@ public struct NodeMachine: Sendable {
             log(.info, "this node leads in term \(term)")
             controller = Controller(
                 view, term: term, handedOverAt: handedOverAt, seed: generator.next())
-            if consensus.participants.cluster == nil { controller?.unasked = directory.unasked }
+            if consensus.participants.cluster == nil {
+                controller?.roster.unasked = directory.unasked
+            }
             forgetOldView()
             return
         }
         if let controller {
-            requests.reader.inherit(controller.reports.all)
+            requests.reader.inherit(controller.cluster.reports.all)
             let why =
-                controller.term == term
+                controller.cluster.term == term
                 ? "too few voters answer it" : "term \(term) has begun elsewhere"
             log(.info, "this node no longer leads: \(why)")
         }

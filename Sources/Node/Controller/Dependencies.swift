@@ -8,14 +8,54 @@
 
 import Base
 import ClusterState
+import Consensus
+import Membership
 import Planning
 import Profiles
 import Supervision
+import WireProtocol
 
-extension Controller {
+/// What a group needs from other groups and from its nodes.
+struct Dependencies: ClusterReader {
+    let nodes: SchedulerInput
+    let conditions: [GroupName: GroupSummary]
+    let isPlanCurrent: Bool
+
+    var cluster: ClusterKnowledge { nodes.cluster }
+
+    // MARK: - Running generations
+
+    /// What a running generation has lost. Orders come first, because they may be the reason why its store ended.
+    func lostDependencies(of record: GroupRecord) -> [EndReason] {
+        [revokedRank(record), forcedOut(record), lostStore(of: record), changedSoftware(record)]
+            .compactMap { $0 }
+    }
+
+    /// Why a generation must end: one of its nodes is revoked. Its engine may still answer, but must get no requests.
+    private func revokedRank(_ record: GroupRecord) -> EndReason? {
+        guard record.phase == .running else { return nil }
+        for departure in state.roster.departures where departure.credential.isRevoked {
+            let node = departure.node.node
+            guard let rank = record.launched?.rank(of: node) else { continue }
+            return .revoked(RankPlace(rank, on: node))
+        }
+        return nil
+    }
+
+    /// Why a generation must end because a node is drained by force and no spare can take its rank. Nil while another
+    /// plan is under way, because that plan may have a spare.
+    private func forcedOut(_ record: GroupRecord) -> EndReason? {
+        guard isPlanCurrent, record.phase == .running,
+            let (node, rank) = state.cordonedRank(of: record.launched, .force),
+            state.plan?.group(record.name)?.ranks.contains(where: { nodes.isUnfit($0.node) })
+                != false
+        else { return nil }
+        return .forcedOut(RankPlace(rank, on: node))
+    }
+
     /// Why a running generation must end because its transfer store has ended. If the operator stopped the owner, the
     /// groups that share the store keep running, because connected groups keep each other's addresses.
-    func lostStore(of record: GroupRecord) -> EndReason? {
+    private func lostStore(of record: GroupRecord) -> EndReason? {
         guard record.phase == .running, let launchedWith = record.storeGeneration,
             let owner = state.plan?.storeOwner, owner != record.name
         else { return nil }
@@ -35,11 +75,64 @@ extension Controller {
         }
     }
 
+    /// Why a generation must end before all its ranks have started: a node no longer has the software that the gate
+    /// found. This is no failure. The next examination tells what has changed.
+    private func changedSoftware(_ record: GroupRecord) -> EndReason? {
+        guard record.phase == .running, let group = record.launched else { return nil }
+        for (index, node) in group.nodes.enumerated()
+        where reports[node]?[record.shard(NodeRank(index))]?.reason == .softwareChanged {
+            return .softwareChanged(on: node)
+        }
+        return nil
+    }
+
+    // MARK: - Launches
+
+    /// What must happen before a launch, in this order: the nodes must be free, and the
+    /// groups that it uses must run.
+    func prerequisites(of group: PlannedGroup?, _ record: GroupRecord) -> [GroupWait] {
+        [
+            unreportedHolder(record),
+            storePrerequisite(of: group), group?.role == .router ? routerPrerequisite : nil,
+        ].compactMap { $0 }
+    }
+
+    /// Why the launch waits for the report of a node. A node may still run an older generation until it reports that it
+    /// knows the end of that generation. The wait for a silent node is limited, unless the node held a rank of the last
+    /// generation.
+    private func unreportedHolder(_ record: GroupRecord) -> GroupWait? {
+        for node in view.presentContacts {
+            let held = record.launched?.rank(of: node) != nil
+            if let report = reports[node] {
+                let ended = view.agreed.endings[record.name] ?? .zero
+                if held, report.applied < ended { return .staleReport(node) }
+            } else {
+                let since = max(
+                    cluster.reportTimes.since, view.nodes.memberships[node]?.since ?? .zero)
+                if held || now < since + timing.planGrace {
+                    return .firstReport(node)
+                }
+            }
+        }
+        return nil
+    }
+
+    /// The router waits until one group of every role serves. Before that it could only answer with errors.
+    private var routerPrerequisite: GroupWait? {
+        let workers = state.plan?.wanted.filter { $0.role.isEngine } ?? []
+        for role in Role.allCases {
+            let ofRole = workers.filter { $0.role == role }
+            let serves = ofRole.contains { conditions[$0.name]?.condition == .ready }
+            if !ofRole.isEmpty && !serves { return .role(role) }
+        }
+        return nil
+    }
+
     /// Why a group that shares a transfer store cannot be launched yet. The store must run first. A new store may start
     /// only after every group that used the old store has ended. A store in its own process must already serve.
     /// Otherwise rank 0 of the prefill group on the same node, which also tries to open a store, may take the port
     /// first.
-    func storePrerequisite(of group: PlannedGroup?) -> GroupWait? {
+    private func storePrerequisite(of group: PlannedGroup?) -> GroupWait? {
         guard let group, let owner = group.storeOwner else { return nil }
         guard owner == group.name else {
             let store = state.record(of: owner)
@@ -50,7 +143,7 @@ extension Controller {
         for sharer in state.sharers(ofStoreIn: owner) {
             let record = state.record(of: sharer)
             let isRunning = record.phase == .running && record.storeGeneration != nil
-            if isRunning || !leftovers(of: sharer, record).isEmpty {
+            if isRunning || !cluster.leftovers(of: sharer, record).isEmpty {
                 return .storeSharer(sharer)
             }
         }
@@ -67,18 +160,6 @@ extension Controller {
                     && decode.storeGeneration == record.storeGeneration
             })
         else { return nil }
-        return decodePatience
-    }
-
-    // MARK: - Drained nodes
-
-    /// Why a generation must end because a node is drained by force and no spare can take its rank. Nil while another
-    /// plan is under way, because that plan may have a spare.
-    func forcedOut(_ record: GroupRecord) -> EndReason? {
-        guard isPlanCurrent, record.phase == .running,
-            let (node, rank) = state.cordonedRank(of: record.launched, .force),
-            state.plan?.group(record.name)?.ranks.contains(where: { isUnfit($0.node) }) != false
-        else { return nil }
-        return .forcedOut(RankPlace(rank, on: node))
+        return state.deployment?.profile.decodePatience
     }
 }

@@ -38,15 +38,21 @@ public struct DeploymentDifference: Codable, Hashable, Sendable {
     }
 }
 
-extension Controller {
+/// Compares a deployment with what runs.
+struct DeploymentPreview: ClusterReader {
+    let admission: OrderAdmission
+
+    var cluster: ClusterKnowledge { admission.cluster }
+
     /// What a deployment would change, or why it would be refused.
-    func preview(of new: Deployment) -> PeerAnswer {
-        (notAllowed(new) ?? misfit(of: new)).map { .refused($0) }
+    func answer(for new: Deployment) -> PeerAnswer {
+        (admission.notAllowed(new) ?? admission.misfit(of: new)).map { .refused($0) }
             ?? .document(Document(difference(to: new)))
     }
 
     private func difference(to new: Deployment) -> DeploymentDifference {
-        let next = Scheduler.schedule(new, on: candidates(), keeping: keptPlan)
+        let nodes = admission.nodes
+        let next = Scheduler.schedule(new, on: nodes.candidates(), keeping: nodes.keptPlan)
         let groups = next.groups.map { difference(of: $0, to: new) }
         let restarting = Set(groups.filter { $0.change == .restarts }.map(\.group))
         let ended = (state.plan?.names ?? []).filter { !next.contains($0) }

@@ -7,7 +7,10 @@ import Planning
 import Supervision
 import WireProtocol
 
-extension Controller {
+/// The causes and the times of failures.
+struct Diagnoses: ClusterReader {
+    let cluster: ClusterKnowledge
+
     /// The log findings of all ranks of a group's newest generation. Their times are converted to this node's clock.
     func rankFindings(_ record: GroupRecord) -> [RankFinding] {
         guard let group = record.launched else { return [] }
@@ -15,7 +18,7 @@ extension Controller {
             let shard = record.shard(NodeRank(index))
             let ahead = view.clockAhead(of: planned.node)
             let back = TimeSpan(earliest: -ahead.latest, latest: -ahead.earliest)
-            return (findings[planned.node]?[shard] ?? []).map {
+            return (cluster.findings[planned.node]?[shard] ?? []).map {
                 RankFinding(
                     rank: shard.rank, node: planned.node, finding: $0,
                     time: $0.time.shifted(by: back))
@@ -23,7 +26,7 @@ extension Controller {
         }
     }
 
-    func diagnosis(of record: GroupRecord) -> FailureDiagnosis? {
+    private func diagnosis(of record: GroupRecord) -> FailureDiagnosis? {
         let ranks = record.launched?.ranks ?? []
         let addresses = ranks.enumerated().map { ($1.address, NodeRank($0)) }
         return Diagnoser.diagnose(
@@ -65,32 +68,16 @@ extension Controller {
         return blamed
     }
 
-    /// Amends the diagnosis of the newest generation if more was found after its end. This needs the findings of all
+    /// The diagnosis of the newest generation, if it says more than the agreed one. This needs the findings of all
     /// members, because a missing node may be the cause.
-    mutating func amendDiagnosis(of record: GroupRecord, isLastChance: Bool = false) -> Command
-        .Action?
-    {
-        guard !underway.contains(.group(record.name)), record.phase != .running,
-            let failure = record.lastFailure,
+    func betterDiagnosis(of record: GroupRecord) -> FailureDiagnosis? {
+        guard record.phase != .running, let failure = record.lastFailure,
             failure.generation == record.generation,
             failure.cause.diagnosis?.kind != FailureKind.notServing.id,
-            members.allSatisfy({ findings[$0.node] != nil }),
+            members.allSatisfy({ cluster.findings[$0.node] != nil }),
             let found = diagnosis(of: record), found.says(moreThan: failure.cause.diagnosis)
-        else {
-            amendments[record.name]?.due = nil
-            return nil
-        }
-        let fresh = Amendment(generation: record.generation)
-        var amendment = amendments[record.name] ?? fresh
-        if amendment.generation != record.generation { amendment = fresh }
-        guard amendment.count < Amendment.limit else { return nil }
-        // Wait a moment, because more findings may follow.
-        let due = amendment.due ?? now + Amendment.delay
-        let isDue = isLastChance || due <= now
-        amendment.due = isDue ? nil : due
-        amendment.count += isDue ? 1 : 0
-        amendments[record.name] = amendment
-        return isDue ? .amend(record.name, record.generation, found) : nil
+        else { return nil }
+        return found
     }
 
     // MARK: - Times of failures
@@ -105,12 +92,6 @@ extension Controller {
         case .failure: return fellAt(cause.rank, on: cause.node, record)
         case .planChanged, .byOperator, .dependency: return nil
         }
-    }
-
-    /// When the last shard of the previous generation was gone, as far as this leader knows.
-    func stoppedAt(_ record: GroupRecord) -> WallTime? {
-        guard record.generation > .none else { return nil }
-        return machines[record.name]?.goneSince.flatMap { view.wall(at: $0) }
     }
 
     private func fellAt(_ rank: NodeRank?, on node: NodeID?, _ record: GroupRecord) -> WallTime? {
@@ -131,18 +112,6 @@ extension Controller {
         // A shard is reported as unresponsive only after this time without an answer.
         return report.since + (behind - timing.unresponsiveAfter)
     }
-}
-
-/// A pending amendment of a diagnosis.
-struct Amendment: Sendable {
-    static let delay = Duration.seconds(1)
-    /// The maximum number of amendments for each generation.
-    static let limit = 3
-
-    let generation: Generation
-    var due: Instant?
-    var count = 0
-
 }
 
 extension FailureDiagnosis {

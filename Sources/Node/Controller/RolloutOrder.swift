@@ -5,11 +5,19 @@
 
 import Base
 import ClusterState
+import Doctor
 import Planning
 import Supervision
 import WireProtocol
 
-extension Controller {
+/// Which running generations must be replaced, and when each may end.
+struct RolloutOrder: ClusterReader {
+    let cluster: ClusterKnowledge
+    let gates: GateReconciler
+    let conditions: [GroupName: GroupSummary]
+
+    private var rules: GateRules { GateRules(cluster: cluster) }
+
     /// Why a running generation must be replaced. Nil if it runs what the plan wants.
     func change(of record: GroupRecord) -> EndReason? {
         guard record.phase == .running, let launched = record.launched else { return nil }
@@ -104,5 +112,25 @@ extension Controller {
             }
         }
         return false
+    }
+
+    // MARK: - Successors that cannot start
+
+    /// Why a rank of a serving group cannot move yet: its new node cannot run it, or was not examined yet.
+    private func obstacle(toMoving record: GroupRecord) -> GroupWait? {
+        guard let group = state.plan?.group(record.name) else { return nil }
+        let newcomers = rules.newcomers(to: group)
+        // Ignore findings on nodes that already run the group. They did not prevent it from running.
+        return newcomers.isEmpty
+            ? nil : gates.obstacle(to: group, cluster) { $0.node.map(newcomers.contains) ?? true }
+    }
+
+    /// Why a serving group does not end for a changed deployment yet. Every successor must be able to start, because
+    /// the end of one group can end others.
+    func obstacle(toReplacing record: GroupRecord) -> GroupWait? {
+        guard rules.isOutdated(record) else { return nil }
+        return (state.plan?.groups ?? []).filter(rules.isSuccessor).lazy.compactMap { group in
+            gates.obstacle(to: group, cluster, expires: false) { !rules.isOfRunningEngine($0) }
+        }.first
     }
 }

@@ -58,8 +58,8 @@ struct AgreedLog {
     func view(nodes: KnownNodes? = nil, controller: Controller? = nil) -> NodeView {
         NodeView(
             configuration: configuration, agreed: applied, consensus: consensus,
-            nodes: nodes ?? present, reportTimes: controller?.reportTimes,
-            reports: controller?.reports.all ?? [:], at: now, wall: wall)
+            nodes: nodes ?? present, reportTimes: controller?.cluster.reportTimes,
+            reports: controller?.cluster.reports.all ?? [:], at: now, wall: wall)
     }
 
     /// The input of a part on a node that has applied the same log and does not lead.

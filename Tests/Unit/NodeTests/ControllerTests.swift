@@ -41,7 +41,7 @@ import WireProtocol
         for node in nodes.map(\.node) {
             let report = NodeReport(
                 node: node, applied: log.applied.index, shards: [])
-            controller.hear(.report(report), from: node, at: log.now)
+            controller.cluster.hear(.report(report), from: node, at: log.now)
         }
     }
 
@@ -56,7 +56,7 @@ import WireProtocol
         settle()
         #expect(log.applied.state.deployment == log.configuration.deployment)
         #expect(log.applied.state.plan == nil)
-        #expect(controller.planWait == .firstReport(NodeID("node-4")))
+        #expect(controller.plan.wait == .firstReport(NodeID("node-4")))
         report(from: log.configuration.nodes)
         settle()
         #expect(log.applied.state.plan != nil)
@@ -68,7 +68,7 @@ import WireProtocol
         report(from: log.configuration.nodes)
         settle()
         #expect(log.applied.state.plan == nil)
-        #expect(controller.planWait?.text.hasSuffix("`router.host` is an IP address") == true)
+        #expect(controller.plan.wait?.text.hasSuffix("`router.host` is an IP address") == true)
     }
 
     @Test mutating func `a full roster takes no new node, but a member still gets a token`() throws
@@ -77,13 +77,13 @@ import WireProtocol
             ConfiguredNode(node: NodeID("node-\($0)"), address: "10.1.\($0 / 256).\($0 % 256)")
         }
         log.agree(.enrol(log.configuration.nodes + others))
-        controller.view = view
+        let admission = MemberAdmission(cluster: controller.admission(seeing: view).cluster)
         var generator = SeededGenerator(seed: 1)
         let token = JoinToken(using: &generator, expires: WallTime(millisecondsSinceEpoch: 1))
         let new = ConfiguredNode(node: NodeID("new"), address: "10.2.0.1")
-        let refusal = try #require(controller.refusal(of: .add(new), log.consensus))
+        let refusal = try #require(admission.refusal(of: .add(new), log.consensus))
         #expect(refusal == .rosterFull(limit: 10_000))
-        #expect(controller.refusal(of: .invite(others[0], token), log.consensus) == nil)
+        #expect(admission.refusal(of: .invite(others[0], token), log.consensus) == nil)
     }
 
     /// Otherwise the node would not learn that the generation has ended, and could start its rank again.
@@ -98,9 +98,9 @@ import WireProtocol
         log.agree(.launch(group, Generation(1), stoppedAt: nil))
         for other in log.configuration.nodes.dropFirst() { log.agree(.dismiss(other.node)) }
         func removes() -> Bool {
-            var controller = Controller(log.view, term: log.consensus.term, seed: 1)
-            controller.reconcileParticipants()
-            return controller.takeSteps().contains {
+            var (roster, steps) = (RosterReconciler(), StepQueue())
+            roster.reconcile(ClusterKnowledge(log.view, term: log.consensus.term), steps: &steps)
+            return steps.take().contains {
                 if case .change(.remove(node)) = $0 { true } else { false }
             }
         }

@@ -239,7 +239,10 @@ import WireProtocol
             profile: old.profile, modelPath: old.modelPath,
             engine: .command(["in-container"]), policy: old.policy)
         func preview() -> PeerAnswer {
-            Controller(log.view, term: log.consensus.term, seed: 1).preview(of: new)
+            DeploymentPreview(
+                admission: Controller(log.view, term: log.consensus.term, seed: 1).admission(
+                    seeing: log.view)
+            ).answer(for: new)
         }
         #expect(preview().refusal == .unsafe)
         log.configuration.allowance = Allowance(own: old, lists: [.programs: ["in-container"]])

@@ -137,7 +137,7 @@ import WireProtocol
         lie(.request(RequestID(2), .members(.add(node))), to: [leader])
         let state = try cluster.machine(leader).state
         #expect(!state.roster.contains(node.node))
-        #expect(state.groups.count == Controller.groupLimit)
+        #expect(state.groups.count == OrphanGenerations.groupLimit)
         #expect(!state.ledger.contains { $0.kind == .skipped || $0.kind == .ordered })
     }
 

@@ -8,37 +8,52 @@ import Planning
 import Supervision
 import WireProtocol
 
-extension Controller {
-    mutating func reconcileCanary() {
-        guard let interval = timing.canaryInterval else { return }
-        if let call = canary.tick(canaryEngines, every: interval, at: now) {
-            act(.callCanary(call))
+/// Sends test requests to the ready engines.
+struct CanaryReconciler: Sendable {
+    private var canary = Canary()
+
+    var findings: [CanaryEngine: CanaryFinding] { canary.findings }
+
+    mutating func reconcile(
+        _ cluster: ClusterKnowledge, conditions: [GroupName: GroupSummary], steps: inout StepQueue
+    ) {
+        guard let interval = cluster.timing.canaryInterval else { return }
+        if let call = canary.tick(engines(cluster, conditions), every: interval, at: cluster.now) {
+            steps.act(.callCanary(call))
         }
     }
 
-    mutating func canaryAnswered(_ answer: CanaryAnswer) {
-        if let call = canary.answered(answer, suspects: suspectsInLogs) { act(.callCanary(call)) }
+    mutating func answered(
+        _ answer: CanaryAnswer, _ cluster: ClusterKnowledge, conditions: [GroupName: GroupSummary],
+        steps: inout StepQueue
+    ) {
+        let suspects = suspectsInLogs(among: engines(cluster, conditions), cluster)
+        if let call = canary.answered(answer, suspects: suspects) { steps.act(.callCanary(call)) }
     }
 
-    func canaryFinding(of record: GroupRecord) -> CanaryFinding? {
+    func finding(of record: GroupRecord) -> CanaryFinding? {
         CanaryEngine(record).flatMap { canary.findings[$0] }
     }
 
     /// The ready engines. There are none while an engine is degraded, because its requests may block the others.
-    private var canaryEngines: [CanaryEngine] {
-        let engines = state.groups.compactMap { CanaryEngine($0) }
+    private func engines(_ cluster: ClusterKnowledge, _ conditions: [GroupName: GroupSummary])
+        -> [CanaryEngine]
+    {
+        let engines = cluster.state.groups.compactMap { CanaryEngine($0) }
         let isDisturbed = engines.contains { conditions[$0.group]?.condition == .degraded }
         return isDisturbed ? [] : engines.filter { conditions[$0.group]?.condition == .ready }
     }
 
     /// The groups that the log lines of the last five minutes blame for failed requests.
-    private var suspectsInLogs: Set<GroupName> {
-        let limit = EndTime(wall).microsecondsSinceEpoch - 300_000_000
-        let engines = canaryEngines
+    private func suspectsInLogs(among engines: [CanaryEngine], _ cluster: ClusterKnowledge) -> Set<
+        GroupName
+    > {
+        let limit = EndTime(cluster.wall).microsecondsSinceEpoch - 300_000_000
+        let diagnoses = Diagnoses(cluster: cluster)
         var suspects: Set<GroupName> = []
         for engine in engines {
-            for seen in rankFindings(state.record(of: engine.group)) where seen.time.latest > limit
-            {
+            for seen in diagnoses.rankFindings(cluster.state.record(of: engine.group))
+            where seen.time.latest > limit {
                 let kind = FailureKind.named(seen.finding.kind)
                 if kind.isSeenAlive, kind.role == .cause { suspects.insert(engine.group) }
                 if kind == .bootstrapUnreachable {
@@ -48,7 +63,6 @@ extension Controller {
         }
         return suspects
     }
-
 }
 
 extension CanaryEngine {

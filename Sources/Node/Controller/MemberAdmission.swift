@@ -6,11 +6,14 @@ import Consensus
 import Membership
 import WireProtocol
 
-extension Controller {
+/// Checks the orders about members.
+struct MemberAdmission: ClusterReader {
+    let cluster: ClusterKnowledge
+
     /// Why an order is refused. An order for a state that already holds is not refused. The log then changes nothing,
     /// and the answer says so.
     func refusal(of order: MembersOrder, _ consensus: Raft) -> Refusal? {
-        guard knowsWhatIsAgreed, state.roster.isAgreed else {
+        guard cluster.knowsWhatIsAgreed, state.roster.isAgreed else {
             let silent = configuration.nodes.map(\.node).filter { $0 != local && !view.isLive($0) }
             return .forming(waitsFor: silent)
         }
@@ -26,18 +29,20 @@ extension Controller {
             return state.reasonNotToAdmit(node, hasToken: true).map { .state($0) }
         case .revoke(let node):
             guard state.roster.knownNode(node) == nil else { return nil }
-            return unknown(node, among: known)
+            return Refusal(unknown: node, among: known)
         case .remove(let node, let isForced):
             if state.holds(.dismiss(node)) != nil { return nil }
-            if let refusal = unknown(node, among: known) { return refusal }
+            if let refusal = Refusal(unknown: node, among: known) { return refusal }
             guard known.count > 1 else { return .state(.lastNode(node)) }
             return objection(toVotesWithout: node, consensus)
                 ?? (isForced ? nil : objection(toRemoving: node))
         case .demote(let node) where state.roster.entry(of: node)?.mayVote == true:
             return objection(toVotesWithout: node, consensus)
-        case .demote(let node): return unknown(node, among: known)
-        case .promote(let node): return unknown(node, among: known) ?? objection(toPromoting: node)
-        case .lead(let node): return unknown(node, among: known) ?? objection(toLeading: node)
+        case .demote(let node): return Refusal(unknown: node, among: known)
+        case .promote(let node):
+            return Refusal(unknown: node, among: known) ?? objection(toPromoting: node)
+        case .lead(let node):
+            return Refusal(unknown: node, among: known) ?? objection(toLeading: node)
         }
     }
 

@@ -1,6 +1,6 @@
 // Why the leader refuses an operator's order before it proposes it.
 
-public import Base
+import Base
 import CBOR
 import ClusterState
 import Membership
@@ -9,16 +9,19 @@ import Profiles
 import Supervision
 import WireProtocol
 
-extension Controller {
-    // MARK: - Before an order is proposed
+/// Checks an order before it is proposed.
+struct OrderAdmission: ClusterReader {
+    let nodes: SchedulerInput
+
+    var cluster: ClusterKnowledge { nodes.cluster }
 
     /// Why this leader cannot propose an order. Nil if it can.
     func refusal(of action: Command.Action) -> Refusal? {
         if let error = action.validationError { return .state(.invalid(error)) }
         return switch action {
         case .cordon(let node, let kind):
-            unknown(node, among: members) ?? (kind == .drain ? noSpare(for: node) : nil)
-        case .uncordon(let node): unknown(node, among: members)
+            Refusal(unknown: node, among: members) ?? (kind == .drain ? noSpare(for: node) : nil)
+        case .uncordon(let node): Refusal(unknown: node, among: members)
         case .apply(let deployment, _):
             tooLarge(action, limitBytes: 256 << 10) ?? notAllowed(deployment)
                 ?? misfit(of: deployment)
@@ -41,16 +44,11 @@ extension Controller {
     /// Refuses a deployment whose plan is invalid, or in which a group does not fit that is new or fits now.
     func misfit(of deployment: Deployment) -> Refusal? {
         guard let plan = state.plan else { return nil }
-        let next = Scheduler.schedule(deployment, on: candidates(), keeping: keptPlan)
+        let next = Scheduler.schedule(deployment, on: nodes.candidates(), keeping: nodes.keptPlan)
         if let error = Command.Action.plan(next).validationError { return .state(.invalid(error)) }
         return next.unplaced.first { plan.unplaced($0.name) == nil }.map {
             .doesNotFit($0.name, $0.reason)
         }
-    }
-
-    func unknown(_ node: NodeID, among nodes: [ConfiguredNode]) -> Refusal? {
-        let known = nodes.map(\.node.name)
-        return known.contains(node.name) ? nil : .unknownName(.node, node.name, known: known)
     }
 
     private func unknown(_ group: GroupName) -> Refusal? {
@@ -59,17 +57,11 @@ extension Controller {
         return .unknownName(.group, group.name, known: known)
     }
 
-    /// The members that are not known to be gone, including those that only other nodes can reach.
-    private var liveMembers: [NodeID] { view.contacts.names.filter { view.isLive($0) } }
-
-    /// Whether each of these members has contacted this leader.
-    var hasHeardLiveMembers: Bool { liveMembers.allSatisfy { findings[$0] != nil } }
-
     /// The next plan if a node is drained, provided that some of its ranks cannot move. Nil if all can move.
     private func planWithUnmoved(from node: NodeID) -> Plan? {
         guard let deployment = state.deployment, let plan = state.plan else { return nil }
         let next = Scheduler.schedule(
-            deployment, on: candidates(assuming: [node: .draining]), keeping: plan)
+            deployment, on: nodes.candidates(assuming: [node: .draining]), keeping: plan)
         return next.groups.contains { $0.rank(of: node) != nil } ? next : nil
     }
 
@@ -86,28 +78,15 @@ extension Controller {
         let left = next.groups.compactMap { group in
             group.rank(of: node).map { HeldRank($0, of: group.name) }
         }
-        return .noSpare(node, left, rejectedSpares(for: node, in: next))
-    }
-
-    // MARK: - Inventories
-
-    /// The last inventory that a node sent to the leader, even if the node is gone now.
-    func sentInventory(of node: NodeID) -> PeerAnswer {
-        if let refusal = unknown(node, among: view.contacts.everyone) { return .refused(refusal) }
-        guard let reported = inventories[node] else {
-            return .refused(.noInventory(node, leader: local))
-        }
-        let answer = InventoryAnswer(
-            node: node, reportedAt: reported.time, inventory: reported.document.tree)
-        return .document(Document(answer))
+        return .noSpare(node, left, nodes.rejectedSpares(for: node, in: next))
     }
 }
 
-/// The last inventory that a node sent to the leader, for `GET /v1/inventory?node=NAME`.
-public struct InventoryAnswer: Codable, Hashable, Sendable {
-    public let node: NodeID
-    /// When the node sent it, by the clock of the node.
-    public let reportedAt: WallTime
-    /// A ``NodeInventory``, as the node wrote it.
-    public let inventory: JSONValue
+extension Refusal {
+    /// Nil if the node is one of these nodes.
+    init?(unknown node: NodeID, among nodes: [ConfiguredNode]) {
+        let known = nodes.map(\.node.name)
+        guard !known.contains(node.name) else { return nil }
+        self = .unknownName(.node, node.name, known: known)
+    }
 }

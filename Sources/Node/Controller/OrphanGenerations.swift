@@ -24,7 +24,10 @@ struct ForgottenStep: Sendable {
     var proposal: Command.Action?
 }
 
-extension Controller {
+/// Finds such generations in the reports, and decides about them.
+struct OrphanGenerations: ClusterReader {
+    let cluster: ClusterKnowledge
+
     /// The forgotten generation of a group, according to the newest reports. Nil if there is none, or if the agreed
     /// generation runs.
     func forgottenGeneration(of group: GroupName) -> ForgottenGeneration? {
@@ -102,9 +105,9 @@ extension Controller {
     /// Why the first plan waits although enough nodes are present. Engines run that the agreed state does not know, so
     /// all nodes lost their disks. A host without an agent may run more of these engines, and a plan without that host
     /// could end them.
-    func waitForRunningEngines(since start: Instant) -> (PlanWait?, Instant?)? {
+    func waitForRunningEngines() -> (PlanWait?, Instant?)? {
         let reports = reports.all.values.flatMap(\.shards)
-        let end = start + Self.holderPatience
+        let end = cluster.reportTimes.since + Self.holderPatience
         guard state.plan == nil, now < end,
             reports.contains(where: { !$0.state.isOver })
         else { return nil }
@@ -116,7 +119,7 @@ extension Controller {
     }
 
     /// The next step for the forgotten generation of a group: take it over, end it, or wait. Nil if there is none.
-    func forgottenStep(of name: GroupName) -> ForgottenStep? {
+    func forgottenStep(of name: GroupName, isPlanComing: Bool) -> ForgottenStep? {
         guard let forgotten = forgottenGeneration(of: name) else { return nil }
         func step(_ wait: AdoptionWait, _ proposal: Command.Action? = nil) -> ForgottenStep {
             ForgottenStep(wait: .lostLaunch(name, forgotten.generation, wait), proposal: proposal)
@@ -144,7 +147,6 @@ extension Controller {
                 forgotten.holders[NodeRank($0.offset)] == $0.element.node
             } ?? false
         // The next plan places an engine where it runs. It does the same for a router if the node may keep it.
-        let isPlanComing = underway.contains(.plan)
         if isWhole, !isPlaced, role?.isEngine == true || isPlanComing {
             return step(.placement)
         }
@@ -162,16 +164,13 @@ extension Controller {
                 && !silentHolders(besides: ForgottenGeneration(generation: .none)).isEmpty
     }
 
-    /// An operator stops a group, or all groups. Ends their forgotten generations too.
-    mutating func endForgotten(_ group: GroupName?, seeing view: NodeView) -> [Step] {
-        self.view = view
-        guard hasHeardLiveMembers else { return [] }
+    /// Proposes to end the forgotten generation of a group, or those of all groups.
+    func end(_ group: GroupName?, steps: inout StepQueue) {
         for name in forgottenGroups where group == nil || group == name {
             guard let forgotten = forgottenGeneration(of: name) else { continue }
-            propose(
+            steps.propose(
                 .adopt(name, forgotten.generation, nil, of: forgotten.cluster), about: .group(name))
         }
-        return takeSteps()
     }
 
     /// The nodes that may hold the other ranks of a forgotten generation. The leader waits for a node without an agent
@@ -186,16 +185,14 @@ extension Controller {
         }
     }
 
-    static let holderPatience = Duration.seconds(600)
-}
+    private static let holderPatience = Duration.seconds(600)
 
-// MARK: - Engines of another cluster
+    // MARK: - Engines of another cluster
 
-// A node that joins a different cluster brings its running engines. Generation numbers of two clusters cannot be
-// compared: an engine with a lower number may be newer, and may serve. An engine that is not taken over runs until an
-// operator ends it.
+    // A node that joins a different cluster brings its running engines. Generation numbers of two clusters cannot be
+    // compared: an engine with a lower number may be newer, and may serve. An engine that is not taken over runs until an
+    // operator ends it.
 
-extension Controller {
     /// Whether a node runs an engine of another cluster that this cluster will not take over.
     func isOccupied(_ node: NodeID) -> Bool {
         (reports[node]?.shards ?? []).contains { report in

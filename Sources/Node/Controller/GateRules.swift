@@ -1,0 +1,119 @@
+// When the launch gate examines the nodes of a group, and for what. `GateReconciler` runs the examinations.
+
+import Base
+import ClusterState
+import Doctor
+import Planning
+import Profiles
+import Supervision
+import WireProtocol
+
+/// The rules of the launch gate.
+struct GateRules: ClusterReader {
+    let cluster: ClusterKnowledge
+
+    /// Only SGLang needs dies, and only the operator knows what a custom command needs. Other groups notice a port
+    /// conflict when they start. The installed software is always examined, because the commands depend on it.
+    func scope(of group: PlannedGroup) -> DoctorRound.Scope? {
+        guard let deployment = state.deployment else { return nil }
+        let engine = deployment.engine
+        var examinesHosts = false
+        if case .check(_, let always) = deployment.policy.launchGate, group.role.isEngine {
+            examinesHosts = engine.isSGLang || always && engine != .rehearsal
+        }
+        guard examinesHosts || engine.isSGLang && group.role != .store else { return nil }
+        return DoctorRound.Scope(
+            group: group.name, examinesHosts: examinesHosts,
+            hasPreflight: deployment.policy.hasPreflight)
+    }
+
+    func subject(of group: PlannedGroup) -> LaunchGate.Subject {
+        let record = state.record(of: group.name)
+        return LaunchGate.Subject(
+            group: group, generation: record.generation, deployment: state.revision,
+            isRunning: record.phase == .running)
+    }
+
+    /// The nodes that the plan adds to a running group that has served.
+    func newcomers(to group: PlannedGroup) -> [NodeID] {
+        let record = state.record(of: group.name)
+        guard record.hasServed, let launched = record.launched else { return [] }
+        return group.nodes.filter { launched.rank(of: $0) == nil }
+    }
+
+    /// Whether a group serves, and the agreed deployment launches it differently or not at all.
+    func isOutdated(_ record: GroupRecord) -> Bool {
+        record.hasServed && record.revision != state.plan?.revision
+    }
+
+    /// Whether a planned group replaces an outdated one: under the same name, or on its nodes.
+    func isSuccessor(_ group: PlannedGroup) -> Bool {
+        state.groups.contains { record in
+            guard isOutdated(record), state.isWanted(group.name) else { return false }
+            return record.name == group.name
+                || group.role.isEngine && state.record(of: group.name).phase != .running
+                    && group.nodes.contains { record.runsEngine(on: $0) }
+        }
+    }
+
+    /// Whether a finding may be caused by an engine of this cluster, and then disappears with it.
+    func isOfRunningEngine(_ finding: GateFinding) -> Bool {
+        [.holders, .ports].contains(finding.check) && finding.node.map(runsEngine) == true
+    }
+
+    func runsEngine(_ node: NodeID) -> Bool {
+        state.groups.contains { $0.runsEngine(on: node) }
+    }
+
+    /// The first examinations follow quickly, because a driver frees memory within seconds.
+    func nextExamination(of gate: LaunchGate, expires: Bool) -> Instant? {
+        guard let obstacles = gate.obstacles else { return now }
+        guard obstacles.isEmpty else {
+            return gate.foundAt + min(configuration.gateInterval, .seconds(gate.examinations))
+        }
+        return expires ? gate.foundAt + configuration.gateAge * 2 / 3 : nil
+    }
+
+    /// The ports of serving groups that the ranks of this group will connect to: the transfer store and, for a decode
+    /// group, the bootstrap server of every prefill group.
+    func servedPorts(neededBy group: PlannedGroup, conditions: [GroupName: GroupSummary])
+        -> [DialTarget]
+    {
+        (state.plan?.groups ?? []).flatMap { planned -> [DialTarget] in
+            guard planned.name != group.name,
+                conditions[planned.name]?.condition == .ready,
+                let other = state.record(of: planned.name).launched,
+                let node = other.ranks.first?.node
+            else { return [] }
+            // A store that will move does not listen at its new address yet.
+            let hasStore = other.name == state.plan?.storeOwner && other == planned
+            let bootstrap = group.role == .decode ? other.bootstrap : nil
+            return [hasStore ? group.store : nil, bootstrap].compactMap { $0 }
+                .map { DialTarget(node: node, endpoint: $0) }
+        }
+    }
+
+    /// A finding if the profile cannot be translated for that version.
+    func unsupportedSettings(
+        of group: PlannedGroup, for sglang: Version?
+    ) -> [GateFinding] {
+        guard let sglang, let profile = state.deployment?.profile,
+            let role = profile.role(group.role)
+        else { return [] }
+        do {
+            _ = try profile.translated(role, for: sglang)
+            return []
+        } catch {
+            let remedy = "install a version of SGLang that the profile supports"
+            return [
+                GateFinding(.blocks, .versions, node: nil, evidence: "\(error)", remedy: remedy)
+            ]
+        }
+    }
+}
+
+extension GroupRecord {
+    fileprivate func runsEngine(on node: NodeID) -> Bool {
+        phase == .running && launched?.role.isEngine == true && launched?.rank(of: node) != nil
+    }
+}

@@ -1,0 +1,102 @@
+// The agreed deployment, and the plan that assigns each rank to a node.
+
+import Base
+import ClusterState
+import Planning
+import Profiles
+import Supervision
+import WireProtocol
+
+/// Proposes the first deployment, and each new plan.
+struct PlanReconciler: Sendable {
+    /// Why there is no plan, or no new plan.
+    private(set) var wait: PlanWait?
+    private(set) var nextDeadline: Instant?
+    private var plans = KnownPlans()
+
+    mutating func reconcile(_ nodes: SchedulerInput, steps: inout StepQueue) {
+        let cluster = nodes.cluster
+        // The leader's file seeds the first deployment. After that, only an operator changes it.
+        if cluster.state.revisions.isEmpty {
+            steps.propose(
+                .seed(cluster.configuration.deployment, from: cluster.local), about: .deployment)
+        }
+        guard let deployment = cluster.state.deployment else { return }
+        let orphans = OrphanGenerations(cluster: cluster)
+        let kept =
+            orphans.forgottenGroups.isEmpty
+            ? nodes.keptPlan : orphans.planWithForgotten(nodes.keptPlan, deployment.profile)
+        var next = plans.schedule(deployment, on: nodes.candidates(), keeping: kept)
+        next.revision = cluster.state.revision
+        if cluster.state.plan == nil, let first = waitBeforeFirstPlan(next, cluster) {
+            (wait, nextDeadline) = first
+            return
+        }
+        // An absent node becomes unusable after some time, even if nothing else happens.
+        let limits = cluster.view.contacts.names.compactMap { cluster.absentSince($0) }.map {
+            $0 + cluster.timing.stableView
+        }
+        (wait, nextDeadline) = (nil, limits.filter { $0 > cluster.now }.min())
+        if let plan = cluster.state.plan,
+            (plan.revision, plan.groups, plan.unplaced) == (
+                next.revision, next.groups, next.unplaced
+            )
+        {
+            return
+        }
+        wait = Command.Action.plan(next).validationError.map { .invalid($0) }
+        steps.propose(.plan(next), about: .plan)
+    }
+
+    /// Why the first plan must wait, and when to look again. Nil if it can be made now.
+    private func waitBeforeFirstPlan(_ plan: Plan, _ cluster: ClusterKnowledge) -> (
+        PlanWait?, Instant?
+    )? {
+        let graceEnd = cluster.reportTimes.since + cluster.timing.planGrace
+        // Engines may already run, and the first plan must know them.
+        let silent = cluster.view.contacts.names.first {
+            cluster.absentSince($0) == nil && cluster.reports[$0] == nil
+        }
+        if let silent, cluster.now < graceEnd { return (.firstReport(silent), graceEnd) }
+        if let wait = OrphanGenerations(cluster: cluster).waitForRunningEngines() { return wait }
+        let absent = cluster.members.map(\.node).filter { cluster.absentSince($0) != nil }
+        guard !absent.isEmpty, !plan.unplaced.isEmpty, cluster.now < graceEnd else { return nil }
+        return (
+            .absentNodes(absent, until: cluster.wall.second(of: graceEnd, at: cluster.now)),
+            graceEnd
+        )
+    }
+
+    /// Which node takes the rank of an absent node. The result has the time if the group does not run. Otherwise the
+    /// rank moves when the generation ends. Nil if no node is absent, or if the node keeps its rank.
+    mutating func takeover(
+        of planned: PlannedGroup?, _ record: GroupRecord, _ nodes: SchedulerInput
+    ) -> Takeover? {
+        let cluster = nodes.cluster
+        guard let planned, let deployment = cluster.state.deployment,
+            let lost = planned.ranks.firstIndex(where: { cluster.absentSince($0.node) != nil }),
+            let since = cluster.absentSince(planned.ranks[lost].node)
+        else { return nil }
+        let node = planned.ranks[lost].node
+        // The node keeps its ranks while another group runs on it.
+        let holdsAnother = cluster.state.groups.contains { other in
+            other.phase == .running && other.name != record.name
+                && other.launched?.rank(of: node) != nil
+        }
+        guard !holdsAnother else { return nil }
+        let plan = plans.schedule(
+            deployment, on: nodes.candidates(assuming: [node: .unusable]),
+            keeping: cluster.state.plan)
+        guard let ranks = plan.group(planned.name)?.ranks, ranks.indices.contains(lost),
+            ranks[lost].node != node
+        else { return .noSpare(nodes.rejectedSpares(for: node, in: plan)) }
+        let due = since + cluster.timing.stableView
+        let isTimed = record.phase != .running && due > cluster.now
+        return .successor(
+            RankPlace(NodeRank(lost), on: ranks[lost].node),
+            at: isTimed ? cluster.wall.second(of: due, at: cluster.now) : nil)
+    }
+
+    /// Whether the agreed plan is the one that this leader would make now.
+    func isCurrent(_ steps: StepQueue) -> Bool { wait == nil && !steps.inFlight.contains(.plan) }
+}

@@ -1,0 +1,147 @@
+// The leader changes the participants of the Raft log. The roster is what the operator wants, and the participants
+// follow it one step at a time. A new node is first a learner, and may vote once it has the log. A removed node first
+// loses its vote. It leaves once it has ended its shards and knows that it was removed.
+
+import Base
+import ClusterState
+import Consensus
+import Membership
+import Planning
+import Supervision
+import WireProtocol
+
+/// Records the leader, the present nodes and their keys, and changes the participants.
+struct RosterReconciler: Sendable {
+    /// The nodes whose stored state could not be checked when this leader began the cluster, or when it continued
+    /// although most voters had lost their state.
+    var unasked: [NodeID] = []
+    /// When to compare the participants with the roster again even if nothing happened.
+    private(set) var nextDeadline: Instant?
+
+    mutating func reconcile(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
+        noteMembers(cluster, steps: &steps)
+        reconcileParticipants(cluster, steps: &steps)
+        reconcileKeys(cluster, steps: &steps)
+    }
+
+    /// Raft refused a change. A node whose log is behind needs time to catch up.
+    mutating func changeRefused(at now: Instant) { nextDeadline = now + .seconds(1) }
+
+    /// Proposes to record that this node leads, and which nodes joined or were lost. Each fact is proposed only if the
+    /// agreed state lacks it, so the next leader does not record it again.
+    private func noteMembers(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
+        if cluster.state.electedTerm < cluster.term.value {
+            steps.propose(
+                .elected(cluster.local, term: cluster.term.value, unasked: unasked),
+                about: .election)
+        }
+        let known = Set(cluster.state.present)
+        let joined = cluster.view.contacts.names.filter {
+            !known.contains($0) && cluster.absentSince($0) == nil
+        }
+        let lost = cluster.state.present.filter { cluster.absentSince($0) != nil }
+        if !lost.isEmpty {
+            steps.propose(.lost(lost), about: .members)
+        } else if !joined.isEmpty {
+            steps.propose(.joined(joined.sorted()), about: .members)
+        }
+    }
+
+    private mutating func reconcileParticipants(_ cluster: ClusterKnowledge, steps: inout StepQueue)
+    {
+        guard !steps.inFlight.contains(.participants) else { return }
+        if let due = nextDeadline {
+            guard due <= cluster.now else { return }
+            nextDeadline = nil
+        }
+        guard cluster.state.roster.isAgreed else { return enrol(cluster, steps: &steps) }
+        guard cluster.view.hasRecordedParticipants else { return steps.change(.record) }
+        guard cluster.view.participants == cluster.view.agreedParticipants else { return }
+        if let step = VoterChanges(cluster: cluster).next { steps.change(step) }
+    }
+
+    /// Proposes the first roster from the configuration files. The wait for absent nodes is limited.
+    private mutating func enrol(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
+        let others = cluster.configuration.nodes.map(\.node).filter { $0 != cluster.local }
+        let isComplete = others.allSatisfy { cluster.absentSince($0) == nil }
+        guard isComplete || cluster.now >= cluster.reportTimes.since + cluster.timing.planGrace
+        else {
+            nextDeadline = cluster.now + cluster.configuration.reportInterval
+            return
+        }
+        steps.propose(.enrol(cluster.configuration.nodes), about: .roster)
+    }
+
+    /// Records the keys of the nodes that have joined.
+    private func reconcileKeys(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
+        guard !cluster.view.nodes.keys.isEmpty else { return }
+        let joined = cluster.state.roster.entries.compactMap { entry -> KeyedNode? in
+            guard let key = cluster.view.nodes.keys[entry.node.node], entry.credential.awaits(key)
+            else {
+                return nil
+            }
+            return KeyedNode(entry.node.node, key: key)
+        }
+        if !joined.isEmpty { steps.propose(.identify(joined), about: .keys) }
+    }
+}
+
+/// Compares the participants with the roster.
+private struct VoterChanges: ClusterReader {
+    let cluster: ClusterKnowledge
+
+    var next: ParticipantsChange? {
+        let entries = state.roster.entries
+        return VoterPolicy(voterLimit: NodeConfiguration.voterLimit).nextChange(
+            of: view.participants,
+            configured: entries.filter(\.mayVote).map(\.node.node),
+            learning: entries.filter { !$0.mayVote }.map(\.node.node),
+            leaving: Set(leaving.filter { !mayGo($0) }), healthy: healthyNodes,
+            leader: local)
+    }
+
+    /// The nodes that may have a vote. A voter loses its vote after an absence of `voterGrace`. A new voter must have
+    /// been present for `voterTrial`.
+    private var healthyNodes: Set<NodeID> {
+        Set(
+            state.roster.nodes.map(\.node).filter { node in
+                if node == local { return true }
+                guard let gone = absentSince(node) else {
+                    let since = view.nodes.memberships[node]?.since ?? now
+                    return view.participants.quorum.contains(node)
+                        || since + configuration.voterTrial <= now
+                }
+                return view.participants.quorum.contains(node)
+                    && now - gone < configuration.voterGrace
+            })
+    }
+
+    /// The removed nodes that still participate in the log.
+    private var leaving: [NodeID] {
+        let members = Set(state.roster.entries.map(\.node.node))
+        return view.participants.all.filter { !members.contains($0) }
+    }
+
+    /// Whether a removed node may leave the log. No running group may need it. If it is present, it must also have
+    /// ended its shards and know that it was removed.
+    private func mayGo(_ node: NodeID) -> Bool {
+        guard !view.participants.quorum.contains(node), state.runningGroup(on: node) == nil else {
+            return false
+        }
+        guard node != local, absentSince(node) == nil else { return true }
+        guard let report = reports[node], report.applied >= view.agreed.rosterChangedAt else {
+            return false
+        }
+        return report.shards.allSatisfy { $0.state.isOver }
+    }
+}
+
+extension ReplicatedState {
+    /// The running group in which the node holds a rank.
+    func runningGroup(on node: NodeID) -> (group: GroupName, rank: NodeRank)? {
+        for record in groups where record.phase == .running {
+            if let rank = record.launched?.rank(of: node) { return (record.name, rank) }
+        }
+        return nil
+    }
+}

@@ -1,0 +1,44 @@
+// The output of the reconcilers. `NodeMachine` performs the steps in their order.
+
+import Base
+import ClusterState
+import Consensus
+
+/// The steps that the node has not taken yet, and the proposals that are not settled yet.
+struct StepQueue: Sendable {
+    /// An action that the controller asks its node to take.
+    enum Step: Sendable {
+        case propose(Command.Action, about: ProposalSubject)
+        case change(ParticipantsChange)
+        case handOver(to: NodeID)
+        case act(NodeAction)
+    }
+
+    private var steps: [Step] = []
+    /// The subjects of the proposals under way. They prevent a second proposal about the same subject.
+    private(set) var inFlight: Set<ProposalSubject> = []
+
+    mutating func propose(_ action: Command.Action, about subject: ProposalSubject) {
+        guard !inFlight.contains(subject), action.validationError == nil else { return }
+        inFlight.insert(subject)
+        steps.append(.propose(action, about: subject))
+    }
+
+    mutating func change(_ change: ParticipantsChange) {
+        inFlight.insert(.participants)
+        steps.append(.change(change))
+    }
+
+    mutating func handOver(to node: NodeID) { steps.append(.handOver(to: node)) }
+
+    mutating func act(_ action: NodeAction) { steps.append(.act(action)) }
+
+    mutating func log(_ level: LogLevel, _ text: String) { act(.log(level, text)) }
+
+    mutating func take() -> [Step] {
+        defer { steps.removeAll() }
+        return steps
+    }
+
+    mutating func settled(_ subject: ProposalSubject) { inFlight.remove(subject) }
+}

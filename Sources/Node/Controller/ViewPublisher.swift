@@ -1,0 +1,55 @@
+// The leader sends its view of the cluster to every node: after each change, and once in each report interval.
+
+import Base
+import ClusterState
+import Planning
+import Supervision
+import WireProtocol
+
+/// Makes the leader's view, and sends it.
+struct ViewPublisher: Sendable {
+    /// The minimum time between two views. Changes within this time are sent together.
+    private static let viewPause = Duration.milliseconds(200)
+
+    /// When to send the view next even if it did not change.
+    private(set) var nextDeadline: Instant
+    /// The earliest time to send the next change of the view.
+    private var nextViewAt: Instant
+    private var lastView: LeaderView?
+    /// The leader's view of the cluster. Every node shows it in its status.
+    private(set) var shownView: LeaderView?
+
+    init(at now: Instant) {
+        nextDeadline = now
+        nextViewAt = now
+    }
+
+    mutating func reconcile(
+        _ cluster: ClusterKnowledge, conditions: [GroupName: GroupSummary], steps: inout StepQueue
+    ) {
+        let (now, configuration) = (cluster.now, cluster.configuration)
+        let view = LeaderView(
+            groups: conditions.keys.sorted().compactMap { conditions[$0] },
+            reports: awaitedReports(cluster), voters: cluster.view.votersHere.count,
+            settings: configuration.settings)
+        shownView = view
+        if view != lastView { nextDeadline = min(nextDeadline, max(now, nextViewAt)) }
+        guard nextDeadline <= now else { return }
+        nextViewAt = now + Self.viewPause
+        nextDeadline = now + configuration.reportInterval
+        lastView = view
+        let frame = WireMessage.view(view).frame
+        for node in cluster.view.presentContacts where node != cluster.local {
+            steps.act(.send(frame, to: node))
+        }
+    }
+
+    /// The reports of the nodes with rank 0 of an ending group. Other ranks wait for them (Worker/StopOrder.swift).
+    private func awaitedReports(_ cluster: ClusterKnowledge) -> [NodeReport] {
+        let masters = cluster.state.groups.compactMap { record -> NodeID? in
+            guard case .ended(let cause) = record.phase, cause.leavesEngineSound else { return nil }
+            return record.launched?.ranks.first?.node
+        }
+        return masters.uniqued.compactMap { cluster.reports[$0].map(cluster.view.relevantPart) }
+    }
+}
