@@ -45,9 +45,9 @@ enum Fixture {
             store: nil)
     }
 
-    static func plan(_ epoch: UInt64, nodes: [String]? = nil) -> Plan {
+    static func plan(_ epoch: UInt64, revision: UInt64 = 1, nodes: [String]? = nil) -> Plan {
         Plan(
-            epoch: Epoch(epoch), groups: groups.map { group($0, nodes: nodes) },
+            epoch: Epoch(epoch), revision: revision, groups: groups.map { group($0, nodes: nodes) },
             spares: [NodeID("node-4")])
     }
 }

@@ -96,7 +96,8 @@ import Testing
         case 0: return .apply(Fixture.deployment(generator.chance(0.5) ? "a" : "b"), atOnce: false)
         case 1, 2:
             let nodes = generator.chance(0.3) ? ["node-4"] : nil
-            return .plan(Fixture.plan(state.epoch.value + shift, nodes: nodes))
+            return .plan(
+                Fixture.plan(state.epoch.value + shift, revision: state.revision, nodes: nodes))
         case 3, 4, 5, 6, 7:
             let planned = state.plan?.group(group) ?? Fixture.group(name)
             return .launch(planned, generator.chance(0.7) ? current.next : near)

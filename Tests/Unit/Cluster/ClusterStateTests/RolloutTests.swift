@@ -43,12 +43,19 @@ import Testing
         #expect(state.revisions.map(\.number) == [1, 17, 18, 19, 20])
     }
 
-    @Test mutating func `after a change of only the policy, the groups run the new revision`() {
+    @Test mutating func `a group whose assignment stays the same runs the new revision`() {
         var new = a
         new.policy.timing.loadLimit = .seconds(7200)
         #expect(state.consequence(of: .apply(new, atOnce: false)) == .changePolicy)
         state.take(.apply(new, atOnce: false))
+        state.take(.plan(Fixture.plan(2, revision: 2)))
         #expect(state.record(of: GroupName("prefill-0")).revision == 2)
+    }
+
+    @Test mutating func `no group is launched from the plan of an earlier revision`() {
+        state.take(.apply(Fixture.deployment("next"), atOnce: false))
+        let launch = Command(.launch(Fixture.group("router"), Generation(1)), at: Fixture.time)
+        #expect(state.apply(launch) == .wrongPlan(Epoch(1)))
     }
 
     @Test(arguments: [Duration.zero, .seconds(1 << 32)])

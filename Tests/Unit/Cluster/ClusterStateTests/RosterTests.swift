@@ -106,6 +106,7 @@ import Testing
 
     @Test func `no group is planned or launched on a removed node`() {
         var state = begun()
+        state.take(Fixture.seed)
         state.take(.plan(Fixture.plan(1)))
         state.take(.dismiss(NodeID("node-2")))
         let launch = Command.Action.launch(
