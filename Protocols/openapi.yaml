@@ -433,13 +433,13 @@ components:
       properties:
         epoch: {type: integer}
         profile: {type: [string, "null"]}
-        groups: {type: array, items: {$ref: "#/components/schemas/PlannedGroup"}}
+        groups: {type: array, items: {$ref: "#/components/schemas/Assignment"}}
         spares: {type: array, items: {type: string}}
         explanation:
           type: array
           items: {type: string}
           description: Why each rank has its node, and why no plan or no new plan is possible.
-    PlannedGroup:
+    Assignment:
       type: object
       required: [name, role, url, dist_init, bootstrap, store, ranks]
       properties:

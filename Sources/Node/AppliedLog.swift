@@ -80,7 +80,7 @@ struct AppliedLog: Sendable {
     }
 
     /// Whether the entry at this index is new to this node, and was not already on its disk at the start.
-    func isNews(at index: LogIndex) -> Bool { index > restoredIndex }
+    func isNew(at index: LogIndex) -> Bool { index > restoredIndex }
 
     mutating func leads(in term: Term) { ownTerms = ownTerms.suffix(7) + [term] }
 

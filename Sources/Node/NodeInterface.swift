@@ -100,9 +100,9 @@ public enum NodeAction: Sendable {
     /// to them. ``NodeMachine/credentials`` may have changed too.
     case connect(to: [ConfiguredNode], accepting: [ConfiguredNode])
     case persist(PersistRequest)
-    /// The cluster of that node continues, and it is not the one that this node remembers. Set the consensus directory
-    /// aside and start the node again without one. Its shards keep running. This machine emits no further actions.
-    case beginAnew(joining: NodeID)
+    /// The cluster of that node continues, and it is not the one in this node's log. Set the consensus directory aside
+    /// and start the node again without one. Its shards keep running. This machine emits no further actions.
+    case reset(joining: NodeID)
     /// Prepare the host for this shard. `prepared` returns the result, unless `forget` comes before.
     case prepare(ShardID, LaunchRequest)
     case launch(ShardID, LaunchSpec, EngineKind)
@@ -114,15 +114,15 @@ public enum NodeAction: Sendable {
     case callCanary(CanaryCall)
     case callRouter(ShardID, Endpoint, RouterCall)
     /// Read all new log lines of this shard now, including CANN's own logs. `logFound` returns the findings.
-    case consultLogs(ShardID)
+    case readLogsNow(ShardID)
     case readLog(Recipient, shard: String, lastLines: Int, from: UInt64?)
     /// Examine this host for ``NodeMachine/hostPlan(for:)``. `found` returns the result.
     case examine(Recipient, NodeQuestion)
     case answer(RequestID, PeerAnswer)
     case log(LogLevel, String)
-    /// An event of the ledger was committed. It is not news if this node already had it on disk at the start.
+    /// An event of the ledger was committed. It is not new if this node already had it on disk at the start.
     /// `isOwn` is true on at most one node, and only once. That node posts the event to the webhooks.
-    case ledger(LedgerEvent, isNews: Bool, isOwn: Bool)
+    case ledger(LedgerEvent, isNew: Bool, isOwn: Bool)
 }
 
 /// The address and the kind of a probe.
@@ -140,7 +140,7 @@ public struct ProbeTarget: Hashable, Sendable {
         self.bootstrap = bootstrap
     }
 
-    init(_ kind: ProbeKind, of group: PlannedGroup) {
+    init(_ kind: ProbeKind, of group: Assignment) {
         self.init(kind: kind, role: group.role, http: group.http, bootstrap: group.bootstrap)
     }
 }

@@ -40,7 +40,7 @@ extension NodeMachine {
     public func allowedProfile() -> Profile? { worker.deployment?.profile }
 
     /// Whether other nodes reported that this node was removed from the cluster.
-    public var isDismissed: Bool { directory.nodes.isDismissed }
+    public var isRemoved: Bool { directory.nodes.isRemoved }
 
     /// Whether this node knows that it does not belong to the cluster.
     public var isOutside: Bool { directory.outside != nil }
@@ -73,7 +73,7 @@ extension NodeMachine {
             view: view(at: now, wall: wall), consensus: consensus, membership: membership,
             ownReport: ownReport, findings: findings,
             outside: directory.outside, agent: agent, clocks: directory.clocks,
-            memories: directory.memories, unasked: directory.unasked)
+            logSurvey: directory.logSurvey, unasked: directory.unasked)
     }
 
     var report: StatusReport { report(at: now, wall: wall) }

@@ -60,7 +60,7 @@ public struct NodeMachine: Sendable {
             configuration, agreed, consensus, disk: Roster(on: restored), incarnation: incarnation,
             seed: membershipSeed, at: now, wall: wall)
         worker = Worker(directory.view)
-        consensus.memoryRank = directory.memoryRank
+        consensus.logRank = directory.logRank
         consensus.isUsable = { AppliedLog.isUsable($0) }
         senders = SenderRules(at: now)
         self.consensus = consensus
@@ -99,10 +99,10 @@ public struct NodeMachine: Sendable {
 
     private mutating func stepParts(_ input: NodeInput, directory forDirectory: Directory.Input?) {
 
-        let view = consultDirectory(about: forDirectory)
+        let view = updateDirectory(about: forDirectory)
         perform(requests.applied(agreed.index))
         // The worker runs before the controller, so that a leader decides with the newest report of its own node.
-        for message in worker.step(input, seeing: view, into: &actions) { tellLeader(message) }
+        for message in worker.step(input, seeing: view, into: &actions) { sendToLeader(message) }
         partsDeadline = worker.nextDeadline
         guard let steps = controller?.step(input, seeing: view) else { return }
         perform(steps)
@@ -115,8 +115,10 @@ public struct NodeMachine: Sendable {
     private var isViewCurrent: Bool {
         let seen = directory.view
         return directory.changes.isEmpty && seen.agreed.index == agreed.index
-            && seen.agreed.isCaughtUp == agreed.isCaughtUp && seen.memory == consensus.memory
-            && seen.memory.cluster != nil && (seen.leader?.term ?? consensus.term) == consensus.term
+            && seen.agreed.isCaughtUp == agreed.isCaughtUp
+            && seen.logSummary == consensus.logSummary
+            && seen.logSummary.cluster != nil
+            && (seen.leader?.term ?? consensus.term) == consensus.term
     }
 
     /// Whether no part would do anything in a step with the view that it has.
@@ -144,7 +146,7 @@ public struct NodeMachine: Sendable {
     /// because that log may be the longest one, and without it nobody could be elected. This does no harm, because a
     /// failed request for votes does not depose a leader.
     private var isSilent: Bool {
-        isDismissed && consensus.role != .leader
+        isRemoved && consensus.role != .leader
             && !consensus.quorum.contains(configuration.local)
     }
 
@@ -208,7 +210,7 @@ public struct NodeMachine: Sendable {
         case .operate(let id, let request, let name):
             perform(requests.operate(id, request, by: name, seeing: view))
             if case .members(.revoke(let node)) = request {
-                return .other(forDirectory: .shutOut(node, by: configuration.local))
+                return .other(forDirectory: .revoke(node, by: configuration.local))
             }
         case .found(.peer(configuration.local, let id), let answer):
             controller?.examined(answer, to: id, by: configuration.local)
@@ -270,15 +272,16 @@ public struct NodeMachine: Sendable {
             driveConsensus(.received(message, from: sender))
             if sender == consensus.leader { driveMembership(.heartbeat(unanswered: [])) }
             return .routine
-        case .roster(let news): return .other(forDirectory: .roster(news, from: sender))
-        case .memory(let memory): return .other(forDirectory: .memory(memory, from: sender))
+        case .roster(let update): return .other(forDirectory: .roster(update, from: sender))
+        case .logSummary(let logSummary):
+            return .other(forDirectory: .logSummary(logSummary, from: sender))
         case .report, .findings, .inventory:
-            controller?.cluster.hear(message, from: sender, at: now)
+            controller?.cluster.receive(message, from: sender, at: now)
             return .periodic
         case .view(let view):
             if sender == consensus.leader { (leaderView, leaderViewAt) = (view, now) }
             return .periodic
-        case .shutOut(let node): return .other(forDirectory: .shutOut(node, by: sender))
+        case .revoke(let node): return .other(forDirectory: .revoke(node, by: sender))
         case .request(let id, _, _) where !directory.nodes.contacts.isMember(sender):
             answer(.peer(sender, id), .refused(.state(.notMember(sender))))
         case .request(let id, let request, let name):
@@ -299,14 +302,14 @@ public struct NodeMachine: Sendable {
     }
 
     private mutating func driveMembership(_ input: SwimInput) {
-        directory.hear(input, at: now, wall: wall, into: &actions)
+        directory.receive(input, at: now, wall: wall, into: &actions)
     }
 
     // MARK: - Between the parts
 
     /// Passes the input to the directory, and the resulting changes to the other parts.
     /// - Returns: the data that the other parts read in this step.
-    private mutating func consultDirectory(about input: Directory.Input?) -> NodeView {
+    private mutating func updateDirectory(about input: Directory.Input?) -> NodeView {
         let view = view
         let changes = directory.step(input, seeing: view, into: &actions)
         for change in changes {
@@ -319,29 +322,29 @@ public struct NodeMachine: Sendable {
                 controller?.cluster.cameBack(node, at: now)
             }
         }
-        consensus.memoryRank = directory.memoryRank
+        consensus.logRank = directory.logRank
         if consensus.participants.cluster == nil, consensus.quorum.contains(configuration.local) {
-            // A node that arrives late may remember a cluster. Before the first plan or order, this cluster can give
-            // way to it without loss.
+            // A node that arrives late may have the log of a cluster. Before the first plan or order, this cluster can
+            // yield to it without loss.
             consensus.mayForm = directory.hasAskedAll || !state.isUntouched
         }
-        if let node = directory.supersededBy { beginAnew(joining: node) }
+        if let node = directory.supersededBy { reset(joining: node) }
         // Most inputs change nothing in the directory.
         return changes.isEmpty && directory.nodes == view.nodes ? view : self.view
     }
 
     /// Ends this machine. The agent starts a new one.
-    private mutating func beginAnew(joining node: NodeID) {
+    private mutating func reset(joining node: NodeID) {
         guard !isOver else { return }
         isOver = true
-        actions.append(.beginAnew(joining: node))
+        actions.append(.reset(joining: node))
     }
 
-    private mutating func tellLeader(_ message: WireMessage) {
+    private mutating func sendToLeader(_ message: WireMessage) {
         var message = message
         if case .report(let report) = message { message = .report(withNotes(report)) }
         if controller != nil {
-            controller?.cluster.hear(message, from: configuration.local, at: now)
+            controller?.cluster.receive(message, from: configuration.local, at: now)
         } else if let leader = consensus.leader {
             send(message, to: leader)
         }
@@ -395,8 +398,8 @@ public struct NodeMachine: Sendable {
             case .lacksLeader(let id):
                 actions.append(.answer(id, .refused(report.refusalWithoutLeader)))
             case .compare(let deployment, let id):
-                let planner = controller ?? Controller(view, term: consensus.term, seed: 0)
-                let preview = DeploymentPreview(admission: planner.admission(seeing: view))
+                let scheduler = controller ?? Controller(view, term: consensus.term, seed: 0)
+                let preview = DeploymentPreview(admission: scheduler.admission(seeing: view))
                 actions.append(.answer(id, preview.answer(for: deployment)))
             case .settled(let subject, let isRefused):
                 if subject == .succession, !isRefused { handedOverAt = now }
@@ -443,11 +446,11 @@ public struct NodeMachine: Sendable {
         }
         switch order {
         case .add(let node): propose(.admit(node), for: asker, by: requester)
-        case .remove(let node, _): propose(.dismiss(node), for: asker, by: requester)
+        case .remove(let node, _): propose(.removeNode(node), for: asker, by: requester)
         case .invite(let node, let token): propose(.invite(node, token), for: asker, by: requester)
         case .revoke(let node): propose(.revoke(node), for: asker, by: requester)
-        case .promote(let node): propose(.seat(node, mayVote: true), for: asker, by: requester)
-        case .demote(let node): propose(.seat(node, mayVote: false), for: asker, by: requester)
+        case .promote(let node): propose(.setVoter(node, mayVote: true), for: asker, by: requester)
+        case .demote(let node): propose(.setVoter(node, mayVote: false), for: asker, by: requester)
         case .lead(let node) where node == configuration.local:
             answer(asker, .accepted(.unchanged(.leader(node))))
         case .lead(let node):
@@ -469,7 +472,7 @@ public struct NodeMachine: Sendable {
         }
         if case .stop(let group) = action {
             let view = view
-            if let steps = controller?.endForgotten(group, seeing: view) { perform(steps) }
+            if let steps = controller?.endOrphans(group, seeing: view) { perform(steps) }
         }
         let proposal = requests.newProposal(for: .asker(asker))
         driveConsensus(.propose(Command(action, at: wall, askedBy: requester).encoded, proposal))
@@ -495,15 +498,15 @@ public struct NodeMachine: Sendable {
             case .commit(let entry): apply(entry)
             case .restore(let snapshot):
                 agreed.restore(snapshot)
-                perform(requests.overtaken(upTo: snapshot.index))
+                perform(requests.replacedBySnapshot(upTo: snapshot.index))
             case .proposed, .refused, .transferred, .readable, .unreadable:
-                perform(requests.hear(effect, applied: agreed.index))
+                perform(requests.receive(effect, applied: agreed.index))
             case .rejected(let reason, let sender): rejected(reason, from: sender)
-            case .wentOn(let forgetful):
+            case .resumed(let notIntact):
                 controller?.roster.unasked = directory.unasked
-                log(.warning, directory.continuationText(without: forgetful))
-            case .disk(let node, let news):
-                log(news == .trusted ? .info : .warning, "\(node) \(news)")
+                log(.warning, directory.continuationText(without: notIntact))
+            case .disk(let node, let update):
+                log(update == .trusted ? .info : .warning, "\(node) \(update)")
             case .roleChanged(let role, let term, let leader):
                 roleChanged(role, term, leader: leader)
             }
@@ -520,7 +523,7 @@ public struct NodeMachine: Sendable {
         }
         let (refusal, events) = agreed.apply(entry, command)
         actions += events.map {
-            .ledger($0, isNews: agreed.isNews(at: entry.index), isOwn: agreed.isOwn(entry))
+            .ledger($0, isNew: agreed.isNew(at: entry.index), isOwn: agreed.isOwn(entry))
         }
         // An order for a state that already holds succeeds. Otherwise the state changed after the leader's check.
         if let refusal, refusal != .redundant { result = .refused(.state(refusal)) }
@@ -536,7 +539,7 @@ public struct NodeMachine: Sendable {
         if case .contradictsCommitted = reason, consensus.participants.cluster == nil,
             sender == consensus.leader
         {
-            beginAnew(joining: sender)
+            reset(joining: sender)
         }
         dropped(from: sender, because: .raft(reason))
     }

@@ -20,8 +20,8 @@ final class NodeView: Sendable {
     let participants: Participants
     let agreedParticipants: Participants
     let hasRecordedParticipants: Bool
-    /// This node's memory of the cluster.
-    let memory: Memory
+    /// The summary of this node's Raft log.
+    let logSummary: LogSummary
     /// The voters that answer this leader. All voters if another node leads.
     private let contactedVoters: [NodeID]
     /// The leader, which may be this node. Nil if no leader is known.
@@ -52,7 +52,7 @@ final class NodeView: Sendable {
         participants = consensus.participants
         agreedParticipants = consensus.agreedParticipants
         hasRecordedParticipants = consensus.hasRecordedParticipants
-        memory = consensus.memory
+        logSummary = consensus.logSummary
         contactedVoters =
             consensus.role == .leader
             ? consensus.contactedVoters(at: now) : consensus.participants.voters
@@ -204,7 +204,7 @@ extension GroupRecord {
     }
 }
 
-extension PlannedGroup {
+extension Assignment {
     /// The nodes in the order of their ranks.
     var nodes: [NodeID] { ranks.map(\.node) }
 }

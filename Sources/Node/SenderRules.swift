@@ -36,7 +36,7 @@ struct SenderRules: Sendable {
 
     /// After this time without a leader, a node believes any of its contacts. Otherwise it could not follow a leader
     /// that is the only node it reaches, or one that joined during its absence. An election takes less time.
-    static let patience = Duration.seconds(3)
+    static let timeout = Duration.seconds(3)
     private static let heldLimit = 16
 
     private let startedAt: Instant
@@ -54,15 +54,15 @@ struct SenderRules: Sendable {
     ) -> Verdict {
         let isRemoved = !directory.nodes.contacts.contains(sender)
         switch message {
-        case .raft where isRemoved, .roster where isRemoved, .memory where isRemoved:
+        case .raft where isRemoved, .roster where isRemoved, .logSummary where isRemoved:
             return isLongWithoutLeader(at: now) ? .accept : .ignore
         case .raft(let raft) where raft.isTransfer:
-            return isSuccessor(sender, consensus, directory.memories) ? .accept : .hold
+            return isSuccessor(sender, consensus, directory.logSurvey) ? .accept : .hold
         case .raft(let raft) where raft.kind.isFromLeader && sender != consensus.leader:
             let isHarmless = raft.term < consensus.term || consensus.participants.cluster == nil
-            return isHarmless || isElected(sender, in: raft.term, consensus, directory.memories)
+            return isHarmless || isElected(sender, in: raft.term, consensus, directory.logSurvey)
                 || isLongWithoutLeader(at: now) ? .accept : .hold
-        case .roster(let news) where news.serial > directory.state.roster.serial:
+        case .roster(let update) where update.serial > directory.state.roster.serial:
             return sender == consensus.leader || hadLeaderAt == nil
                 || isLongWithoutLeader(at: now) ? .accept : .hold
         case .report(let report): return speaks(sender, of: report.node)
@@ -70,7 +70,7 @@ struct SenderRules: Sendable {
         case .inventory(let inventory): return speaks(sender, of: inventory.node)
         case .request(_, .propose(let command), _) where !command.action.isOrder:
             return .drop(.notAnOrder)
-        case .shutOut where !directory.nodes.contacts.isMember(sender):
+        case .revoke where !directory.nodes.contacts.isMember(sender):
             return .drop(.notMember)
         default: return .accept
         }
@@ -83,22 +83,22 @@ struct SenderRules: Sendable {
     /// Whether there is independent evidence that the node leads: this node voted for it, or another voter follows it.
     /// The only voter needs no evidence.
     private func isElected(
-        _ node: NodeID, in term: Term, _ consensus: Raft, _ memories: MemorySurvey
+        _ node: NodeID, in term: Term, _ consensus: Raft, _ logSurvey: LogSurvey
     ) -> Bool {
         let voters = consensus.quorum.voters
         return consensus.term == term && consensus.vote == node || voters == [node]
-            || voters.contains { $0 != node && memories.reported[$0]?.leader == node }
+            || voters.contains { $0 != node && logSurvey.reported[$0]?.leader == node }
     }
 
     /// Whether the leader has handed over to that node. A leader that has done so reports that it no longer leads.
-    private func isSuccessor(_ node: NodeID, _ consensus: Raft, _ memories: MemorySurvey) -> Bool {
+    private func isSuccessor(_ node: NodeID, _ consensus: Raft, _ logSurvey: LogSurvey) -> Bool {
         guard let leader = consensus.leader, leader != node else { return true }
         return leader == consensus.local
-            ? consensus.successor == node : memories.reported[leader]?.leader != leader
+            ? consensus.successor == node : logSurvey.reported[leader]?.leader != leader
     }
 
     private func isLongWithoutLeader(at now: Instant) -> Bool {
-        now - (hadLeaderAt ?? startedAt) >= Self.patience
+        now - (hadLeaderAt ?? startedAt) >= Self.timeout
     }
 
     // MARK: - Messages that wait
@@ -120,7 +120,7 @@ struct SenderRules: Sendable {
             if verdict(on: item.message, from: item.sender, consensus, directory, at: now) != .hold
             {
                 confirmed.append(item)
-            } else if consensus.leader != nil, now - item.since >= Self.patience {
+            } else if consensus.leader != nil, now - item.since >= Self.timeout {
                 refuted.append(item)
             } else {
                 waiting.append(item)

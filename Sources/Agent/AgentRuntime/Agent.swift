@@ -132,7 +132,7 @@ public final class Agent {
     public func stop(completion: @escaping () -> Void) {
         guard !driver.isStopped else { return }
         driver.stop()
-        questions.examiner.listeners.letGo()
+        questions.examiner.listeners.release()
         inventory.stop()
         control.close()
         notifier.take()?.close()
@@ -154,7 +154,7 @@ public final class Agent {
 
     /// Renames the consensus directory of a stopped agent, so that the operator can still examine it. The records of
     /// running shards stay.
-    public static func setMemoryAside(_ configuration: AgentConfiguration) throws(AgentError) {
+    public static func setRaftStateAside(_ configuration: AgentConfiguration) throws(AgentError) {
         do throws(StorageError) {
             try DurableStore.setAside(
                 "\(configuration.stateDirectory)/consensus", at: Loop.wallTime)
@@ -171,13 +171,13 @@ public final class Agent {
         case .connect(let contacts, let departed): peers.connect(to: contacts, accepting: departed)
         case .persist(let request):
             store.persist(request) { [weak self] in self?.persisted($0) }
-        case .beginAnew(let node):
+        case .reset(let node):
             let kept = "\(configuration.stateDirectory)/\(DiskMonitor.formerLogPrefix)TIME"
             fail(
                 AgentError(
                     "this node and \(node) have the state of different clusters; the cluster of \(node) continues. "
                         + "The Raft log of this node is kept in \(kept), and it joins that cluster. Its engines continue to run",
-                    kind: .beginsAnew))
+                    kind: .mustReset))
         case .prepare(let shard, let request):
             preparer.prepare(shard, request) { [driver] in driver.give(.prepared(shard, $0)) }
         case .launch(let shard, let spec, let engine):
@@ -190,7 +190,7 @@ public final class Agent {
         case .probeMaster(let group, let target): engines.probe(target) { .masterProbed(group, $0) }
         case .callCanary(let call): engines.send(call)
         case .callRouter(let shard, let http, let call): engines.send(call, to: shard, at: http)
-        case .consultLogs(let shard): shards.logs.watch.consult(shard)
+        case .readLogsNow(let shard): shards.logs.watch.readNow(shard)
         case .readLog(let recipient, let shard, let lastLines, let from):
             shards.logs.read(shard, lastLines: lastLines, from: from) { [driver] in
                 driver.give(.found(recipient, $0))
@@ -201,7 +201,7 @@ public final class Agent {
             }
         case .answer(let id, let answer): driver.answer(id, with: answer)
         case .log(let level, let text): log(level, text)
-        case .ledger(let event, let isNews, let isOwn): publish(event, isNews: isNews, isOwn: isOwn)
+        case .ledger(let event, let isNew, let isOwn): publish(event, isNew: isNew, isOwn: isOwn)
         }
     }
 
@@ -213,10 +213,10 @@ public final class Agent {
         }
     }
 
-    private func publish(_ event: LedgerEvent, isNews: Bool, isOwn: Bool) {
+    private func publish(_ event: LedgerEvent, isNew: Bool, isOwn: Bool) {
         if isOwn { notifier?.post(Notice(EventDocument(event))) }
         control.ledgerGrew()
-        guard isNews else { return }
+        guard isNew else { return }
         log(.info, EventDocument(event).logLine(at: driver.loop.wallTime))
         if case .skipped(let error, _) = event.content {
             notes.set(.entries, [.skippedEntry(error)])
@@ -244,7 +244,7 @@ extension Agent: ControlSource {
         facts.page = configuration.pageURL(ownAddress: own.address)
         facts.hasStream = peers.transport?.connected.isEmpty == false
         facts.hasJoinToken = configuration.secret.starts(with: JoinToken.prefix.utf8)
-        facts.twins = peers.transport?.twins ?? []
+        facts.duplicates = peers.transport?.duplicates ?? []
         facts.rejectingSecret = peers.transport?.refusing ?? []
         facts.distrust = distrust
         return driver.machine.status(at: driver.loop.now, wall: driver.loop.wallTime, agent: facts)
@@ -271,10 +271,10 @@ extension Agent: ControlSource {
     }
 
     public func diagnose(
-        _ visit: DoctorVisit, onProgress: @escaping (String) -> Void,
-        completion: @escaping (Diagnosis) -> Void
+        _ options: DoctorOptions, onProgress: @escaping (String) -> Void,
+        completion: @escaping (DoctorReport) -> Void
     ) {
-        doctor.diagnose(visit, onProgress: onProgress, completion: completion)
+        doctor.diagnose(options, onProgress: onProgress, completion: completion)
     }
 }
 

@@ -19,9 +19,9 @@ public struct AgentError: Error, Hashable, Sendable, CustomStringConvertible {
         /// The state directory cannot be used.
         case storage
         /// Another agent runs with the same node name.
-        case twin
+        case duplicate
         /// The node's Raft state belongs to a former cluster. The agent must set that state aside and start again.
-        case beginsAnew
+        case mustReset
     }
 
     public let kind: Kind

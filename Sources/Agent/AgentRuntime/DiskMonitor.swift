@@ -59,7 +59,7 @@ final class DiskMonitor {
             case .refusesWrites(let error):
                 let trouble = AgentTrouble(
                     "the agent cannot write its state directory, and will end when it must write (\(error))",
-                    remedy: StorageError.cure(of: error))
+                    remedy: StorageError.remedy(of: error))
                 notes.set(.directory, [.trouble(trouble)])
             case .failed(let error): onFailure(AgentError(error))
             }

@@ -13,7 +13,7 @@ import Transport
 final class PeerNetwork {
     /// How long a peer must refuse this agent before this agent ends. After a machine was replaced, peers may refuse
     /// the new machine until they notice that the old one is silent.
-    private static let twinTimeout = Duration.seconds(5)
+    private static let duplicateTimeout = Duration.seconds(5)
 
     let keyFile: KeyFile
     private let driver: NodeDriver
@@ -85,14 +85,14 @@ final class PeerNetwork {
             driver.give(.keyPresented(transport?.key(of: node), by: node))
             driver.give(.streamOpened(node))
         case .frame(let bytes, let node): driver.give(.frame(bytes, from: node))
-        case .dialFailed(let node, .twin(let reason)):
+        case .dialFailed(let node, .duplicate(let reason)):
             driver.give(.streamLost(node))
-            guard isTwin(refusedBy: node) else { return }
+            guard isDuplicate(refusedBy: node) else { return }
             onFailure(
                 AgentError(
                     "another agent runs as node \(own.node): \(reason). This agent ends, and its engines "
                         + "continue to run. If this machine or its state directory is a copy, give it its own "
-                        + "node name, address and empty state directory", kind: .twin))
+                        + "node name, address and empty state directory", kind: .duplicate))
         case .contested(let node, _): driver.give(.streamLost(node))
         case .closed(let node, let reason):
             driver.give(.keyPresented(nil, by: node))
@@ -104,10 +104,10 @@ final class PeerNetwork {
     }
 
     /// Records the refusal. One peer that lies must not end an agent that the others accept.
-    private func isTwin(refusedBy node: NodeID) -> Bool {
+    private func isDuplicate(refusedBy node: NodeID) -> Bool {
         let since = refusedSince[node] ?? driver.loop.now
         refusedSince[node] = since
-        return driver.loop.now - since >= Self.twinTimeout
+        return driver.loop.now - since >= Self.duplicateTimeout
             && refusedSince.count > transport?.connected.count ?? 0
     }
 }

@@ -19,7 +19,7 @@ final class ShardLogs {
     private var errors: [ShardID: String] = [:]
     private(set) lazy var watch = LogWatch(
         driver.loop, stateDirectory: stateDirectory,
-        onNews: { [driver] shard, account in
+        onChange: { [driver] shard, account in
             driver.give(.logFound(shard, account.findings))
             if let progress = account.progress { driver.give(.shard(shard, .progressed(progress))) }
         }, onTrouble: { [weak self] in self?.note(of: $0, error: $1) })

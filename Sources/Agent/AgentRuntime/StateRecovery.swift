@@ -68,7 +68,7 @@ public final class StateRecovery {
             name: requesterName(user: getuid(), process: getpid()), node: node)
         let commands = [
             // If the roster is replicated already, this command has no effect.
-            Command(.enrol(listed), at: loop.wallTime),
+            Command(.initializeRoster(listed), at: loop.wallTime),
             Command(.recoverAlone(own), at: loop.wallTime, askedBy: requester),
         ]
         var entropy = SystemRandomNumberGenerator()

@@ -51,8 +51,10 @@ extension ClusterStatus {
     /// The nodes that take client requests: those with a router that may serve, or without routers, the nodes that run a rank 0.
     fileprivate var entryNodes: [String] {
         guard routers.isEmpty else {
-            return routers.filter { $0.standing.serving != false }.compactMap(\.node)
+            return routers.filter { $0.availability.serving != false }.compactMap(\.node)
         }
-        return groups.filter { $0.standing.serving != false }.compactMap { $0.ranks.first?.node }
+        return groups.filter { $0.availability.serving != false }.compactMap {
+            $0.ranks.first?.node
+        }
     }
 }

@@ -269,12 +269,12 @@ public final class ControlServer {
 
     /// Sends one line for each step of progress, and then the answer as the last line.
     private func doctor(_ exchange: Exchange) throws {
-        let visit = DoctorVisit(hasPreflight: exchange["preflight"] == "1")
+        let options = DoctorOptions(hasPreflight: exchange["preflight"] == "1")
         // The preflight slows the engines.
-        if visit != DoctorVisit() { try exchange.caller.require(.change) }
+        if options != DoctorOptions() { try exchange.caller.require(.change) }
         let stream = exchange.lines()
         source.diagnose(
-            visit,
+            options,
             onProgress: { text in
                 guard !stream.isClosed else { return }
                 stream.write(ProgressLine(progress: text).json.compact + "\n")

@@ -10,7 +10,7 @@ import Profiles
 public import WireProtocol
 
 /// Optional parts of the doctor's examination.
-public struct DoctorVisit: Hashable, Sendable {
+public struct DoctorOptions: Hashable, Sendable {
     /// Checks on each node whether its SGLang accepts the planned commands.
     public var hasPreflight = false
 
@@ -44,8 +44,8 @@ public protocol ControlSource: AnyObject {
     /// Examines every node. `onProgress` is called during the examination. `completion` is called once, after some
     /// seconds.
     func diagnose(
-        _ visit: DoctorVisit, onProgress: @escaping (String) -> Void,
-        completion: @escaping (Diagnosis) -> Void)
+        _ options: DoctorOptions, onProgress: @escaping (String) -> Void,
+        completion: @escaping (DoctorReport) -> Void)
 }
 
 extension PlanAnswer {
@@ -67,7 +67,7 @@ extension PlanAnswer {
 }
 
 extension PlanAnswer.Group {
-    fileprivate init(_ group: PlannedGroup) {
+    fileprivate init(_ group: Assignment) {
         self.init(
             name: group.name, role: group.role, url: "http://\(group.http)",
             distInit: group.distInit?.description, bootstrap: group.bootstrap?.description,
@@ -80,7 +80,7 @@ extension PlanAnswer.Group {
 
 extension ReplicatedState {
     /// The planned groups, each with the dist-init port of its newest generation.
-    fileprivate var groupsAsLaunched: [PlannedGroup] {
+    fileprivate var groupsAsLaunched: [Assignment] {
         let groups = plan?.groups ?? []
         guard let profile = deployment?.profile else { return groups }
         return groups.map { $0.launched(in: record(of: $0.name).generation, of: profile) }

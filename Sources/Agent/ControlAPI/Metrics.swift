@@ -87,7 +87,7 @@ struct Metrics {
             }
         }
         add("needs_operator", "gauge", "Whether only an operator can make it serve again.") {
-            one($0.standing.needsOperator || $0.state == .failed ? 1 : 0)
+            one($0.availability.needsOperator || $0.state == .failed ? 1 : 0)
         }
         add("generation", "gauge", "The newest launch.") { one(Double($0.generation)) }
         add("restarts_total", "counter", "Launches that were restarts.") {

@@ -21,7 +21,7 @@ extension PlanExplanation.Rank {
         case .besideMaster(let master): "\(node), beside rank 0 of \(master)"
         case .kept: "\(node) keeps it"
         case .moved(let before, let loss): "\(node) takes it from \(before), \(loss.text)"
-        case .forgotten: "\(node); the reason is unknown here, see the events"
+        case .unknown: "\(node); the reason is unknown here, see the events"
         }
     }
 }

@@ -20,11 +20,11 @@ public struct ProblemsAnswer: Codable, Sendable {
             Problem(severity: .error, title: "A node is refused", sentences: [$0])
         }
         all += Problem.ofCluster(status)
-        let lacksEngine = status.groups.contains { $0.standing.serving == false }
+        let lacksEngine = status.groups.contains { $0.availability.serving == false }
         // If the whole deployment is stopped, the problem of the cluster explains all groups.
         for group in status.allGroups where status.wanted != .stopped {
             let answer = WhyAnswer(group, status, state)
-            guard var problem = Problem(answer, group.standing) else { continue }
+            guard var problem = Problem(answer, group.availability) else { continue }
             // A router without engines is a consequence, and must not look like a second cause.
             if group.role == .router, group.state == .degraded, lacksEngine {
                 problem.severity = .warning
@@ -54,7 +54,7 @@ public struct Problem: Codable, Sendable {
 
 extension Problem {
     /// Nil if the group serves or starts normally.
-    fileprivate init?(_ answer: WhyAnswer, _ standing: ClusterStatus.Standing) {
+    fileprivate init?(_ answer: WhyAnswer, _ availability: ClusterStatus.Availability) {
         // The title already has the state of a group that waits.
         let current = Array(answer.stateSentences.suffix(1)) + answer.rankSentences
         let phrases: [GroupCondition: String] = [
@@ -68,7 +68,7 @@ extension Problem {
         switch (answer.state, answer.presentFailure) {
         case (.ready, _):
             // Without a leader, every group has the remark that nobody checks it.
-            let isUnchecked = standing.isStale && answer.serving != false
+            let isUnchecked = availability.isStale && answer.serving != false
             if isUnchecked || !answer.hasNewProblem { return nil }
             if answer.why.isEmpty { sentences = answer.rankSentences }
         case (_, let failure?):
@@ -79,7 +79,7 @@ extension Problem {
             dies = failure.diagnosis?.die.map { [$0] } ?? []
         case (.starting, nil), (.stopping, nil): return nil
         case (.stopped, nil): break
-        case (.waiting, nil): if standing.needsOperator { severity = .error }
+        case (.waiting, nil): if availability.needsOperator { severity = .error }
         default: if answer.serving == false { severity = .error }
         }
     }

@@ -13,7 +13,7 @@ extension WhyAnswer {
         self.init(
             group: name, state: group.state, generation: group.generation, why: group.why,
             waitsFor: Self.waits(group, isAllStopped: status.wanted == .stopped),
-            serving: group.standing.serving, nextLaunch: group.standing.nextLaunch,
+            serving: group.availability.serving, nextLaunch: group.availability.nextLaunch,
             restarts: group.restarts, lastFailure: group.lastFailure,
             lastRestart: group.lastRestart,
             ranks: ranks.map { Rank(rank: $0.rank, node: $0.node, state: $0.state, why: $0.why) },
@@ -91,7 +91,7 @@ extension WhyAnswer {
         var place = "rank \(diagnosis.rank) on \(diagnosis.node)"
         if let die = diagnosis.die { place += ", die \(die)" }
         if let rank = diagnosis.worldRank { place += " (rank \(rank) of the world)" }
-        for rival in diagnosis.rivals { place += " or rank \(rival)" }
+        for tiedRank in diagnosis.tiedRanks { place += " or rank \(tiedRank)" }
         return (
             "What failed first: \(place): \(emphasized(diagnosis.title)) (\(diagnosis.kind))",
             "Why: \(diagnosis.meaning)." + (needsLine ? " Seen: \(diagnosis.line.printable)" : ""),

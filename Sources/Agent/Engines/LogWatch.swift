@@ -13,20 +13,20 @@ public final class LogWatch {
 
     private let loop: Loop
     private let stateDirectory: String
-    private let onNews: (ShardID, LogAccount) -> Void
+    private let onChange: (ShardID, LogAccount) -> Void
     private let onTrouble: (ShardID, String?) -> Void
     private let queue: FileQueue
     private var followed: [ShardID: FollowedLog] = [:]
 
-    /// `onNews` gets all findings of a log when there is a new one. `onTrouble` gets the reason when a shard's logs
+    /// `onChange` gets all findings of a log when there is a new one. `onTrouble` gets the reason when a shard's logs
     /// cannot be read, and nil when they can be read again.
     public init(
-        _ loop: Loop, stateDirectory: String, onNews: @escaping (ShardID, LogAccount) -> Void,
+        _ loop: Loop, stateDirectory: String, onChange: @escaping (ShardID, LogAccount) -> Void,
         onTrouble: @escaping (ShardID, String?) -> Void = { _, _ in }
     ) {
         self.loop = loop
         self.stateDirectory = stateDirectory
-        self.onNews = onNews
+        self.onChange = onChange
         self.onTrouble = onTrouble
         queue = FileQueue(loop)
     }
@@ -44,7 +44,7 @@ public final class LogWatch {
 
     /// Reads the engine's log and the CANN logs of a running shard now. Call this if the shard does not answer, as only
     /// the CANN logs may name the cause.
-    public func consult(_ shard: ShardID) {
+    public func readNow(_ shard: ShardID) {
         guard let log = followed[shard] else { return }
         log.wantsPlog = true
         poll(shard)
@@ -95,18 +95,18 @@ public final class LogWatch {
             { reading.withPlog(isRunning: false) },
             then: { [weak self] after in
                 guard let self else { return }
-                if after.account != reading.account { onNews(shard, after.account) }
+                if after.account != reading.account { onChange(shard, after.account) }
                 if after.trouble != reading.trouble { onTrouble(shard, after.trouble) }
             })
     }
 
     private func polled(_ shard: ShardID, _ log: FollowedLog, _ reading: LogReading) {
-        let isNews = reading.account != log.reading?.account ?? LogAccount()
+        let isNew = reading.account != log.reading?.account ?? LogAccount()
         let isTroubleNew = reading.trouble != log.reading?.trouble
         log.reading = reading
-        log.interval = isNews ? Self.shortest : min(log.interval * 2, Self.longest)
+        log.interval = isNew ? Self.shortest : min(log.interval * 2, Self.longest)
         log.timer?.arm(after: log.interval)
-        if isNews { onNews(shard, reading.account) }
+        if isNew { onChange(shard, reading.account) }
         if isTroubleNew { onTrouble(shard, reading.trouble) }
     }
 }

@@ -25,7 +25,7 @@ final class SchedulerWatch {
     private var isFollowedByKernel = true
     private var firstEnd: EndTime?
     private var lastReport: SchedulerReport?
-    private var stillness = Stillness()
+    private var blockedWatch = BlockedProcessWatch()
 
     /// `engine` is the main process, a child of the shim. `onReport` is called after every change.
     init(
@@ -46,7 +46,7 @@ final class SchedulerWatch {
     private struct Observation: Sendable {
         var record: SchedulerRecord
         /// The state of each running process: the main process and the schedulers.
-        var samples: [ProcessIdentity: Stillness.Sample] = [:]
+        var samples: [ProcessIdentity: BlockedProcessWatch.Sample] = [:]
     }
 
     private func poll() {
@@ -80,7 +80,7 @@ final class SchedulerWatch {
             guard let entry = ProcessEntry(processID: identity.processID), !entry.hasEnded,
                 entry.identity == identity
             else { continue }
-            observation.samples[identity] = Stillness.Sample(
+            observation.samples[identity] = BlockedProcessWatch.Sample(
                 state: entry.state, ticksUsed: entry.ticksUsed)
         }
         return observation
@@ -109,11 +109,11 @@ final class SchedulerWatch {
     }
 
     private func blocked(in observation: Observation) -> BlockedProcesses? {
-        stillness.saw(observation.samples, at: loop.now)
+        blockedWatch.saw(observation.samples, at: loop.now)
         let all =
             [(engine, nil)] + observation.record.schedulers.map { ($0.identity, name(of: $0)) }
         func processes(stopped: Bool) -> [BlockedProcesses.Process] {
-            all.filter { stillness.isStopped($0.0, at: loop.now) == stopped }
+            all.filter { blockedWatch.isStopped($0.0, at: loop.now) == stopped }
                 .map { .init($0.0.processID, scheduler: $0.1) }
         }
         return BlockedProcesses(

@@ -197,14 +197,14 @@ public final class ShardHost {
     }
 
     private static func prune(_ group: GroupName, in state: String) throws(UVError) {
-        let forgotten = try Files.list(ShardDirectory.all(in: state))
+        let finished = try Files.list(ShardDirectory.all(in: state))
             .compactMap { ShardID(directoryName: $0.name) }
             .filter {
                 let directory = ShardDirectory(state: state, shard: $0)
                 return $0.group == group && !Files.exists(directory.launchFile)
             }
-        let kept = Set(forgotten.map(\.generation)).sorted().suffix(keptGenerations)
-        for shard in forgotten where !kept.contains(shard.generation) {
+        let kept = Set(finished.map(\.generation)).sorted().suffix(keptGenerations)
+        for shard in finished where !kept.contains(shard.generation) {
             try Files.removeTree(ShardDirectory(state: state, shard: shard).path)
         }
     }

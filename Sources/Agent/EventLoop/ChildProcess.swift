@@ -123,7 +123,7 @@ public final class ChildProcess {
             signal != 0 ? .signalled(signal) : .exited(code: Int32(truncatingIfNeeded: status))
         self.exit = exit
         handle.close()
-        handle.loop?.letGo(of: self)
+        handle.loop?.release(self)
         onExit(exit)
     }
 }

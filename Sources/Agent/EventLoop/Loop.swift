@@ -122,12 +122,12 @@ public final class Loop {
 
     // MARK: - For the objects of this module
 
-    /// Keeps an object alive until ``letGo(of:)`` or until the loop closes.
+    /// Keeps an object alive until ``release(_:)`` or until the loop closes.
     func keep(_ object: AnyObject) {
         kept[ObjectIdentifier(object)] = object
     }
 
-    func letGo(of object: AnyObject) {
+    func release(_ object: AnyObject) {
         kept[ObjectIdentifier(object)] = nil
     }
 

@@ -300,7 +300,7 @@ public final class StreamConnection {
         closeReason = reason
         deadline = nil
         handle.close()
-        loop?.letGo(of: self)
+        loop?.release(self)
         onEvent.take()?(.closed(reason))
     }
 

@@ -55,9 +55,9 @@ final class HTTPExchange {
     func begin() -> MHD_Result {
         let headers = headers()
         let declared = headers["Content-Length"].flatMap { Int($0) } ?? 0
-        let waitsForConsent = headers["Expect"] != nil
-        let isHopeless = declared > daemon.limits.bodyBytes + Self.discardLimit
-        guard declared > daemon.limits.bodyBytes, waitsForConsent || isHopeless else {
+        let expectsContinue = headers["Expect"] != nil
+        let isFarTooLarge = declared > daemon.limits.bodyBytes + Self.discardLimit
+        guard declared > daemon.limits.bodyBytes, expectsContinue || isFarTooLarge else {
             return .YES
         }
         answer = contentTooLarge

@@ -46,7 +46,7 @@ public enum StorageError: Error, Hashable, Sendable, CustomStringConvertible {
         case .missing(let path):
             "\(path) is missing from a state directory that was in use. \(Self.replacementAdvice)"
         case .failed(let error):
-            "the state directory cannot be used: \(error). \(Self.cure(of: error)). This agent does not "
+            "the state directory cannot be used: \(error). \(Self.remedy(of: error)). This agent does not "
                 + "take part in the cluster until it can write again; its engines continue to run"
         case .hung(let directory, let time):
             "a write to the state directory \(directory) has not ended for \(time.wholeSeconds): the disk "
@@ -61,7 +61,7 @@ public enum StorageError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     /// What the operator must do after this write error.
-    public static func cure(of error: UVError) -> String {
+    public static func remedy(of error: UVError) -> String {
         switch error.name {
         case "ENOSPC", "EDQUOT": "Free space on that disk"
         case "EROFS":

@@ -37,7 +37,7 @@ struct Hello: Hashable {
     /// A reply that refuses a peer that has a known key or secret.
     struct Refusal: Hashable {
         /// Another agent with the same name is connected and was started earlier.
-        let isTwin: Bool
+        let isDuplicate: Bool
         let reason: String
     }
 
@@ -52,7 +52,7 @@ struct Hello: Hashable {
     }
 
     /// Whether the two are different agents with the same name on different machines.
-    func isTwin(of other: Hello) -> Bool {
+    func isDuplicate(of other: Hello) -> Bool {
         instance != other.instance && machine != 0 && other.machine != 0 && machine != other.machine
     }
 }
@@ -65,7 +65,7 @@ extension Hello: CBORRecord {
         output.record(
             version, cluster, node.name, target.name, Bits(instance), Bits(stream),
             Bits(endedStream), Bits(machine), startedAt.millisecondsSinceEpoch, reason,
-            refusal?.isTwin == true, proofs.map(ByteString.init))
+            refusal?.isDuplicate == true, proofs.map(ByteString.init))
     }
 
     init(fields: inout CBORReader) throws(CBORError) {
@@ -75,8 +75,8 @@ extension Hello: CBORRecord {
             endedStream: fields.bits(), machine: fields.bits(),
             startedAt: WallTime(millisecondsSinceEpoch: fields.next()))
         let reason: String? = try fields.next()
-        let isTwin: Bool = try fields.next()
-        refusal = reason.map { Refusal(isTwin: isTwin, reason: $0) }
+        let isDuplicate: Bool = try fields.next()
+        refusal = reason.map { Refusal(isDuplicate: isDuplicate, reason: $0) }
         proofs = try (fields.next() as [ByteString]).map(\.bytes)
     }
 }

@@ -16,7 +16,7 @@ public enum PeerCloseReason: Hashable, Sendable, CustomStringConvertible {
     /// This agent refuses the one at the peer's address.
     case untrusted(because: String)
     /// The peer is connected to another agent with this agent's name that was started earlier.
-    case twin(because: String)
+    case duplicate(because: String)
     /// Any other reason. It does not show whether the agent runs: a timeout, no route to the host, a normal close, a
     /// failed handshake, or a cause on this side.
     case lost(because: String)
@@ -30,7 +30,7 @@ public enum PeerCloseReason: Hashable, Sendable, CustomStringConvertible {
         case .agentGone(let why): "agent gone: \(why)"
         case .secretRefused:
             "rejected by the peer: it has another secret, or belongs to another cluster"
-        case .refused(let why), .twin(let why): "rejected by the peer: \(why)"
+        case .refused(let why), .duplicate(let why): "rejected by the peer: \(why)"
         case .untrusted(let why): "not trusted: \(why)"
         case .lost(let why): "lost: \(why)"
         }

@@ -87,8 +87,8 @@ final class PeerLink {
             if let refusal = hello.refusal {
                 stream.close()
                 return dialFailed(
-                    refusal.isTwin
-                        ? .twin(because: refusal.reason) : .refused(because: refusal.reason))
+                    refusal.isDuplicate
+                        ? .duplicate(because: refusal.reason) : .refused(because: refusal.reason))
             }
             adopt(stream, hello, answer: nil)
         case .ended(let reason):
@@ -163,8 +163,8 @@ final class PeerLink {
             if isSuccessor { unreported = nil } else { report() }
             return use(stream, answer: answer, silently: isSuccessor)
         }
-        if hello.isTwin(of: held) {
-            meetTwin(stream, hello, answer: answer, of: current, held)
+        if hello.isDuplicate(of: held) {
+            handleDuplicate(stream, hello, answer: answer, of: current, held)
         } else if held.instance != hello.instance {
             replace(current, because: .agentGone(because: "the agent was restarted"))
             use(stream, answer: answer, silently: false)
@@ -185,7 +185,7 @@ final class PeerLink {
     }
 
     /// Two agents with this name are connected. The one that was started earlier stays.
-    private func meetTwin(
+    private func handleDuplicate(
         _ stream: PeerStream, _ hello: Hello, answer: Hello?, of current: PeerStream, _ held: Hello
     ) {
         let advice = "probably a state directory or a configuration was copied. Stop one of the two"
@@ -208,7 +208,7 @@ final class PeerLink {
             + "started earlier"
         stream.refuse(
             answering: self.hello(
-                naming: hello.stream, refusal: Hello.Refusal(isTwin: true, reason: reason)))
+                naming: hello.stream, refusal: Hello.Refusal(isDuplicate: true, reason: reason)))
         if answer == nil { dialLater() }
     }
 
@@ -278,9 +278,9 @@ final class PeerLink {
     }
 
     private func report() {
-        guard let news = unreported else { return }
+        guard let update = unreported else { return }
         unreported = nil
-        onEvent(.closed(node, news.reason))
+        onEvent(.closed(node, update.reason))
     }
 
     /// Sends on the current stream. Returns false if there is none or its queue is full.

@@ -218,7 +218,7 @@ final class PeerStream {
         }
     }
 
-    /// Runs a step of TLS and sends its output. If the step fails, nothing is sent, so that a stranger learns
+    /// Runs a step of TLS and sends its output. If the step fails, nothing is sent, so that an unknown peer learns
     /// nothing from a TLS alert.
     @discardableResult
     private func proceed(_ step: () throws(PlainError) -> Void) -> Bool {

@@ -22,7 +22,7 @@ public final class PeerTransport {
     private var handshakes: (since: Instant, counts: [String?: Int]) = (.zero, [:])
     private var limiter = LogLimiter()
     /// When two agents with this peer's name were last seen.
-    private var twinsSeen: [NodeID: Instant] = [:]
+    private var duplicatesSeen: [NodeID: Instant] = [:]
 
     private var loop: Loop { local.loop }
     private var configuration: TransportConfiguration { local.configuration }
@@ -87,8 +87,8 @@ public final class PeerTransport {
     }
 
     /// The peers for which two agents with the same name ran within the last minute, sorted by name.
-    public var twins: [NodeID] {
-        twinsSeen.filter { loop.now - $0.value < .seconds(60) }.keys.sorted()
+    public var duplicates: [NodeID] {
+        duplicatesSeen.filter { loop.now - $0.value < .seconds(60) }.keys.sorted()
     }
 
     /// Replaces the list of peers. Unchanged peers keep their streams. The stream of a removed peer is closed and
@@ -139,8 +139,8 @@ public final class PeerTransport {
             let subject = reason == .secretRefused ? "secret of \(node)" : node.name
             warn("dial of \(node) failed, \(reason)", about: subject)
         case .contested(let node, let text):
-            twinsSeen[node] = loop.now
-            warn(text, about: "twin of \(node)")
+            duplicatesSeen[node] = loop.now
+            warn(text, about: "duplicate of \(node)")
         }
         onEvent(event)
     }
@@ -199,7 +199,7 @@ public final class PeerTransport {
             "rejected a connection from \(stream.address): \(why.printable)",
             about: stream.address.host)
         guard let hello else { return stream.abandon() }
-        let refusal = Hello.Refusal(isTwin: false, reason: why)
+        let refusal = Hello.Refusal(isDuplicate: false, reason: why)
         stream.refuse(
             answering: local.hello(to: hello.node, stream: hello.stream, ended: 0, refusal: refusal)
         )

@@ -10,7 +10,7 @@ public enum Diagnoser {
     /// findings belong to another failure.
     static let window: Int64 = 40 * 60 * 1_000_000
     /// A fatal exception ends its engine within this time, in microseconds. An earlier exception was not fatal.
-    static let lethalWithin: Int64 = 60 * 1_000_000
+    static let fatalWithin: Int64 = 60 * 1_000_000
     /// An exception and the report that names its reason are at most this far apart, in microseconds. They may come
     /// from different ranks, and in any order.
     static let together: Int64 = 10 * 1_000_000
@@ -26,7 +26,7 @@ public enum Diagnoser {
         let relevant = relevant(findings).sorted { key($0) < key($1) }
         let candidates = relevant.filter { $0.role != .consequence }
         guard let first = first(of: candidates.isEmpty ? relevant : candidates) else { return nil }
-        let rivals = rivals(of: first, among: candidates)
+        let tiedRanks = tiedRanks(of: first, among: candidates)
         let blamed = blamed(by: first, relevant, nodes: nodes, addresses: addresses)
         let rank = blamed?.rank ?? first.rank
         let accused = blamed?.accused
@@ -35,7 +35,8 @@ public enum Diagnoser {
             worldRank: accused.map { $0.worldRanks.first } ?? first.finding.worldRank,
             die: accused.map(\.die) ?? first.finding.die, line: first.finding.line,
             time: first.time, accuser: blamed == nil ? nil : first.rank,
-            rivals: rivals.filter { $0 != rank }, echoes: echoes(of: first, among: relevant))
+            tiedRanks: tiedRanks.filter { $0 != rank },
+            otherFindings: otherFindings(of: first, among: relevant))
     }
 
     /// Removes findings that are much older than the end of the first process.
@@ -53,7 +54,7 @@ public enum Diagnoser {
             }
             guard FailureKind.named(seen.finding.kind).isSurvivable, let end = ends[seen.rank]
             else { return true }
-            return seen.time.latest >= end.subtractingClamped(lethalWithin)
+            return seen.time.latest >= end.subtractingClamped(fatalWithin)
         }
     }
 
@@ -62,7 +63,7 @@ public enum Diagnoser {
             logged.finding.kind != end.finding.kind
         else { return false }
         return logged.time.earliest <= end.time.latest
-            && logged.time.latest >= end.time.earliest.subtractingClamped(lethalWithin)
+            && logged.time.latest >= end.time.earliest.subtractingClamped(fatalWithin)
     }
 
     /// The earliest finding. If other findings may be equally early, the one with the most informative role wins. An
@@ -106,14 +107,14 @@ public enum Diagnoser {
         FaultTable.standard.place(of: seen.finding.kind)
     }
 
-    private static func rivals(
+    private static func tiedRanks(
         of first: RankFinding, among candidates: [RankFinding]
     ) -> [NodeRank] {
-        let rivals = candidates.filter {
+        let tiedRanks = candidates.filter {
             $0.rank != first.rank && weight($0) == weight(first)
                 && $0.time.earliest <= first.time.latest
         }
-        return Set(rivals.map(\.rank)).sorted()
+        return Set(tiedRanks.map(\.rank)).sorted()
     }
 
     private static func weight(_ seen: RankFinding) -> Int {
@@ -153,17 +154,17 @@ public enum Diagnoser {
     // MARK: - Findings of other ranks
 
     /// The first two findings of each other rank.
-    private static func echoes(
+    private static func otherFindings(
         of first: RankFinding, among relevant: [RankFinding]
-    ) -> [FailureDiagnosis.Echo] {
+    ) -> [FailureDiagnosis.OtherFinding] {
         var counts: [NodeRank: Int] = [:]
         let others = relevant.filter { seen in
             guard seen.rank != first.rank, counts[seen.rank, default: 0] < 2 else { return false }
             counts[seen.rank, default: 0] += 1
             return true
         }
-        return others.prefix(FailureDiagnosis.echoLimit).map {
-            FailureDiagnosis.Echo(
+        return others.prefix(FailureDiagnosis.otherFindingLimit).map {
+            FailureDiagnosis.OtherFinding(
                 rank: $0.rank, node: $0.node, kind: $0.finding.kind, line: $0.finding.line,
                 milliseconds: $0.time.middle.subtractingClamped(first.time.middle) / 1000)
         }

@@ -43,12 +43,12 @@ public struct FailureDiagnosis: Hashable, Sendable {
     /// The rank that reported the failure, if the failed rank reported nothing itself.
     public let accuser: NodeRank?
     /// Other ranks that may have failed first, because their times overlap.
-    public let rivals: [NodeRank]
+    public let tiedRanks: [NodeRank]
     /// The findings of the other ranks, sorted by time.
-    public let echoes: [Echo]
+    public let otherFindings: [OtherFinding]
 
     /// A finding of another rank.
-    public struct Echo: Hashable, Sendable {
+    public struct OtherFinding: Hashable, Sendable {
         public let rank: NodeRank
         public let node: NodeID
         public let kind: String
@@ -62,18 +62,18 @@ public struct FailureDiagnosis: Hashable, Sendable {
             self.rank = rank
             self.node = node
             self.kind = kind
-            self.line = line.shortened(to: FailureDiagnosis.echoLineLimit)
+            self.line = line.shortened(to: FailureDiagnosis.otherLineLimit)
             self.milliseconds = milliseconds
         }
     }
 
     /// Limits for the size of a diagnosis, because Raft replicates it to every node.
-    public static let echoLimit = 12
-    public static let echoLineLimit = 240
+    public static let otherFindingLimit = 12
+    public static let otherLineLimit = 240
 
     public init(
         kind: String, rank: NodeRank, node: NodeID, worldRank: Int?, die: Int?, line: String,
-        time: TimeSpan, accuser: NodeRank?, rivals: [NodeRank], echoes: [Echo]
+        time: TimeSpan, accuser: NodeRank?, tiedRanks: [NodeRank], otherFindings: [OtherFinding]
     ) {
         self.kind = kind
         self.rank = rank
@@ -83,8 +83,8 @@ public struct FailureDiagnosis: Hashable, Sendable {
         self.line = line
         self.time = time
         self.accuser = accuser
-        self.rivals = rivals
-        self.echoes = echoes
+        self.tiedRanks = tiedRanks
+        self.otherFindings = otherFindings
     }
 
     /// The uncertainty of the time in milliseconds, in each direction.
@@ -96,7 +96,7 @@ public struct FailureDiagnosis: Hashable, Sendable {
     public func says(moreThan other: FailureDiagnosis?) -> Bool {
         guard let other else { return true }
         return kind != other.kind || rank != other.rank || die != other.die || line != other.line
-            || rivals != other.rivals || echoes.count > other.echoes.count
+            || tiedRanks != other.tiedRanks || otherFindings.count > other.otherFindings.count
     }
 
     /// For example `rank 3 on node-2, die 5`.
@@ -109,13 +109,13 @@ public struct FailureDiagnosis: Hashable, Sendable {
         guard !FailureKind.seenByAgents.contains(kind) else { return "" }
         let source = accuser.map { "rank \($0) says: " } ?? ""
         let code = known.id == known.id.uppercased() ? " (\(known.id))" : ""
-        return "\(place): \(known.title)\(code): \(source)\(line)\(doubt)"
+        return "\(place): \(known.title)\(code): \(source)\(line)\(caveat)"
     }
 
     /// A note about the other ranks that may have failed first. It is empty if there are none.
-    public var doubt: String {
-        guard !rivals.isEmpty else { return "" }
-        let others = rivals.map { "rank \($0)" }.joined(separator: " or ")
+    public var caveat: String {
+        guard !tiedRanks.isEmpty else { return "" }
+        let others = tiedRanks.map { "rank \($0)" }.joined(separator: " or ")
         return " (or \(others): the times are known only within "
             + "±\(marginMilliseconds) ms)"
     }

@@ -13,7 +13,7 @@ struct PatternSet<Value: Sendable>: Sendable {
 
         /// Whether the pattern matches at this position. If it ends with a digit, the next byte must not be a digit:
         /// EI0006 does not match EI00061.
-        func stands(in line: [UInt8], at start: Int) -> Bool {
+        func matches(in line: [UInt8], at start: Int) -> Bool {
             guard line[start...].starts(with: text) else { return false }
             var end = start + text.count
             for part in later {
@@ -47,7 +47,7 @@ struct PatternSet<Value: Sendable>: Sendable {
         var best: Pattern?
         for start in line.indices {
             for pattern in byFirst[Int(line[start])] where pattern.index < (best?.index ?? .max) {
-                if pattern.stands(in: line, at: start) { best = pattern }
+                if pattern.matches(in: line, at: start) { best = pattern }
             }
         }
         return best.map { ($0.index, $0.value) }

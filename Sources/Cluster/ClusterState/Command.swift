@@ -17,11 +17,11 @@ public struct Command: Hashable, Sendable {
         /// Launches a group. Takes effect only if the generation follows the current one, the group does not run, and
         /// the plan has exactly this group. `stoppedAt`: when the last process of the previous generation ended.
         /// `sglang`: the version for which all ranks get their arguments.
-        case launch(PlannedGroup, Generation, sglang: Version? = nil, stoppedAt: WallTime? = nil)
+        case launch(Assignment, Generation, sglang: Version? = nil, stoppedAt: WallTime? = nil)
         /// Takes over a running generation whose launch record was lost with disks. Without a planned group, the
         /// generation ends. Takes effect only if it is newer than the known generation. `of`: the cluster that launched
         /// it, if that is another one.
-        case adopt(GroupName, Generation, PlannedGroup?, of: ClusterNumber? = nil)
+        case adopt(GroupName, Generation, Assignment?, of: ClusterNumber? = nil)
         /// Ends a generation. Takes effect only if it runs. `failedAt`: when the failure happened, if known.
         case end(
             GroupName, Generation, EndCause, isTerminal: Bool, failedAt: WallTime? = nil)
@@ -33,8 +33,8 @@ public struct Command: Hashable, Sendable {
         /// The operator restarts a group, whatever its state. Its failure count is reset.
         case restart(GroupName)
         /// A node leads in a term. Takes effect only if no leader of that term or a later one is known. `unasked`: the
-        /// nodes that could not be asked for their memory when this leader began the cluster or continued it without
-        /// most of its voters.
+        /// nodes that could not be asked for their log summary when this leader began the cluster or continued it
+        /// without most of its voters.
         case elected(NodeID, term: UInt64, unasked: [NodeID] = [])
         /// The leader has gained or lost contact with these nodes. Nodes whose state does not change are ignored.
         case joined([NodeID])
@@ -45,13 +45,13 @@ public struct Command: Hashable, Sendable {
         /// newest generation.
         case amend(GroupName, Generation, FailureDiagnosis)
         /// The cluster begins with these nodes. Takes effect only once.
-        case enrol([ConfiguredNode])
+        case initializeRoster([ConfiguredNode])
         /// The operator adds a node. Its name and address must differ from those of all other nodes.
         case admit(ConfiguredNode)
         /// The operator removes a node. The last node cannot be removed.
-        case dismiss(NodeID)
+        case removeNode(NodeID)
         /// The operator decides whether a node may vote or only learns.
-        case seat(NodeID, mayVote: Bool)
+        case setVoter(NodeID, mayVote: Bool)
         /// The majority is lost for good, and the operator makes this node continue alone. The command is written into
         /// the log of a stopped node and is never proposed.
         case recoverAlone(ConfiguredNode)

@@ -56,7 +56,7 @@ extension ReplicatedState {
     }
 
     /// The first rank of a group whose node has a cordon of this kind or a stronger one.
-    public func cordonedRank(of group: PlannedGroup?, _ kind: Cordon.Kind) -> (
+    public func cordonedRank(of group: Assignment?, _ kind: Cordon.Kind) -> (
         node: NodeID, rank: NodeRank
     )? {
         for (index, planned) in (group?.ranks ?? []).enumerated()
@@ -68,7 +68,7 @@ extension ReplicatedState {
 
     /// The plan with unnecessary moves undone. If a drain ends before a group has moved, the group stays where it runs.
     /// A group stays only if each node that it was to leave is present, is not cordoned and has no other rank.
-    public func planWithoutVoidMoves(where isThere: (NodeID) -> Bool) -> Plan? {
+    public func planWithoutNeedlessMoves(where isThere: (NodeID) -> Bool) -> Plan? {
         guard let plan else { return nil }
         var kept = plan
         for (index, group) in plan.groups.enumerated() where group.role != .store {

@@ -11,7 +11,7 @@ public struct LedgerEvent: Hashable, Sendable {
     public indirect enum Content: Hashable, Sendable {
         case deployed(revision: UInt64, profile: String, atOnce: Bool)
         /// The remaining groups of the rollout change at once.
-        case hastened(profile: String)
+        case rolloutAtOnce(profile: String)
         case planned(Epoch, [GroupNodes])
         case launched(GroupName, Generation, after: EndReason?)
         /// The launch of this generation was lost with disks. It was taken over or ended.
@@ -31,7 +31,7 @@ public struct LedgerEvent: Hashable, Sendable {
         case cordoned(NodeID, Cordon.Kind?)
         case added(ConfiguredNode)
         case removed(NodeID)
-        case seated(NodeID, mayVote: Bool)
+        case voterSet(NodeID, mayVote: Bool)
         case recovered(NodeID)
         case invited(NodeID, expires: WallTime)
         case identified(KeyedNode)
@@ -72,7 +72,7 @@ public struct LedgerEvent: Hashable, Sendable {
         case skipped
 
         /// Whether events of this kind may repeat often without an operator's action.
-        var isChatter: Bool { [.elected, .joined, .lost, .skipped].contains(self) }
+        var isFrequent: Bool { [.elected, .joined, .lost, .skipped].contains(self) }
     }
 
     public let sequence: UInt64
@@ -84,7 +84,7 @@ public struct LedgerEvent: Hashable, Sendable {
 
     public var kind: Kind {
         switch content {
-        case .deployed, .hastened: .deployed
+        case .deployed, .rolloutAtOnce: .deployed
         case .planned: .planned
         case .launched: .launched
         case .adopted(_, _, let runs): runs ? .launched : .ended
@@ -101,7 +101,7 @@ public struct LedgerEvent: Hashable, Sendable {
         case .cordoned(_, let kind?): kind == .cordon ? .cordoned : .draining
         case .added: .added
         case .removed: .removed
-        case .seated(_, let mayVote): mayVote ? .promoted : .demoted
+        case .voterSet(_, let mayVote): mayVote ? .promoted : .demoted
         case .recovered: .recovered
         case .invited: .invited
         case .identified: .identified
@@ -118,7 +118,7 @@ public struct LedgerEvent: Hashable, Sendable {
         case .diagnosed(_, _, let diagnosis): diagnosis.node
         case .joined(let nodes), .lost(let nodes): nodes.count == 1 ? nodes[0] : nil
         case .elected(let node, _, _), .cordoned(let node, _), .removed(let node),
-            .seated(let node, _), .recovered(let node), .invited(let node, _), .revoked(let node):
+            .voterSet(let node, _), .recovered(let node), .invited(let node, _), .revoked(let node):
             node
         case .added(let new): new.node
         case .identified(let keyed): keyed.node
@@ -151,7 +151,7 @@ extension ReplicatedState {
         ledger.append(event)
         nextSequence += 1
         let kind = event.kind
-        if kind.isChatter, ledger.count(where: { $0.kind == kind }) > Self.chatterLimit,
+        if kind.isFrequent, ledger.count(where: { $0.kind == kind }) > Self.frequentEventLimit,
             let oldest = ledger.firstIndex(where: { $0.kind == kind })
         {
             ledger.remove(at: oldest)

@@ -14,7 +14,7 @@ public enum OrderConsequence: Codable, Hashable, Sendable {
         case cordon(NodeID, Cordon.Kind?)
         case member(ConfiguredNode)
         case removed(NodeID)
-        case seat(NodeID, mayVote: Bool)
+        case setVoter(NodeID, mayVote: Bool)
         case leader(NodeID)
     }
 
@@ -48,8 +48,8 @@ public enum OrderConsequence: Codable, Hashable, Sendable {
     case drain(NodeID, moving: [HeldRank], ending: [HeldRank]?, restarts: Outage?, stops: Outage?)
     case uncordon(NodeID, keeps: [HeldRank])
     case admit(NodeID)
-    case dismiss(NodeID)
-    case seat(NodeID, mayVote: Bool)
+    case removeNode(NodeID)
+    case setVoter(NodeID, mayVote: Bool)
     case invite(NodeID, expires: WallTime)
     case revoke(NodeID)
     case handedOver
@@ -78,13 +78,13 @@ extension ReplicatedState {
         case .cordon(let node, .force): draining(node, unmoved: unmoved)
         case .uncordon(let node): .uncordon(node, keeps: ranksAfterUncordon(of: node))
         case .admit(let new): .admit(new.node)
-        case .dismiss(let node): .dismiss(node)
-        case .seat(let node, let mayVote): .seat(node, mayVote: mayVote)
+        case .removeNode(let node): .removeNode(node)
+        case .setVoter(let node, let mayVote): .setVoter(node, mayVote: mayVote)
         case .invite(let node, let token): .invite(node.node, expires: token.expires)
         case .revoke(let node): .revoke(node)
         case .seed, .plan, .launch, .adopt, .end, .settle, .elected, .joined, .lost, .serves,
             .amend,
-            .enrol, .recoverAlone, .record, .identify:
+            .initializeRoster, .recoverAlone, .record, .identify:
             .done
         }
     }
@@ -98,10 +98,10 @@ extension ReplicatedState {
             .cordon(node, cordon(of: node)?.kind)
         case .uncordon(let node) where cordon(of: node) == nil: .cordon(node, nil)
         case .admit(let new) where roster.nodes.contains(new): .member(new)
-        case .dismiss(let node) where roster.departures.contains(where: { $0.node.node == node }):
+        case .removeNode(let node) where roster.departures.contains(where: { $0.node.node == node }):
             .removed(node)
-        case .seat(let node, let mayVote) where roster.entry(of: node)?.mayVote == mayVote:
-            .seat(node, mayVote: mayVote)
+        case .setVoter(let node, let mayVote) where roster.entry(of: node)?.mayVote == mayVote:
+            .setVoter(node, mayVote: mayVote)
         default: nil
         }
     }
@@ -135,7 +135,7 @@ extension ReplicatedState {
     private func ranksAfterUncordon(of node: NodeID) -> [HeldRank] {
         var after = self
         after.cordons.removeAll { $0.node == node }
-        after.plan = after.planWithoutVoidMoves { _ in true }
+        after.plan = after.planWithoutNeedlessMoves { _ in true }
         return after.ranks(of: node)
     }
 }

@@ -40,10 +40,10 @@ extension ReplicatedState {
         case .serves(let group, let generation): return serves(command, group, generation)
         case .amend(let group, let generation, let diagnosis):
             return amend(command, group, generation, diagnosis)
-        case .enrol(let nodes): return enrol(nodes)
+        case .initializeRoster(let nodes): return initializeRoster(nodes)
         case .admit(let node): return admit(command, node)
-        case .dismiss(let node): return dismiss(command, node)
-        case .seat(let node, let mayVote): return seat(command, node, mayVote: mayVote)
+        case .removeNode(let node): return removeNode(command, node)
+        case .setVoter(let node, let mayVote): return setVoter(command, node, mayVote: mayVote)
         case .recoverAlone(let node): return recoverAlone(command, node)
         case .cordon(let node, let kind): return cordon(command, node, kind)
         case .uncordon(let node): return uncordon(command, node)
@@ -63,8 +63,8 @@ extension ReplicatedState {
 
     private mutating func replan(_ command: Command, _ plan: Plan) -> CommandRefusal? {
         guard plan.epoch == epoch.next else { return .wrongPlan(epoch) }
-        if let stranger = plan.groups.lazy.compactMap(roster.stranger).first {
-            return .notMember(stranger)
+        if let nonMember = plan.groups.lazy.compactMap(roster.nonMember).first {
+            return .notMember(nonMember)
         }
         if let refusal = newRankOnCordoned(in: plan) { return refusal }
         epoch = plan.epoch
@@ -86,14 +86,14 @@ extension ReplicatedState {
     // MARK: - Groups
 
     private mutating func launch(
-        _ command: Command, _ group: PlannedGroup, _ generation: Generation, sglang: Version?,
+        _ command: Command, _ group: Assignment, _ generation: Generation, sglang: Version?,
         stoppedAt: WallTime?
     ) -> CommandRefusal? {
         guard let plan, plan.revision == revision, plan.group(group.name) == group else {
             return .wrongPlan(epoch)
         }
-        if let stranger = roster.stranger(in: group) {
-            return .notMember(stranger)
+        if let nonMember = roster.nonMember(in: group) {
+            return .notMember(nonMember)
         }
         let store = group.storeOwner.map {
             $0 == group.name ? generation : self.record(of: $0).generation
@@ -126,7 +126,7 @@ extension ReplicatedState {
 
     /// The store generation that an adopted group works with; `none` if the store's owner does not run.
     private func storeGeneration(
-        of group: PlannedGroup, _ generation: Generation
+        of group: Assignment, _ generation: Generation
     ) -> Generation? {
         guard let owner = group.storeOwner else { return nil }
         if owner == group.name { return generation }
@@ -135,7 +135,7 @@ extension ReplicatedState {
     }
 
     private mutating func adopt(
-        _ command: Command, _ group: GroupName, _ generation: Generation, _ launched: PlannedGroup?,
+        _ command: Command, _ group: GroupName, _ generation: Generation, _ launched: Assignment?,
         of cluster: ClusterNumber?
     ) -> CommandRefusal? {
         guard launched == nil || plan?.revision == revision && plan?.group(group) == launched else {

@@ -5,7 +5,7 @@ import Base
 
 extension ReplicatedState {
     /// The nodes of the leader's configuration file become the nodes of the cluster.
-    mutating func enrol(_ nodes: [ConfiguredNode]) -> CommandRefusal? {
+    mutating func initializeRoster(_ nodes: [ConfiguredNode]) -> CommandRefusal? {
         guard !roster.isAgreed else { return .redundant }
         guard !nodes.isEmpty, Set(nodes.map(\.node)).count == nodes.count else {
             return .invalidRoster
@@ -40,7 +40,7 @@ extension ReplicatedState {
         return member.map { .conflict(new: new, member: $0) }
     }
 
-    mutating func dismiss(_ command: Command, _ node: NodeID) -> CommandRefusal? {
+    mutating func removeNode(_ command: Command, _ node: NodeID) -> CommandRefusal? {
         guard let entry = roster.entry(of: node) else {
             return roster.knownNode(node) == nil ? notInRoster(node) : .redundant
         }
@@ -51,7 +51,7 @@ extension ReplicatedState {
         return nil
     }
 
-    mutating func seat(_ command: Command, _ node: NodeID, mayVote: Bool) -> CommandRefusal? {
+    mutating func setVoter(_ command: Command, _ node: NodeID, mayVote: Bool) -> CommandRefusal? {
         guard let index = roster.entries.firstIndex(where: { $0.node.node == node }) else {
             return notInRoster(node)
         }
@@ -60,7 +60,7 @@ extension ReplicatedState {
         else { return .lastVoter(node) }
         roster.serial += 1
         roster.entries[index].mayVote = mayVote
-        note(command, .seated(node, mayVote: mayVote))
+        note(command, .voterSet(node, mayVote: mayVote))
         return nil
     }
 
@@ -98,7 +98,7 @@ extension ReplicatedState {
     }
 
     mutating func revoke(_ command: Command, _ node: NodeID) -> CommandRefusal? {
-        if roster.contains(node), let refusal = dismiss(command, node) { return refusal }
+        if roster.contains(node), let refusal = removeNode(command, node) { return refusal }
         guard let index = roster.departures.firstIndex(where: { $0.node.node == node }) else {
             return notInRoster(node)
         }

@@ -24,7 +24,7 @@ public struct ReplicatedState: Hashable, Sendable {
     public internal(set) var electedTerm: UInt64 = 0
     /// The nodes that the leader has recorded as present, sorted.
     public internal(set) var present: [NodeID] = []
-    /// The nodes that could not be asked for their memory when the cluster began or continued, and have not joined
+    /// The nodes that could not be asked for their log summary when the cluster began or continued, and have not joined
     /// since; sorted.
     public internal(set) var unasked: [NodeID] = []
     /// The durations and causes of the restarts.
@@ -39,7 +39,7 @@ public struct ReplicatedState: Hashable, Sendable {
     public static let ledgerLimit = 500
     /// The number of events that are kept of each frequent kind. Without this limit, an unstable node or leadership
     /// could displace the events about groups.
-    public static let chatterLimit = 60
+    public static let frequentEventLimit = 60
 
 }
 
@@ -49,7 +49,7 @@ extension ReplicatedState {
 
     /// Whether there is no plan yet and no operator has given an order.
     public var isUntouched: Bool {
-        revision <= 1 && ledger.allSatisfy { $0.kind.isChatter || $0.kind == .deployed }
+        revision <= 1 && ledger.allSatisfy { $0.kind.isFrequent || $0.kind == .deployed }
     }
 
     /// The record of a group; an empty one if the group was never launched.
@@ -79,7 +79,7 @@ public struct GroupRecord: Hashable, Sendable {
     public var generation = Generation.none
     public var phase = GroupPhase.idle
     /// The group as the newest generation was launched: nodes, ranks and ports.
-    public var launched: PlannedGroup?
+    public var launched: Assignment?
     /// For a router: the workers in its command. The agent keeps the list of a running router current.
     public var workers: [PlannedWorker] = []
     /// The revision that the newest generation runs.

@@ -59,7 +59,7 @@ extension ReplicatedState {
             // An operator who does not want to wait may change the remaining groups at once.
             guard atOnce, !isRolloutAtOnce else { return .redundant }
             isRolloutAtOnce = true
-            note(command, .hastened(profile: new.profile.name))
+            note(command, .rolloutAtOnce(profile: new.profile.name))
             return nil
         }
         isRolloutAtOnce = atOnce || launchesAsBefore(new) && isRolloutAtOnce

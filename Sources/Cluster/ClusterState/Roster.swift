@@ -18,7 +18,7 @@ public struct ConfiguredNode: Codable, Hashable, Sendable {
         self.superPod = superPod
     }
 
-    /// This node in the form that the planner uses.
+    /// This node in the form that the scheduler uses.
     public func candidate(_ eligibility: Candidate.Eligibility = .eligible) -> Candidate {
         Candidate(node: node, address: address, superPod: superPod, eligibility: eligibility)
     }
@@ -89,7 +89,7 @@ extension Roster {
     }
 
     /// The first node of the planned group that is not in the roster.
-    public func stranger(in group: PlannedGroup) -> NodeID? {
+    public func nonMember(in group: Assignment) -> NodeID? {
         guard isAgreed else { return nil }
         return group.ranks.map(\.node).first { !contains($0) }
     }

@@ -17,7 +17,7 @@ extension ReplicatedState {
     }
 
     /// The ranks that people see for a group: those that run, else the planned ones, else those of its last launch.
-    public func shownGroup(_ name: GroupName) -> PlannedGroup? {
+    public func shownGroup(_ name: GroupName) -> Assignment? {
         let record = record(of: name)
         return record.phase == .running ? record.launched : plan?.group(name) ?? record.launched
     }
@@ -44,7 +44,7 @@ extension ReplicatedState {
     }
 }
 
-extension PlannedGroup {
+extension Assignment {
     public func rank(of name: String) -> NodeRank? {
         if ranks.count == 1, name == self.name.name { return NodeRank(0) }
         return ranks.indices.first { name == "\(self.name)/\($0)" }.map { NodeRank($0) }

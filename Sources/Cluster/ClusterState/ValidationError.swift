@@ -25,7 +25,7 @@ extension Command.Action {
         case .plan(let plan): plan.validationError
         case .adopt(let group, let generation, _, _):
             group.validationError ?? (generation.value < countLimit / 2 ? nil : .counterTooHigh)
-        case .enrol(let nodes): nodes.firstError(\.validationError)
+        case .initializeRoster(let nodes): nodes.firstError(\.validationError)
         case .admit(let node), .recoverAlone(let node), .invite(let node, _): node.validationError
         default: nil
         }
@@ -71,7 +71,7 @@ extension Plan {
     }
 }
 
-extension PlannedGroup {
+extension Assignment {
     fileprivate var validationError: ValidationError? {
         guard !ranks.isEmpty, Set(ranks.map(\.node)).count == ranks.count else {
             return .invalidRanks

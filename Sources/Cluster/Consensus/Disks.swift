@@ -1,6 +1,6 @@
 // The identity of the disk behind a vote or an acknowledgement. A voter that comes back under its old name with another
-// disk has forgotten what it voted for and what it stored. So each such message names the disk that stores the promise,
-// and the participants entry in the log names the disk of each voter whose promises count.
+// disk has lost its votes and log entries. So each such message names the disk that stores the promise, and the
+// participants entry in the log names the disk of each voter whose promises count.
 
 import Base
 
@@ -21,17 +21,17 @@ public struct DiskID: Hashable, Comparable, Sendable, CustomStringConvertible {
 public struct DiskStamp: Hashable, Sendable {
     public let disk: DiskID
     /// A number drawn at every start. Within one run, a log never becomes shorter than the node has acknowledged.
-    public let life: UInt64
+    public let runID: UInt64
 
-    public init(disk: DiskID, life: UInt64) {
+    public init(disk: DiskID, runID: UInt64) {
         self.disk = disk
-        self.life = life
+        self.runID = runID
     }
 }
 
 /// What a leader has found out about the disk of a voter.
-public enum DiskNews: Hashable, Sendable {
-    /// The voter has a new disk and has forgotten its promises.
+public enum DiskUpdate: Hashable, Sendable {
+    /// The voter has a new disk and has lost its votes and log entries.
     case replaced
     /// The log lacks entries that the voter had acknowledged: an older copy of the state directory was restored.
     case rolledBack
@@ -39,7 +39,7 @@ public enum DiskNews: Hashable, Sendable {
     case trusted
 }
 
-extension DiskNews: CustomStringConvertible {
+extension DiskUpdate: CustomStringConvertible {
     public var description: String {
         switch self {
         case .replaced: "has a new state directory. \(Self.probation)"

@@ -42,7 +42,7 @@ public struct Participants: Hashable, Sendable {
     }
 
     /// Whether a promise that the node keeps on that disk counts.
-    func remembers(_ node: NodeID, _ disk: DiskID?) -> Bool {
+    func isIntact(_ node: NodeID, _ disk: DiskID?) -> Bool {
         guard let disks else { return true }
         return disk != nil && disks[node] == disk
     }
@@ -80,11 +80,11 @@ public enum ParticipantsChange: Hashable, Sendable {
     /// Make a voter a learner.
     case demote(NodeID)
     case remove(NodeID)
-    /// Put these voters on probation: they have forgotten their promises.
-    case doubt(Set<NodeID>)
+    /// Put these voters on probation: they have lost their votes and log entries.
+    case distrust(Set<NodeID>)
     /// Count the promises of these voters again if they are stored on these disks.
     case trust([NodeID: DiskID])
-    /// Record the voters' disks and the cluster's number for the first time. From then on the voters remember this
+    /// Record the voters' disks and the cluster's number for the first time. From then on the voters belong to this
     /// cluster.
     case form([NodeID: DiskID], ClusterNumber?)
 }
@@ -106,13 +106,13 @@ extension Participants {
         case .remove(let node):
             guard contains(node) else { return .failure(.takesNoPart(node)) }
             return without(node, learners: learners.filter { $0 != node })
-        case .doubt(let nodes):
+        case .distrust(let nodes):
             let left = disks?.filter { !nodes.contains($0.key) }
             return .success(with(disks: left))
         case .trust(let new):
             // A new disk counts only after the old one was removed by an earlier change.
             if let node = new.keys.sorted().first(where: { disks?[$0] != nil }) {
-                return .failure(.remembersAlready(node))
+                return .failure(.alreadyTrusted(node))
             }
             let all = (disks ?? [:]).merging(new) { old, _ in old }
             return .success(with(disks: all))

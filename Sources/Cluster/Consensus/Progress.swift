@@ -27,7 +27,7 @@ struct Progress: Hashable, Sendable {
     /// The disk and the run that the node named in its latest reply.
     var stamp: DiskStamp?
     /// The node has restarted since it acknowledged `match`.
-    private(set) var isNewLife = false
+    private(set) var isNewRun = false
     /// The newest read round that the node has answered.
     private(set) var round = ReadRound.zero
 
@@ -63,7 +63,7 @@ struct Progress: Hashable, Sendable {
     }
 
     /// Notes a reply to a message of that round.
-    mutating func heard(_ round: ReadRound, at now: Instant) {
+    mutating func received(_ round: ReadRound, at now: Instant) {
         heardAt = now
         self.round = max(self.round, round)
     }
@@ -74,15 +74,15 @@ struct Progress: Hashable, Sendable {
     }
 
     /// The node has restarted. The leader must check again that the node still has what it acknowledged.
-    mutating func beginLife() {
-        isNewLife = true
+    mutating func beginRun() {
+        isNewRun = true
         mode = .probe(isWaiting: false)
         next = match.next
     }
 
     /// The node's log agrees up to `matched`. Late and repeated replies change nothing.
     mutating func accepted(_ matched: LogIndex) {
-        if matched >= match { isNewLife = false }
+        if matched >= match { isNewRun = false }
         match = max(match, matched)
         switch mode {
         case .probe:

@@ -15,7 +15,7 @@ extension Raft {
     /// may be the only node that can replicate the removal (thesis 4.2.2). Its own vote does not count.
     private var mayCampaign: Bool {
         if isVoter { return mayBegin || participants.cluster != nil }
-        if participants.cluster != nil, memoryRank == .longest { return true }
+        if participants.cluster != nil, logRank == .longest { return true }
         guard let newest = log.participants, newest.index > commitIndex else { return false }
         return agreedParticipants.quorum.contains(local)
     }
@@ -41,7 +41,7 @@ extension Raft {
             heardLeaderAt = nil
         }
         if role != .follower { armElection(at: now) }
-        if role == .leader { leaveOffice(isOlder: newTerm > oldTerm) }
+        if role == .leader { clearLeaderState(isOlder: newTerm > oldTerm) }
         role = .follower
         if leader != newLeader { incoming = nil }
         leader = newLeader
@@ -70,7 +70,7 @@ extension Raft {
         heardLeaderAt = nil
         armElection(at: now)
         guard mayCampaign else { return }
-        if memoryRank != nil, term == .zero { drawFirstTerm() }
+        if logRank != nil, term == .zero { drawFirstTerm() }
         role = .preCandidate
         votes = [:]
         ask(.preVoteRequest(lastIndex: log.lastIndex, lastTerm: log.lastTerm), in: term.next)
@@ -95,13 +95,13 @@ extension Raft {
 
     /// Raises the term and asks for votes, after a won pre-vote or at the leader's request.
     ///
-    /// `goesOnAlone`: too few voters remember the cluster. The candidate then skips many terms. Unreachable nodes may
-    /// have committed entries in the next terms and must not mistake its entries for theirs.
+    /// `resumesAlone`: too few voters are intact. The candidate then skips many terms. Unreachable nodes may have
+    /// committed entries in the next terms and must not mistake its entries for theirs.
     private mutating func campaign(
-        isTransfer: Bool, goesOnAlone: Bool = false, at now: Instant
+        isTransfer: Bool, resumesAlone: Bool = false, at now: Instant
     ) {
-        self.goesOnAlone = goesOnAlone
-        let next = goesOnAlone ? Term(term.value + DurableState.skippedTerms) : term.next
+        self.resumesAlone = resumesAlone
+        let next = resumesAlone ? Term(term.value + DurableState.skippedTerms) : term.next
         setHardState(HardState(term: next, votedFor: local))
         role = .candidate
         leader = nil
@@ -133,7 +133,7 @@ extension Raft {
     /// vote.
     private func mayElect(lastIndex: LogIndex, lastTerm: Term, begins: Bool) -> Bool {
         // This node's log has no cluster number yet, so it accepts any candidate whose cluster has one.
-        if memoryRank != nil, participants.cluster == nil, !begins { return true }
+        if logRank != nil, participants.cluster == nil, !begins { return true }
         let (theirs, own) = ((lastTerm, lastIndex), (log.lastTerm, log.lastIndex))
         return isVoter ? theirs >= own : theirs > own
     }
@@ -159,8 +159,8 @@ extension Raft {
         votes[sender] = ballot
         if isElected {
             campaign(isTransfer: false, at: now)
-        } else if hasMajority, participants.cluster != nil, memoryRank == .longest {
-            campaign(isTransfer: false, goesOnAlone: true, at: now)
+        } else if hasMajority, participants.cluster != nil, logRank == .longest {
+            campaign(isTransfer: false, resumesAlone: true, at: now)
         }
     }
 
@@ -182,7 +182,7 @@ extension Raft {
     mutating func countVote(_ ballot: Ballot, from sender: NodeID, at now: Instant) {
         guard role == .candidate else { return }
         votes[sender] = ballot
-        if isElected || goesOnAlone && hasMajority { becomeLeader(at: now) }
+        if isElected || resumesAlone && hasMajority { becomeLeader(at: now) }
     }
 
     /// Becomes leader and appends an entry of its own term. Only such an entry can commit the entries of earlier
@@ -197,13 +197,13 @@ extension Raft {
         votes = [:]
         for node in peers + [local] { meet(node, from: log.lastIndex.next, at: now) }
         appendAsLeader(.leadership, at: now)
-        if goesOnAlone { goOn(with: disks, at: now) }
+        if resumesAlone { resume(with: disks, at: now) }
         heartbeatDue = now
         leaderTick(at: now)
     }
 
     /// Clears the leader's state and answers every pending request.
-    private mutating func leaveOffice(isOlder: Bool) {
+    private mutating func clearLeaderState(isOlder: Bool) {
         if let transfer {
             notify(
                 isOlder

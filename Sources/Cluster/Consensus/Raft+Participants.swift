@@ -3,7 +3,7 @@
 // majority of the new voters. A leader that removes itself leads until the change is committed and then steps down.
 //
 // If disks are recorded, a voter that leaves is put on probation first. The leader also checks that the remaining
-// voters still have their disks. If one of them has just lost its disk unnoticed, too few voters would remember, and
+// voters still have their disks. If one of them has just lost its disk unnoticed, too few voters would be intact, and
 // the cluster could never commit again.
 
 public import Base
@@ -11,7 +11,7 @@ public import Base
 /// A voter that is about to leave and is on probation for that reason. Its disk is not trusted again for a while.
 struct LeavingVoter: Sendable {
     /// The caller must ask for the second step, the removal, within this time.
-    static let patience = Duration.seconds(10)
+    static let timeout = Duration.seconds(10)
 
     let node: NodeID
     let until: Instant
@@ -51,8 +51,8 @@ extension Raft {
         proposedChange = nil
         switch participantsAfter(proposed.change, confirmedIn: proposed.round, at: now) {
         case .success(let new):
-            if let node = voterToDoubt(before: proposed.change) {
-                leaving = LeavingVoter(node: node, until: now + LeavingVoter.patience)
+            if let node = voterToDistrust(before: proposed.change) {
+                leaving = LeavingVoter(node: node, until: now + LeavingVoter.timeout)
             }
             notify(append(.participants(new), proposed.proposal, at: now))
         case .failure(.noMajorityAfterwards) where now < proposed.until:
@@ -64,8 +64,8 @@ extension Raft {
     /// The voter that the change removes, if its promises still count.
     ///
     /// Such a change takes two steps, and the caller asks again after the first. Without the first step, the voters
-    /// that remember before the change and those that remember after it might share no voter.
-    private func voterToDoubt(before change: ParticipantsChange) -> NodeID? {
+    /// that are intact before the change and those that are intact after it might share no voter.
+    private func voterToDistrust(before change: ParticipantsChange) -> NodeID? {
         switch change {
         case .demote(let node), .remove(let node):
             participants.disks?[node] == nil ? nil : node
@@ -97,29 +97,29 @@ extension Raft {
             guard new.voters == participants.voters || answering >= new.quorum.size else {
                 return .failure(.noMajorityAfterwards(answering: answering, need: new.quorum.size))
             }
-            let first = voterToDoubt(before: change).map { participants.after(.doubt([$0])) }
+            let first = voterToDistrust(before: change).map { participants.after(.distrust([$0])) }
             return (first ?? .success(new)).flatMap {
                 countsOn($0, after: change, confirmedIn: round, at: now)
             }
         }
     }
 
-    /// Returns the participants if enough of their voters answer and remember.
+    /// Returns the participants if enough of their voters answer and are intact.
     ///
-    /// A promotion requires one voter more than the minimum, if that many remember. The new voter's disk counts only
+    /// A promotion requires one voter more than the minimum, if that many are intact. The new voter's disk counts only
     /// after the commit. If another disk were lost before the commit, the cluster could never commit the change.
     private func countsOn(
         _ new: Participants, after change: ParticipantsChange, confirmedIn round: ReadRound,
         at now: Instant
     ) -> Result<Participants, RaftRefusal> {
         guard let disks = new.disks else { return .success(new) }
-        let remembering = new.voters.filter { disks[$0] != nil && mayRemember($0) }
-        let answering = remembering.count { node in
+        let intact = new.voters.filter { disks[$0] != nil && mayBeIntact($0) }
+        let answering = intact.count { node in
             node == local
-                || isAnswering(node, since: round, at: now) && remembers(node)
+                || isAnswering(node, since: round, at: now) && isIntact(node)
         }
-        var need = new.quorum.rememberingSize
-        if case .promote = change, remembering.count > need { need += 1 }
+        var need = new.quorum.intactSize
+        if case .promote = change, intact.count > need { need += 1 }
         return answering >= need
             ? .success(new) : .failure(.noMajorityAfterwards(answering: answering, need: need))
     }
@@ -173,7 +173,7 @@ extension Raft {
     }
 
     /// Stops sending to removed nodes once they have stored the entry that removes them, or have been silent for long.
-    mutating func dismiss(at now: Instant) {
+    mutating func dropRemovedPeers(at now: Instant) {
         for (node, index) in departing where index <= commitIndex {
             guard let known = progress[node] else { continue }
             let isSilent = now - known.heardAt >= configuration.electionTimeout.upperBound
@@ -185,7 +185,7 @@ extension Raft {
     }
 
     /// Steps down and tells the voter with the longest log to campaign at once.
-    mutating func resign(at now: Instant) {
+    mutating func transferAndStepDown(at now: Instant) {
         if let successor = furthestVoter { send(.timeoutNow, to: successor) }
         becomeFollower(in: term, of: nil, at: now)
     }

@@ -1,9 +1,9 @@
-// Voters that have lost their memory. Two majorities share a voter, and Raft relies on the memory of that voter. If it
-// has lost its disk, a term may get two leaders, or a committed entry may be lost. So a majority counts only if enough
-// of its members remember: one more than the number of voters that a majority may leave out. Such a group shares a
-// voter with every majority.
+// Voters that have lost their disk. Two majorities share a voter, and Raft relies on the log of that voter. If it has
+// lost its disk, a term may get two leaders, or a committed entry may be lost. So a majority counts only if enough of
+// its members are intact: one more than the number of voters that a majority may leave out. Such a group shares a voter
+// with every majority.
 //
-//     remembers ──new disk, or an older copy──▶ on probation ──committed, and caught up──▶ remembers
+//     intact ──new disk, or an older copy──▶ on probation ──committed, and caught up──▶ intact
 //
 // Both steps are log entries like any change of the participants. Only one may be uncommitted at a time. A new disk is
 // trusted only after the entry that distrusts the old one is committed. Protocols/consensus.md has the proof.
@@ -20,65 +20,65 @@ struct Ballot: Hashable, Sendable {
 }
 
 extension Quorum {
-    /// How many members of a majority must remember their promises. Any such group shares a voter with every majority.
-    public var rememberingSize: Int { voters.count - size + 1 }
+    /// How many members of a majority must be intact. Any such group shares a voter with every majority.
+    public var intactSize: Int { voters.count - size + 1 }
 
-    /// The largest value that a majority has reached, with enough voters among them that remember. Returns `nothing` if
-    /// too few remember.
+    /// The largest value that a majority has reached, with enough voters among them that are intact. Returns `nothing`
+    /// if too few are intact.
     func reached<Value: Comparable>(
-        _ value: (NodeID) -> Value, remembering: (NodeID) -> Bool, otherwise nothing: Value
+        _ value: (NodeID) -> Value, intact: (NodeID) -> Bool, otherwise nothing: Value
     ) -> Value {
         var known: [Value] = []
         known.reserveCapacity(voters.count)
-        for voter in voters where remembering(voter) { known.append(value(voter)) }
+        for voter in voters where intact(voter) { known.append(value(voter)) }
         known.sort(by: >)
-        guard known.count >= rememberingSize else { return nothing }
+        guard known.count >= intactSize else { return nothing }
         let majority = known.count == voters.count ? known[size - 1] : reachedByMajority(value)
-        return min(majority, known[rememberingSize - 1])
+        return min(majority, known[intactSize - 1])
     }
 }
 
 extension Raft {
-    /// Whether a majority has voted for this node, and enough of these voters remember.
+    /// Whether a majority has voted for this node, and enough of these voters are intact.
     var isElected: Bool {
-        let remembering = votes.count { voter, ballot in
-            ballot.isGranted && quorum.contains(voter) && participants.remembers(voter, ballot.disk)
+        let intact = votes.count { voter, ballot in
+            ballot.isGranted && quorum.contains(voter) && participants.isIntact(voter, ballot.disk)
         }
-        return hasMajority && remembering >= quorum.rememberingSize
+        return hasMajority && intact >= quorum.intactSize
     }
 
-    /// Whether a majority has voted for this node, whether or not the voters remember.
+    /// Whether a majority has voted for this node, whether or not the voters are intact.
     var hasMajority: Bool { quorum.voters.count { votes[$0]?.isGranted == true } >= quorum.size }
 
-    /// The largest value that a majority has reached. Enough of these voters must remember their promises.
+    /// The largest value that a majority has reached. Enough of these voters must be intact.
     func reached<Value: Comparable>(
         otherwise nothing: Value, _ value: (NodeID) -> Value
     ) -> Value {
-        quorum.reached(value, remembering: { remembers($0) }, otherwise: nothing)
+        quorum.reached(value, intact: { isIntact($0) }, otherwise: nothing)
     }
 
     /// Whether a voter's promises to this leader are stored on the disk that counts.
-    func remembers(_ node: NodeID) -> Bool {
-        !rolledBack.contains(node) && participants.remembers(node, disk(of: node))
+    func isIntact(_ node: NodeID) -> Bool {
+        !rolledBack.contains(node) && participants.isIntact(node, disk(of: node))
     }
 
-    /// Whether there is no evidence that the voter has forgotten.
-    func mayRemember(_ node: NodeID) -> Bool {
-        node != local && progress[node]?.stamp == nil || remembers(node)
+    /// Whether there is no evidence that the voter has lost its log.
+    func mayBeIntact(_ node: NodeID) -> Bool {
+        node != local && progress[node]?.stamp == nil || isIntact(node)
     }
 
     private func disk(of node: NodeID) -> DiskID? {
         node == local ? stamp?.disk : progress[node]?.stamp?.disk
     }
 
-    /// The voters that have forgotten as far as this node knows, sorted by name.
+    /// The voters that are on probation as far as this node knows, sorted by name.
     public var onProbation: [NodeID] {
         guard participants.disks != nil else { return [] }
         return quorum.voters.filter { voter in
             participants.disks?[voter] == nil
-                || voter == local && !participants.remembers(local, stamp?.disk)
-                || role == .leader && !mayRemember(voter)
-                || votes[voter].map { !participants.remembers(voter, $0.disk) } ?? false
+                || voter == local && !participants.isIntact(local, stamp?.disk)
+                || role == .leader && !mayBeIntact(voter)
+                || votes[voter].map { !participants.isIntact(voter, $0.disk) } ?? false
         }
     }
 }
@@ -96,7 +96,7 @@ extension Raft {
             rolledBack.remove(sender)
             meet(sender, from: log.lastIndex.next, at: now)
         } else if known.stamp != nil {
-            progress[sender]?.beginLife()
+            progress[sender]?.beginRun()
         }
         progress[sender]?.stamp = message.stamp
     }
@@ -104,7 +104,7 @@ extension Raft {
     /// Detects an older copy of a state directory: the log ends before an entry that the node acknowledged in an
     /// earlier run.
     mutating func compare(refusedAt hint: LogIndex, of sender: NodeID, at now: Instant) {
-        guard let known = progress[sender], known.isNewLife, hint < known.match else { return }
+        guard let known = progress[sender], known.isNewRun, hint < known.match else { return }
         let stamp = known.stamp
         meet(sender, from: hint.next, at: now)
         progress[sender]?.stamp = stamp
@@ -118,7 +118,7 @@ extension Raft {
             case .success(let new) = participants.after(change)
         else { return }
         switch change {
-        case .doubt(let nodes):
+        case .distrust(let nodes):
             for node in nodes.sorted() {
                 notify(.disk(node, rolledBack.contains(node) ? .rolledBack : .replaced))
             }
@@ -138,33 +138,33 @@ extension Raft {
             // A voter that has not named its disk yet would not count.
             guard known.count == present.count, known.count >= quorum.size else { return nil }
             guard mayForm else { return nil }
-            let number = memoryRank.map { _ in ClusterNumber(generator.next()) }
+            let number = logRank.map { _ in ClusterNumber(generator.next()) }
             return .form(Dictionary(uniqueKeysWithValues: known), number)
         }
-        if memoryRank != nil, participants.cluster == nil {
+        if logRank != nil, participants.cluster == nil {
             return .form(disks, ClusterNumber(generator.next()))
         }
-        let forgetful = known.map(\.0).filter { disks[$0] != nil && !remembers($0) }
-        if !forgetful.isEmpty {
-            let left = disks.count - forgetful.count
-            return left >= quorum.rememberingSize ? .doubt(Set(forgetful)) : nil
+        let notIntact = known.map(\.0).filter { disks[$0] != nil && !isIntact($0) }
+        if !notIntact.isEmpty {
+            let left = disks.count - notIntact.count
+            return left >= quorum.intactSize ? .distrust(Set(notIntact)) : nil
         }
         let ready = known.filter { node, _ in
-            disks[node] == nil && knowsItIsDoubted(node) && !isLeaving(node, at: now)
+            disks[node] == nil && knowsItIsDistrusted(node) && !isLeaving(node, at: now)
         }
         return ready.isEmpty ? nil : .trust(Dictionary(uniqueKeysWithValues: ready))
     }
 
-    /// This new leader remembers more than every other reachable node, but too few voters remember. From now on the
+    /// This new leader has a longer log than every other reachable node, but too few voters are intact. From now on the
     /// disks of the voters that elected it count. The leader becomes a voter, and the cluster gets a new number.
-    mutating func goOn(with disks: [NodeID: DiskID], at now: Instant) {
-        let forgetful = quorum.voters.filter { !participants.remembers($0, disks[$0]) }
+    mutating func resume(with disks: [NodeID: DiskID], at now: Instant) {
+        let notIntact = quorum.voters.filter { !participants.isIntact($0, disks[$0]) }
         let new = participants.with(
             voters: quorum.voters + [local], disks: disks,
             cluster: ClusterNumber(continuing: participants.cluster, random: generator.next()))
-        goesOnAlone = false
+        resumesAlone = false
         appendAsLeader(.participants(new), at: now)
-        notify(.wentOn(without: forgetful))
+        notify(.resumed(without: notIntact))
     }
 
     private func isLeaving(_ node: NodeID, at now: Instant) -> Bool {
@@ -172,7 +172,7 @@ extension Raft {
     }
 
     /// Whether the voter's log has the participants in force, and therefore everything committed before them.
-    private func knowsItIsDoubted(_ node: NodeID) -> Bool {
+    private func knowsItIsDistrusted(_ node: NodeID) -> Bool {
         guard node != local else { return true }
         let match = progress[node]?.match ?? .zero
         return match >= log.participants?.index ?? .zero

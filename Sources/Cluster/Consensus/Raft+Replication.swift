@@ -14,7 +14,7 @@ extension Raft {
         let heardAt = quorum.reached(
             { voter in
                 voter == local ? Instant(nanoseconds: .max) : progress[voter]?.heardAt ?? .zero
-            }, remembering: { mayRemember($0) }, otherwise: .zero)
+            }, intact: { mayBeIntact($0) }, otherwise: .zero)
         return heardAt + configuration.electionTimeout.lowerBound
     }
 
@@ -24,8 +24,8 @@ extension Raft {
             becomeFollower(in: term, of: nil, at: now)
             return
         }
-        // This cluster has only just begun, and a reachable node remembers an older one.
-        if participants.cluster == nil, memoryRank == .behind {
+        // This cluster has only just begun, and a reachable node has the log of an older one.
+        if participants.cluster == nil, logRank == .behind {
             becomeFollower(in: term, of: nil, at: now)
             return
         }
@@ -34,7 +34,7 @@ extension Raft {
         settleChange(at: now)
         guard now >= heartbeatDue else { return }
         heartbeatDue = now + configuration.heartbeatInterval
-        dismiss(at: now)
+        dropRemovedPeers(at: now)
         settleDisks(at: now)
         for peer in peers {
             progress[peer]?.heartbeat()
@@ -87,7 +87,7 @@ extension Raft {
             reject(.answersNothing, from: sender)
             return
         }
-        progress[sender]?.heard(round, at: now)
+        progress[sender]?.received(round, at: now)
         if accepted {
             progress[sender]?.accepted(matched)
             if commitIndex < log.lastIndex { advanceCommitIndex(at: now) }
@@ -100,7 +100,7 @@ extension Raft {
         if sender != local { sendEntries(to: sender, at: now) }
         settleReads(at: now)
         settleChange(at: now)
-        nudgeSuccessor()
+        sendTimeoutNow()
     }
 
     /// Commits the entries that a majority has stored, if the last of them is of this term. Older entries commit with
@@ -116,7 +116,7 @@ extension Raft {
         if let newest = log.participants, newest.index <= commitIndex,
             !newest.participants.quorum.contains(local)
         {
-            resign(at: now)
+            transferAndStepDown(at: now)
         }
     }
 

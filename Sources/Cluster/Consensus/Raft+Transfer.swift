@@ -34,22 +34,23 @@ extension Raft {
             target: target, proposal: proposal,
             deadline: now + configuration.electionTimeout.lowerBound)
         sendEntries(to: target, at: now)
-        nudgeSuccessor()
+        sendTimeoutNow()
     }
 
-    /// The voter with the longest log, other than this node. Voters that may have forgotten come last. Ties go by name.
+    /// The voter with the longest log, other than this node. Voters that may be on probation come last. Ties go by
+    /// name.
     var furthestVoter: NodeID? {
         quorum.voters.filter { $0 != local }
             .max { worth($0) < worth($1) }
     }
 
-    /// A voter that has forgotten can hardly win, so it ranks lower.
+    /// A voter on probation can hardly win, so it ranks lower.
     private func worth(_ node: NodeID) -> (Int, LogIndex) {
-        (mayRemember(node) ? 1 : 0, progress[node]?.match ?? .zero)
+        (mayBeIntact(node) ? 1 : 0, progress[node]?.match ?? .zero)
     }
 
     /// Tells the successor to campaign once it has the whole log.
-    mutating func nudgeSuccessor() {
+    mutating func sendTimeoutNow() {
         guard let transfer, !transfer.isCampaignRequested,
             progress[transfer.target]?.match == log.lastIndex
         else { return }

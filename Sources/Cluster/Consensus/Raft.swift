@@ -39,15 +39,16 @@ public struct Raft: Sendable {
     /// The replies to this node's campaign.
     var votes: [NodeID: Ballot] = [:]
     var incoming: IncomingSnapshot?
-    /// How this node's memory compares with the others' while it has no leader; nil if memories are not compared.
-    public var memoryRank: MemoryRank?
+    /// How this node's log compares with the others' while it has no leader; nil if logs are not compared.
+    public var logRank: LogRank?
     /// Whether the application can continue from the state in a leader's snapshot.
     public var isUsable: @Sendable ([UInt8]) -> Bool = { _ in true }
-    /// Whether a new cluster may draw its number. Until it has one, it yields to any node that remembers a cluster.
+    /// Whether a new cluster may draw its number. Until it has one, it yields to any node that has the log of a
+    /// cluster.
     public var mayForm = true
-    /// This candidate continues the cluster although too few voters remember it. It remembers more than every other
+    /// This candidate continues the cluster although too few voters are intact. It has a longer log than every other
     /// reachable node.
-    var goesOnAlone = false
+    var resumesAlone = false
 
     // State of the leader.
     var progress: [NodeID: Progress] = [:]
@@ -70,7 +71,7 @@ public struct Raft: Sendable {
     private var unrestored: Snapshot?
     private var notices: [RaftAction] = []
     private var appliedIndex: LogIndex
-    private var announced = Standing(role: .follower, term: .zero, leader: nil)
+    private var announced = SoftState(role: .follower, term: .zero, leader: nil)
 
     /// A machine that continues from the state on disk.
     ///
@@ -86,7 +87,7 @@ public struct Raft: Sendable {
         configuration.validate()
         self.configuration = configuration
         self.local = local
-        stamp = disk.map { DiskStamp(disk: $0, life: seed) }
+        stamp = disk.map { DiskStamp(disk: $0, runID: seed) }
         self.bootstrap = bootstrap ?? .none
         hardState = restored.hardState
         log = RaftLog(snapshot: restored.snapshot, entries: restored.entries)
@@ -97,7 +98,7 @@ public struct Raft: Sendable {
         commitIndex = log.snapshotIndex
         appliedIndex = log.snapshotIndex
         unrestored = restored.snapshot
-        announced = Standing(role: .follower, term: hardState.term, leader: nil)
+        announced = SoftState(role: .follower, term: hardState.term, leader: nil)
         generator = SeededGenerator(seed: seed)
         electionDeadline = now
         heartbeatDue = now
@@ -123,8 +124,8 @@ public struct Raft: Sendable {
         case .received(let message, let sender):
             if sender == local {
                 reject(.ownName, from: sender)
-            } else if let flaw = message.flaw(seenIn: term) {
-                reject(flaw, from: sender)
+            } else if let validationError = message.validationError(seenIn: term) {
+                reject(validationError, from: sender)
             } else if concerns(message, from: sender) {
                 receive(message, from: sender, at: now)
             }
@@ -343,7 +344,7 @@ private struct Envelope: Sendable {
     }
 }
 
-private struct Standing: Equatable, Sendable {
+private struct SoftState: Equatable, Sendable {
     let role: RaftRole
     let term: Term
     let leader: NodeID?
@@ -385,9 +386,9 @@ extension Raft {
         repeat {
             emitWrite(into: &actions)
         } while deliver(at: now, into: &actions)
-        let standing = Standing(role: role, term: term, leader: leader)
-        if standing != announced {
-            announced = standing
+        let softState = SoftState(role: role, term: term, leader: leader)
+        if softState != announced {
+            announced = softState
             actions.append(.roleChanged(role, term, leader: leader))
         }
         start(into: &actions)

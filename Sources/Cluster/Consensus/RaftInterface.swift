@@ -16,7 +16,7 @@ public enum RaftInput: Hashable, Sendable {
     /// election timeout if the voters must be asked first.
     case change(ParticipantsChange, ProposalID)
     /// Record the voters' disks now, if this node leads and they are not recorded. Something is about to be committed
-    /// that a node with an older memory must not undo.
+    /// that a node with an older log must not undo.
     case form
     /// Hand leadership over to that voter; nil means the voter with the longest log. The answer is `transferred` or
     /// `refused`.
@@ -52,11 +52,10 @@ public enum RaftAction: Hashable, Sendable {
     case unreadable(ReadID, RaftRefusal)
     /// A message from that node was invalid and was dropped.
     case rejected(RaftRejection, from: NodeID)
-    /// This node leads although too few voters remember the cluster. These voters have lost their memory or are
-    /// unreachable.
-    case wentOn(without: [NodeID])
+    /// This node leads although too few voters are intact. These voters have lost their log or are unreachable.
+    case resumed(without: [NodeID])
     /// This leader has found out something about the disk of a voter.
-    case disk(NodeID, DiskNews)
+    case disk(NodeID, DiskUpdate)
     /// The role, the term or the known leader has changed.
     case roleChanged(RaftRole, Term, leader: NodeID?)
 }

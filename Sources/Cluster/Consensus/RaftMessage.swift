@@ -155,7 +155,7 @@ public struct RaftMessage: Hashable, Sendable {
     public let kind: Kind
     /// The disk that stores the vote or acknowledgement; nil in other messages.
     public let stamp: DiskStamp?
-    /// The cluster that the sender remembers; nil if none.
+    /// The cluster that the sender's log belongs to; nil if none.
     public let cluster: ClusterNumber?
 
     public init(

@@ -32,7 +32,7 @@ public enum RaftRefusal: Error, Codable, Hashable, Sendable {
     /// Fewer than a majority of the new voters answer, so the change could never be committed.
     case noMajorityAfterwards(answering: Int, need: Int)
     /// Another disk of that voter still counts.
-    case remembersAlready(NodeID)
+    case alreadyTrusted(NodeID)
 
     // Transfers and reads.
 
@@ -71,7 +71,7 @@ extension RaftRefusal: CustomStringConvertible {
         case .noMajorityAfterwards(let answering, let need):
             "only \(answering) of the new voters answer, and \(need) are needed: "
                 + "bring nodes back first, or promote learners that answer"
-        case .remembersAlready(let node): "another disk of \(node) still counts"
+        case .alreadyTrusted(let node): "another disk of \(node) still counts"
         case .nobodyToTransferTo: "there is no other voter to hand leadership to"
         case .transferTimedOut(let node):
             "\(node) did not take over within an election timeout; this node remains the leader"

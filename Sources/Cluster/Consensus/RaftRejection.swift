@@ -53,7 +53,7 @@ extension RaftMessage {
     private static let termJumpLimit: UInt64 = 1 << 32
 
     /// What is wrong with the message for a node in that term; nil if nothing is.
-    func flaw(seenIn term: Term) -> RaftRejection? {
+    func validationError(seenIn term: Term) -> RaftRejection? {
         let isCountable = max(largestNumber, self.term.value) < Self.countLimit
         guard isCountable, self.term.value <= term.value + Self.termJumpLimit else {
             return .implausibleNumber

@@ -32,7 +32,7 @@ struct Peer: Hashable, Sendable {
     var isDeathSeen = false
     /// This node declared the death while it was isolated, so it may have been wrong. It does not gossip the death, and
     /// accepts the opposite from any node with a majority.
-    var isDoubted = false
+    var isUnconfirmed = false
     var lastHeard: Instant?
     /// When this member last answered a probe, directly or through a relay.
     var lastAnswer: Instant?
@@ -64,7 +64,7 @@ struct Peer: Hashable, Sendable {
     }
     /// The belief to gossip; nil if there is none.
     var belief: MemberUpdate? {
-        guard isKnown, !isDoubted else { return nil }
+        guard isKnown, !isUnconfirmed else { return nil }
         return update
     }
     /// The report that the member must hear so that it can refute it.

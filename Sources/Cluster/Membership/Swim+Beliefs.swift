@@ -47,55 +47,55 @@ extension Swim {
 
     /// No member reaches this incarnation by itself. At or above it, only a member's own messages count. So no other
     /// node can make a claim that is too high to refute.
-    private static let hearsayLimit = Incarnation(1 << 62)
+    private static let indirectLimit = Incarnation(1 << 62)
 
     mutating func apply(_ update: MemberUpdate, from sender: NodeID, by channel: UpdateChannel) {
-        let isHearsay = update.node != sender
-        if isHearsay, update.incarnation >= Self.hearsayLimit { return }
-        if update.node == local.node { return answerRumour(update) }
+        let isIndirect = update.node != sender
+        if isIndirect, update.incarnation >= Self.indirectLimit { return }
+        if update.node == local.node { return refute(update) }
         guard let position = positions[update.node] else { return }
         let peer = peers[position]
         let isNewer =
             update.incarnation > peer.member.incarnation
-            || !isHearsay && peer.member.incarnation >= Self.hearsayLimit
+            || !isIndirect && peer.member.incarnation >= Self.indirectLimit
         guard isNewer || update.incarnation == peer.member.incarnation else { return }
         // Only the member raises its incarnation. So metadata with a newer incarnation is the member's latest, even if
         // this node does not believe the reported state yet.
         if isNewer { peers[position].member.metadata = update.metadata }
         switch update.state {
         case .alive:
-            let settlesDoubt = peer.isDoubted && channel == .pushPull(hasMajority: true)
-            if isNewer || settlesDoubt {
+            let overridesDeath = peer.isUnconfirmed && channel == .pushPull(hasMajority: true)
+            if isNewer || overridesDeath {
                 revive(position, incarnation: update.incarnation)
             }
         case .suspect:
             // Ignore this node's own suspicion when gossip returns it. The node may have withdrawn it since.
             guard isNewer || !peer.isGone, update.source != local.node else { return }
             suspect(position, incarnation: update.incarnation, by: update.source)
-        case .dead: hearDeath(update, of: position, by: channel)
+        case .dead: handleReportedDeath(update, of: position, by: channel)
         // A member that leaves says so itself when it is probed.
-        case .left where isHearsay && !peer.isGone && checksHearsay(about: peer):
+        case .left where isIndirect && !peer.isGone && verifiesGossip(about: peer):
             if peer.probe == nil { startProbe(position, isUrgent: true) }
         case .left:
             guard peer.member.state != .left else { return }
             settle(position)
             change(position, to: .left, update.incarnation, by: update.node)
-            tell(position)
+            queueUpdate(position)
         }
     }
 
     /// Another node reports that a member is dead. This node believes it if its own observations agree. Otherwise it
     /// probes the member first, as the reporter may be the isolated one.
-    private mutating func hearDeath(
+    private mutating func handleReportedDeath(
         _ update: MemberUpdate, of position: Int, by channel: UpdateChannel
     ) {
         let peer = peers[position]
         if peer.isGone {
             peers[position].member.incarnation = update.incarnation
-            peers[position].isDoubted = false
+            peers[position].isUnconfirmed = false
         } else if peer.hasFailed || peer.goneAt != nil {
             die(position, by: update.source, incarnation: update.incarnation)
-        } else if checksHearsay(about: peer) {
+        } else if verifiesGossip(about: peer) {
             guard peer.claim == nil else { return }
             peers[position].claim = update
             startProbe(position, isUrgent: true)
@@ -107,14 +107,14 @@ extension Swim {
         }
     }
 
-    private func checksHearsay(about peer: Peer) -> Bool {
+    private func verifiesGossip(about peer: Peer) -> Bool {
         if memberCount <= configuration.everyoneChecksLimit { return true }
         return peer.lastHeard.map { now - $0 <= configuration.freshness } ?? false
     }
 
     /// Refutes a report about this node: it announces itself alive at an incarnation above the reported one. An `alive`
     /// report with a higher incarnation is answered too. It comes from an earlier run whose clock was ahead.
-    private mutating func answerRumour(_ update: MemberUpdate) {
+    private mutating func refute(_ update: MemberUpdate) {
         let isOutdated =
             update.state == .alive
             ? update.incarnation <= local.incarnation : update.incarnation < local.incarnation
@@ -123,7 +123,7 @@ extension Swim {
         local.incarnation = Incarnation(update.incarnation.value + 1)
         if update.state == .suspect { health.worsen(at: now) }
         queue.enqueue(localUpdate)
-        hasUrgentNews = true
+        hasUrgentUpdates = true
         probeAfterAccusation()
     }
 
@@ -131,36 +131,36 @@ extension Swim {
 
     mutating func suspect(_ position: Int, incarnation: Incarnation, by accuser: NodeID) {
         let isOwn = accuser == local.node
-        var isNews = true
+        var isNew = true
         if peers[position].member.state == .suspect {
             peers[position].member.incarnation = incarnation
-            isNews = peers[position].suspicion?.accuse(by: accuser) ?? false
+            isNew = peers[position].suspicion?.accuse(by: accuser) ?? false
         } else {
-            peers[position].isDoubted = false
+            peers[position].isUnconfirmed = false
             peers[position].suspicion = Suspicion(startedAt: now, accuser: accuser)
             change(position, to: .suspect, incarnation, by: accuser)
         }
-        if peers[position].recheckAt == nil, isOwn || checksHearsay(about: peers[position]) {
+        if peers[position].recheckAt == nil, isOwn || verifiesGossip(about: peers[position]) {
             let pause = isOwn ? configuration.suspectRecheckInterval : .zero
             peers[position].recheckAt = now + pause
         }
         refreshAttention(position)
-        guard isNews else { return }
+        guard isNew else { return }
         peers[position].source = accuser
-        tell(position)
-        if isOwn { hasUrgentNews = true }
+        queueUpdate(position)
+        if isOwn { hasUrgentUpdates = true }
     }
 
     /// The member is alive at this incarnation. This is gossiped only if the incarnation is higher than before.
     mutating func revive(_ position: Int, incarnation: Incarnation) {
         // In a large cluster nobody gossips about a member that starts, because it contacts every node itself.
-        let isNews =
+        let isNew =
             incarnation > peers[position].member.incarnation
             && (peers[position].isKnown || !isLarge)
         let node = peers[position].node
         settle(position)
         change(position, to: .alive, incarnation, by: node)
-        if isNews { tell(position) } else { queue.forget(node) }
+        if isNew { queueUpdate(position) } else { queue.forget(node) }
     }
 
     /// Declares the member dead. `isSeen`: a stream showed the death. Otherwise the death is inferred from silence,
@@ -173,11 +173,11 @@ extension Swim {
         settle(position)
         change(position, to: .dead, incarnation, by: source)
         if isIsolated, !isSeen {
-            peers[position].isDoubted = true
+            peers[position].isUnconfirmed = true
             queue.forget(peers[position].node)
         } else {
-            tell(position)
-            hasUrgentNews = true
+            queueUpdate(position)
+            hasUrgentUpdates = true
         }
     }
 
@@ -189,7 +189,7 @@ extension Swim {
         peers[position].recheckAt = nil
         peers[position].goneAt = nil
         peers[position].hasFailed = false
-        peers[position].isDoubted = false
+        peers[position].isUnconfirmed = false
         refreshAttention(position)
     }
 
@@ -205,18 +205,18 @@ extension Swim {
         peers[position].member.since = now
         alertUntil = now + configuration.alertPeriod
         actions.append(.changed(peers[position].member, from: old))
-        if state == .alive, wasGone { hasUrgentNews = true }
+        if state == .alive, wasGone { hasUrgentUpdates = true }
         guard wasGone != peers[position].isGone else { return }
         liveCount += wasGone ? 1 : -1
         updateIsolation()
     }
 
-    /// This node has just lost the majority. It may itself be the isolated one, so it doubts all deaths that it
+    /// This node has just lost the majority. It may itself be the isolated one, so it distrusts all deaths that it
     /// inferred from silence.
-    mutating func doubtDeaths() {
+    mutating func markDeathsUnconfirmed() {
         for position in peers.indices where peers[position].member.state == .dead {
             guard !peers[position].isDeathSeen else { continue }
-            peers[position].isDoubted = true
+            peers[position].isUnconfirmed = true
             queue.forget(peers[position].node)
         }
     }
@@ -240,6 +240,6 @@ extension Swim {
         relays.removeAll()
         queue.removeAll()
         queue.enqueue(localUpdate)
-        hasUrgentNews = true
+        hasUrgentUpdates = true
     }
 }

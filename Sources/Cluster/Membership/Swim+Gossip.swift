@@ -13,7 +13,7 @@ extension Swim {
     }
 
     /// Queues the current belief about a peer for gossip.
-    mutating func tell(_ position: Int) {
+    mutating func queueUpdate(_ position: Int) {
         guard let belief = peers[position].belief else { return }
         queue.enqueue(belief)
     }
@@ -40,7 +40,7 @@ extension Swim {
         case .pushPull: send(.pullReply, to: sender)
         case .pullReply, .gossip: break
         }
-        greet(sender)
+        startPushPull(sender)
     }
 
     /// A member that has left still answers pings, so that no node declares it dead. It does nothing else.
@@ -50,7 +50,7 @@ extension Swim {
     }
 
     /// A member that was believed gone has sent a message. Exchange everything, as both sides may have missed updates.
-    private mutating func greet(_ position: Int) {
+    private mutating func startPushPull(_ position: Int) {
         let peer = peers[position]
         guard peer.isGone, peer.member.state != .left else { return }
         if let last = peer.lastPushPull, now - last < configuration.probeInterval { return }
@@ -130,9 +130,9 @@ extension Swim {
     }
 
     /// Sends urgent updates at the end of a step. They do not wait for the next round.
-    mutating func tellUrgentNews() {
-        guard hasUrgentNews else { return }
-        hasUrgentNews = false
+    mutating func sendUrgentUpdates() {
+        guard hasUrgentUpdates else { return }
+        hasUrgentUpdates = false
         guard !queue.isEmpty else { return }
         gossipRound(fanOut: configuration.urgentFanOut)
     }

@@ -40,7 +40,7 @@ public struct Swim: Sendable {
     var answeredAt: Instant?
 
     var queue = GossipQueue()
-    var hasUrgentNews = false
+    var hasUrgentUpdates = false
 
     var nextProbe: Instant
     var lastProbeRound: Instant
@@ -128,7 +128,7 @@ public struct Swim: Sendable {
         case .configure(let nodes): configure(nodes)
         case .leave: leave()
         }
-        tellUrgentNews()
+        sendUrgentUpdates()
         // Some deadlines may lie in the past, such as a gossip round that had no updates. They count as due now, not as
         // late.
         nextDeadline = earliestDeadline().map { max($0, now) }
@@ -140,7 +140,7 @@ public struct Swim: Sendable {
         for position in attention.sorted() {
             expire(position)
         }
-        forgiveLateness()
+        restartTimeoutsIfLate()
         if !hasLeft, now >= nextProbe { probeRound() }
         if !hasLeft, now >= nextRecontact { recontactRound() }
         if !queue.isEmpty, now >= nextGossip {
@@ -189,8 +189,8 @@ public struct Swim: Sendable {
         }
     }
 
-    private mutating func forgiveLateness() {
-        guard let last = lateAt, now - last >= configuration.lateMemory else { return }
+    private mutating func restartTimeoutsIfLate() {
+        guard let last = lateAt, now - last >= configuration.lateRetention else { return }
         lateAt = nil
         actions.append(.inTime)
     }
@@ -269,6 +269,6 @@ public struct Swim: Sendable {
         guard isNowIsolated != isIsolated else { return }
         isIsolated = isNowIsolated
         actions.append(.isolated(isIsolated))
-        if isIsolated { doubtDeaths() }
+        if isIsolated { markDeathsUnconfirmed() }
     }
 }

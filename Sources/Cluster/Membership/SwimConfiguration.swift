@@ -85,7 +85,7 @@ public struct SwimConfiguration: Hashable, Sendable {
     /// unread, so no member may be declared dead in this step.
     public var lateTolerance: Duration = .milliseconds(200)
     /// How long this node must be on time before it reports `inTime`.
-    public var lateMemory: Duration = .seconds(3)
+    public var lateRetention: Duration = .seconds(3)
     /// The worst local health score. Each point adds half to the probe timeouts.
     public var healthLimit = 4
 

@@ -12,7 +12,7 @@ public import Supervision
 
 extension RequestID: WireNumber {}
 extension GroupCondition: CBORWrapper {}
-extension GateFinding.Standing: CBORWrapper {}
+extension GateFinding.Effect: CBORWrapper {}
 extension OrderConsequence: WireDocument {}
 
 extension EndTime: CBORWrapper {
@@ -106,7 +106,7 @@ extension GroupSummary: CBORRecord {
 
 extension GateFinding: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(standing, check, node, dies, evidence, remedy)
+        output.record(effect, check, node, dies, evidence, remedy)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {

@@ -24,14 +24,14 @@ extension RaftMessage: CBORRecord {
 }
 
 extension DiskStamp: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(disk, Bits(life)) }
+    public func write(to output: inout CBORWriter) { output.record(disk, Bits(runID)) }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(disk: fields.next(), life: fields.bits())
+        try self.init(disk: fields.next(), runID: fields.bits())
     }
 }
 
-extension Memory: CBORRecord {
+extension LogSummary: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(cluster, lastTerm, lastIndex, disk, voterCount, leader)
     }

@@ -54,8 +54,8 @@ public enum Refusal: WireDocument, Hashable, Sendable {
 
     case rosterFull(limit: Int)
     case holdsRank(NodeID, HeldRank)
-    /// Too few voters would answer without that node. If it is being revoked, it is shut out for a short time.
-    case votesNeeded(of: NodeID, answering: Int, need: Int, isShutOut: Bool)
+    /// Too few voters would answer without that node. If it is being revoked, it is revoked for a short time.
+    case votesNeeded(of: NodeID, answering: Int, need: Int, isRevocation: Bool)
     case onlyVoter(NodeID)
     case enoughVoters(NodeID, voters: [NodeID])
     case notVoter(NodeID, voters: [NodeID])
@@ -91,7 +91,7 @@ extension Refusal {
         case .unknownName, .noEngine, .neverStarted, .unreadableLog: .notFound
         case .noAnswer, .noMajority, .deposed(mayBeAgreed: true): .timedOut
         case .raft, .outside, .noLeader, .deposed, .forming, .stopping, .silent, .tooManyQuestions,
-            .doesNotFit, .noSpare, .votesNeeded(_, _, _, isShutOut: true),
+            .doesNotFit, .noSpare, .votesNeeded(_, _, _, isRevocation: true),
             .revokesLeader, .noInventory, .resultTooLarge:
             .unavailable
         case .state, .tooLarge, .notAllowed, .rosterFull, .holdsRank, .votesNeeded, .onlyVoter,

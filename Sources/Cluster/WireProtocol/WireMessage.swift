@@ -28,15 +28,15 @@ public enum WireMessage: Hashable, Sendable {
     /// Sent by every node to the leader when its inventory changes, and to a new leader.
     case inventory(SentInventory)
     /// Sent by every node to all its contacts when a stream opens and when the roster changes.
-    case roster(RosterNews)
-    /// Sent by every node to all its contacts when a stream opens and when its leader or its memory changes.
-    case memory(Memory)
+    case roster(RosterUpdate)
+    /// Sent by every node to all its contacts when a stream opens and when its leader or its log summary changes.
+    case logSummary(LogSummary)
     /// Asks the leader for the reports, or asks every node if there is no leader. The reply is `reports`. The sender
     /// knows all changes up to the mark. Nil means that it knows no report.
     case reportsWanted(after: ReportMark?)
     case reports(ReportChanges)
     /// Asks the receiver to refuse that node. The node on which an operator revokes it sends this to all others.
-    case shutOut(NodeID)
+    case revoke(NodeID)
 }
 
 /// The number of a request. Each node numbers its own requests.
@@ -286,11 +286,11 @@ extension WireMessage: CBORRecord {
         case .answer(let id, let answer): output.record(Self.version, 6, id, answer)
         case .findings(let findings): output.record(Self.version, 7, findings)
         case .inventory(let inventory): output.record(Self.version, 8, inventory)
-        case .roster(let news): output.record(Self.version, 9, news)
-        case .memory(let memory): output.record(Self.version, 10, memory)
+        case .roster(let update): output.record(Self.version, 9, update)
+        case .logSummary(let logSummary): output.record(Self.version, 10, logSummary)
         case .reportsWanted(let mark): output.record(Self.version, 11, mark)
         case .reports(let changes): output.record(Self.version, 12, changes)
-        case .shutOut(let node): output.record(Self.version, 13, node)
+        case .revoke(let node): output.record(Self.version, 13, node)
         }
     }
 
@@ -309,10 +309,10 @@ extension WireMessage: CBORRecord {
         case 7: self = try .findings(fields.next())
         case 8: self = try .inventory(fields.next())
         case 9: self = try .roster(fields.next())
-        case 10: self = try .memory(fields.next())
+        case 10: self = try .logSummary(fields.next())
         case 11: self = try .reportsWanted(after: fields.next())
         case 12: self = try .reports(fields.next())
-        case 13: self = try .shutOut(fields.next())
+        case 13: self = try .revoke(fields.next())
         default: throw fields.invalid(Self.self)
         }
     }

@@ -16,7 +16,7 @@ public enum ExitCode: Int32, Hashable, Sendable, CaseIterable {
     /// The agent cannot store its state, or the state directory is damaged or belongs to another node.
     case stateDirectory = 6
     /// Another agent with this node's name was started earlier.
-    case twin = 7
+    case duplicate = 7
     /// The time limit has passed. The expected state may still come.
     case timedOut = 8
 
@@ -32,7 +32,7 @@ public enum ExitCode: Int32, Hashable, Sendable, CaseIterable {
         case .targetMissed: "the benchmark missed its published target"
         case .stateDirectory:
             "the agent cannot use its state directory; its log says why, and what to do"
-        case .twin: "another agent already runs with the name of this node"
+        case .duplicate: "another agent already runs with the name of this node"
         case .timedOut: "the time limit is over; the result may still be reached later"
         }
     }

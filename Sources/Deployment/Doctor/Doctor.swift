@@ -4,12 +4,12 @@
 public import Ascend
 import Base
 
-extension Diagnosis {
+extension DoctorReport {
     /// Judges a cluster. The findings are sorted by check, and each check has at least one.
     public init(of cluster: ClusterExamination) {
         var checker = Checker(cluster)
         for check in Check.allCases { checker.run(check) }
-        self = checker.diagnosis
+        self = checker.doctorReport
         let unknown = findings.filter {
             $0.severity == .unknown && [.holders, .dies].contains($0.check)
         }
@@ -24,7 +24,7 @@ struct Checker {
     let cluster: ClusterExamination
     /// The nodes that answered.
     let answered: [(node: NodeID, found: NodeExamination)]
-    private(set) var diagnosis = Diagnosis()
+    private(set) var doctorReport = DoctorReport()
     private var check = Check.answers
 
     init(_ cluster: ClusterExamination) {
@@ -55,7 +55,7 @@ struct Checker {
             case .hostName: checkHostName()
             }
         if answered.isEmpty, check != .answers { report(.unknown, nil, "no node answered") }
-        if diagnosis.findings.last?.check != check { report(.ok, nil, summary) }
+        if doctorReport.findings.last?.check != check { report(.ok, nil, summary) }
     }
 
     /// Runs only the checks without which no command can be made.
@@ -71,7 +71,7 @@ struct Checker {
         _ severity: Severity, _ node: NodeID?, die: DieID? = nil, _ evidence: String,
         remedy: String = ""
     ) {
-        diagnosis.report(check, severity, node, die: die, evidence, remedy: remedy)
+        doctorReport.report(check, severity, node, die: die, evidence, remedy: remedy)
     }
 
     /// Reports that a fact is unknown, with the reason.

@@ -81,7 +81,7 @@ public struct Finding: Codable, Hashable, Sendable {
 }
 
 /// All findings of the doctor.
-public struct Diagnosis: Codable, Hashable, Sendable {
+public struct DoctorReport: Codable, Hashable, Sendable {
     /// Sorted by check. Each check has at least one finding.
     public private(set) var findings: [Finding] = []
     /// Groups that have already failed. The checks cannot explain this, but the logs can.
@@ -141,7 +141,7 @@ extension Gap.Kind {
     }
 }
 
-extension Diagnosis {
+extension DoctorReport {
     private struct CheckState: Encodable {
         let number: Check
         let name: String

@@ -7,7 +7,7 @@ public import Base
 
 /// A finding of the doctor that matters for a launch.
 public struct GateFinding: Codable, Hashable, Sendable {
-    public enum Standing: String, Codable, Hashable, Sendable, CaseIterable {
+    public enum Effect: String, Codable, Hashable, Sendable, CaseIterable {
         /// The finding prevents the launch.
         case blocks
         /// The finding would prevent the launch, but the configuration accepts it.
@@ -16,7 +16,7 @@ public struct GateFinding: Codable, Hashable, Sendable {
         case unknown
     }
 
-    public let standing: Standing
+    public let effect: Effect
     public let check: Check
     /// Nil if the finding concerns the whole group.
     public let node: NodeID?
@@ -25,10 +25,10 @@ public struct GateFinding: Codable, Hashable, Sendable {
     public let remedy: String
 
     public init(
-        _ standing: Standing, _ check: Check, node: NodeID?, dies: [DieID] = [], evidence: String,
+        _ effect: Effect, _ check: Check, node: NodeID?, dies: [DieID] = [], evidence: String,
         remedy: String = ""
     ) {
-        self.standing = standing
+        self.effect = effect
         self.check = check
         self.node = node
         self.dies = dies
@@ -64,31 +64,31 @@ extension ClusterExamination {
     /// The findings that matter for the launch of the examined group. Those that prevent it come first. A silent node
     /// and unclear software always prevent it, because the commands of the group cannot be made then.
     public func gate(accepting accepted: [AcceptedFinding]) -> [GateFinding] {
-        let found = answered.isEmpty ? [] : Diagnosis(of: self).gate(accepting: accepted)
-        if found.first?.standing == .blocks { return found }
+        let found = answered.isEmpty ? [] : DoctorReport(of: self).gate(accepting: accepted)
+        if found.first?.effect == .blocks { return found }
         var required = self
         required.nodes.removeAll { !silent.contains($0.node) }
         var checker = Checker(required)
         checker.runRequiredChecks()
-        return (checker.diagnosis.gate() + found).uniqued
+        return (checker.doctorReport.gate() + found).uniqued
     }
 }
 
-extension Diagnosis {
+extension DoctorReport {
     /// The findings that matter for a launch. Those that prevent it come first.
     public func gate(accepting accepted: [AcceptedFinding] = []) -> [GateFinding] {
-        func standing(_ finding: Finding, _ die: DieID?) -> GateFinding.Standing? {
+        func effect(_ finding: Finding, _ die: DieID?) -> GateFinding.Effect? {
             guard finding.severity == .error else {
                 return finding.severity == .unknown ? .unknown : nil
             }
             return accepted.contains { $0.covers(finding, die: die) } ? .accepted : .blocks
         }
-        return GateFinding.Standing.allCases.flatMap { wanted in
+        return GateFinding.Effect.allCases.flatMap { wanted in
             findings.compactMap { finding -> GateFinding? in
                 // A finding is split if only some of its dies are accepted.
-                let dies = finding.dies.filter { standing(finding, $0) == wanted }
+                let dies = finding.dies.filter { effect(finding, $0) == wanted }
                 let applies =
-                    finding.dies.isEmpty ? standing(finding, nil) == wanted : !dies.isEmpty
+                    finding.dies.isEmpty ? effect(finding, nil) == wanted : !dies.isEmpty
                 guard applies else { return nil }
                 return GateFinding(
                     wanted, finding.check, node: finding.node, dies: dies,

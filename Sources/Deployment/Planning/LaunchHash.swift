@@ -15,7 +15,7 @@ public struct LaunchHash: Hashable, Sendable {
     public init(_ value: UInt64) { self.value = value }
 
     /// The hash of a group for which the deployment has a command.
-    public init(of group: PlannedGroup, in deployment: Deployment) {
+    public init(of group: Assignment, in deployment: Deployment) {
         let engine: [[String]] =
             switch deployment.engine {
             case .sglang: [["sglang"]]

@@ -21,7 +21,7 @@ extension LaunchSpec {
 
     /// The launch spec of one rank of a group. A router starts with `workers`.
     public static func make(
-        profile: Profile, modelPath: String, group: PlannedGroup, rank: NodeRank, interface: String,
+        profile: Profile, modelPath: String, group: Assignment, rank: NodeRank, interface: String,
         workers: [PlannedWorker] = []
     ) -> LaunchSpec {
         let words = profile.role(group.role).map(profile.untranslated)
@@ -31,7 +31,7 @@ extension LaunchSpec {
     /// The launch spec for the installed version of SGLang. If that is nil, the profile is used without translation.
     /// - Throws: the settings of the profile that this version does not support.
     public static func make(
-        profile: Profile, modelPath: String, group: PlannedGroup, rank: NodeRank, interface: String,
+        profile: Profile, modelPath: String, group: Assignment, rank: NodeRank, interface: String,
         sglang: Version?, workers: [PlannedWorker] = []
     ) throws(DialectRefusal) -> LaunchSpec {
         let words = try profile.role(group.role).map { role throws(DialectRefusal) in
@@ -42,7 +42,7 @@ extension LaunchSpec {
     }
 
     private init(
-        _ profile: Profile, _ modelPath: String, _ group: PlannedGroup, _ rank: NodeRank,
+        _ profile: Profile, _ modelPath: String, _ group: Assignment, _ rank: NodeRank,
         _ interface: String, _ words: TranslatedRole?, _ workers: [PlannedWorker]
     ) {
         self.init(
@@ -125,7 +125,7 @@ extension Profile {
     }
 
     /// Whether this profile has a command for the group. The group may be from the plan of another profile.
-    public func hasCommand(for group: PlannedGroup) -> Bool {
+    public func hasCommand(for group: Assignment) -> Bool {
         switch group.role {
         case .router: group.index < router?.groups ?? 0
         case .store: store?.process == .standalone

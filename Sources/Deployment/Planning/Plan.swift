@@ -10,14 +10,14 @@ public struct Plan: Hashable, Sendable {
     /// The revision of the deployment for which the plan was made.
     public var revision: UInt64
     /// In the order of the profile: prefill groups, decode groups (or mixed groups), the store, then the routers.
-    public var groups: [PlannedGroup]
+    public var groups: [Assignment]
     /// The wanted groups that do not fit, in the same order.
     public var unplaced: [UnplacedGroup]
     /// Nodes without an engine that were eligible when the plan was made, in the configured order.
     public var spares: [NodeID]
 
     public init(
-        epoch: Epoch, revision: UInt64 = 1, groups: [PlannedGroup], unplaced: [UnplacedGroup] = [],
+        epoch: Epoch, revision: UInt64 = 1, groups: [Assignment], unplaced: [UnplacedGroup] = [],
         spares: [NodeID]
     ) {
         (self.epoch, self.revision) = (epoch, revision)
@@ -25,7 +25,7 @@ public struct Plan: Hashable, Sendable {
     }
 
     /// Nil if the group is not wanted or does not fit.
-    public func group(_ name: GroupName) -> PlannedGroup? {
+    public func group(_ name: GroupName) -> Assignment? {
         groups.first { $0.name == name }
     }
 
@@ -53,7 +53,7 @@ public struct Plan: Hashable, Sendable {
         group(name)?.ranks.map(\.node) ?? unplaced(name)?.formerNodes ?? []
     }
 
-    public var routers: [PlannedGroup] { groups.filter { $0.role == .router } }
+    public var routers: [Assignment] { groups.filter { $0.role == .router } }
 
     /// The engine groups as the routers need them.
     public var workers: [PlannedWorker] { groups.filter(\.role.isEngine).map(PlannedWorker.init) }
@@ -76,7 +76,7 @@ public struct UnplacedGroup: Hashable, Sendable {
 }
 
 /// The assignment of one group: an engine instance, a router or the transfer store. A running group restarts only if this value changes.
-public struct PlannedGroup: Hashable, Sendable {
+public struct Assignment: Hashable, Sendable {
     public let name: GroupName
     public let role: Role
     /// The number of this group among the groups of its role, from 0.
@@ -148,7 +148,7 @@ public struct PlannedWorker: Hashable, Sendable {
 
     public var url: String { "http://\(http)" }
 
-    public init(_ group: PlannedGroup) {
+    public init(_ group: Assignment) {
         self.init(
             group: group.name, role: group.role, http: group.http,
             bootstrapPort: group.bootstrap?.port)

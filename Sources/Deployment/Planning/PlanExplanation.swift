@@ -1,4 +1,4 @@
-// Explains a plan. For every rank it names the planner rule that chose the node. For every node without a rank it gives
+// Explains a plan. For every rank it names the scheduler rule that chose the node. For every node without a rank it gives
 // the reason. The explanation follows from the plan, the previous plan and the configured nodes.
 
 public import Base
@@ -14,7 +14,7 @@ public struct PlanExplanation: Hashable, Sendable {
         case kept
         case moved(from: NodeID, because: Loss)
         /// There was a previous plan, but it is no longer available.
-        case forgotten
+        case unknown
     }
 
     /// Why a node lost a rank.
@@ -91,10 +91,10 @@ private struct Comparison {
     let configured: Set<NodeID>
     let drained: Set<NodeID>
 
-    func reason(_ group: PlannedGroup, _ rank: Int) -> PlanExplanation.Reason {
+    func reason(_ group: Assignment, _ rank: Int) -> PlanExplanation.Reason {
         let node = group.ranks[rank].node
         guard let before = holder(of: group.name, rank) else {
-            if previous == nil, plan.epoch != Epoch.none.next { return .forgotten }
+            if previous == nil, plan.epoch != Epoch.none.next { return .unknown }
             return group.role.isEngine ? .configuredOrder : placeBesideMaster(node)
         }
         return before == node ? .kept : .moved(from: before, because: loss(of: before))
@@ -127,6 +127,6 @@ extension Plan {
     }
 }
 
-extension PlannedGroup {
+extension Assignment {
     fileprivate var nodes: [NodeID] { ranks.map(\.node) }
 }

@@ -98,7 +98,7 @@ private struct Draft {
             } else {
                 let onMaster = { endpoint(ranks[0].address, $0) }
                 plan.groups.append(
-                    PlannedGroup(
+                    Assignment(
                         name: shape.name, role: shape.role, index: shape.index, ranks: ranks,
                         distInit: shape.distInitPort.map(onMaster), http: onMaster(shape.httpPort),
                         bootstrap: shape.bootstrapPort.map(onMaster), store: store,
@@ -114,7 +114,7 @@ private struct Draft {
             let reason = plan.unplaced.first?.reason ?? .notEnoughNodes(needed: 1, usable: 0)
             return leaveOut(Role.store.group(0), .store, because: reason)
         }
-        plan.groups.append(PlannedGroup(.store, 0, on: node.rank, http: store, store: store))
+        plan.groups.append(Assignment(.store, 0, on: node.rank, http: store, store: store))
     }
 
     /// Each router gets another node. The routers that can stay are served first, so that no other takes their node.
@@ -144,7 +144,7 @@ private struct Draft {
             let bound = Template(router.host).expanded(["address": rank.address])
             let host = ["0.0.0.0", "::", ""].contains(bound) ? rank.address : bound
             plan.groups.append(
-                PlannedGroup(.router, index, on: rank, http: endpoint(host, router.port)))
+                Assignment(.router, index, on: rank, http: endpoint(host, router.port)))
         }
     }
 
@@ -166,7 +166,7 @@ private func endpoint(_ host: String, _ port: Int) -> Endpoint {
     Endpoint(host: host, port: UInt16(clamping: port))
 }
 
-extension PlannedGroup {
+extension Assignment {
     /// A router or the transfer store.
     fileprivate init(
         _ role: Role, _ index: Int, on rank: PlannedRank, http: Endpoint, store: Endpoint? = nil

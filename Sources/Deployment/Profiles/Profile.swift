@@ -226,7 +226,7 @@ extension Profile {
     /// How long a prefill group must be down before all decode groups forget it. This is the number of failed
     /// heartbeats that SGLang allows, plus half an interval. Without this pause, decode would take a new generation at
     /// the same addresses for the old one.
-    public var decodePatience: Duration {
+    public var decodeHeartbeatTimeout: Duration {
         let variables = role(.decode).map { environment(of: $0) } ?? []
         func number(_ name: String, _ standard: Double, atLeast least: Double) -> Double {
             let number = Double(variables["SGLANG_DISAGGREGATION_HEARTBEAT_\(name)"] ?? "")

@@ -91,16 +91,17 @@ public struct Canary: Hashable, Sendable {
         misses = misses.filter { failed.contains($0.key) }
         findings = [:]
         for route in failed {
-            let doubt = doubt(about: route, answer)
-            let count = doubt == nil ? misses[route, default: 0] + 1 : 0
+            let caveat = caveat(about: route, answer)
+            let count = caveat == nil ? misses[route, default: 0] + 1 : 0
             misses[route] = count
-            let finding = finding(route, answer, doubt ?? .counted(count))
+            let finding = finding(route, answer, caveat ?? .counted(count))
             for engine in route.engines { findings[engine] = finding }
         }
     }
 
     /// Why a failed request proves nothing. Nil if it counts.
-    private func doubt(about route: CanaryRoute, _ answer: CanaryAnswer) -> CanaryFinding.Verdict? {
+    private func caveat(about route: CanaryRoute, _ answer: CanaryAnswer) -> CanaryFinding.Verdict?
+    {
         var isError = false
         for engine in route.engines {
             switch answer.replies[route]?[engine] {

@@ -6,9 +6,9 @@ public import Diagnosis
 
 /// What ended a generation.
 public indirect enum EndReason: Hashable, Sendable {
-    /// A rank ended, lost a scheduler, does not answer or is blocked. `hindered`: the rank that does not answer
+    /// A rank ended, lost a scheduler, does not answer or is blocked. `silentRank`: the rank that does not answer
     /// because of it. `absent`: ranks whose agents are unreachable, but which are not the cause.
-    case rankFailed(RankProblem, hindered: RankProblem? = nil, absent: [AbsentRank] = [])
+    case rankFailed(RankProblem, silentRank: RankProblem? = nil, absent: [AbsentRank] = [])
     /// No rank made progress for this time. The rank has blocked processes, or else the least progress.
     case loadStalled(RankPlace, LoadingProgress?, BlockedProcesses?, for: Duration)
     /// Test requests failed. The rank is rank 0.

@@ -11,9 +11,9 @@ import Diagnosis
 
 extension GroupMachine {
     /// Decides what to do if nodes are unreachable but no rank has ended. The waiting time starts no earlier than
-    /// `doubtedSince`. Otherwise a new leader could end a serving engine because a node had been unreachable for hours
-    /// before. The same could happen when the agent of rank 0 returns. If that agent does not report that the engine
-    /// serves, the leader probes the engine itself.
+    /// `suspectedSince`. Otherwise a new leader could end a serving engine because a node had been unreachable for
+    /// hours before. The same could happen when the agent of rank 0 returns. If that agent does not report that the
+    /// engine serves, the leader probes the engine itself.
     mutating func decideAbsent(
         _ view: GroupView, _ absent: [RankView], at now: Instant
     ) -> GroupDecision {
@@ -22,12 +22,12 @@ extension GroupMachine {
         var answers = GroupDecision(.degraded, .agentsAbsent(nodes))
         answers.serves = true
         if master?.absentSince == nil, master?.report?.state == .ready {
-            doubtedSince = nil
+            suspectedSince = nil
             guard let reason = master?.report?.reason else { return answers }
             return GroupDecision(.degraded, .agentsAbsent(nodes, master: reason))
         }
-        let doubted = doubtedSince ?? now
-        doubtedSince = doubted
+        let suspected = suspectedSince ?? now
+        suspectedSince = suspected
         noteLoads(view, at: now)
         if let answered = masterAnswered, now - answered < policy.stableView {
             answers.probesMaster = asks(at: now)
@@ -35,7 +35,7 @@ extension GroupMachine {
         }
         let waits = absent.map {
             view.hasServed
-                ? servingWait(for: $0, doubted) : loadWait(for: $0, view, doubted, at: now)
+                ? servingWait(for: $0, suspected) : loadWait(for: $0, view, suspected, at: now)
         }
         guard let wait = waits.min(by: { $0.gate < $1.gate }) else { return answers }
         guard wait.gate <= now else {
@@ -67,15 +67,15 @@ extension GroupMachine {
     /// The waiting time for a generation that has served. If something accepts connections at rank 0 but does not
     /// answer correctly, the engine is alive. Then it gets as much time as with a reachable agent. The result of a
     /// running probe is awaited.
-    private func servingWait(for lost: RankView, _ doubted: Instant) -> Wait {
-        let since = max(lost.absentSince ?? doubted, doubted)
+    private func servingWait(for lost: RankView, _ suspected: Instant) -> Wait {
+        let since = max(lost.absentSince ?? suspected, suspected)
         let silent = max(since, masterAnswered ?? since)
         let gate =
             switch masterResult {
             case .answers, .refused, .unreachable: silent + policy.stableView
             case .starting, .failing, .erring, .idle: silent + policy.unresponsiveAfter
             case nil:
-                max(silent + policy.stableView, (masterAsked ?? doubted) + policy.probeLimit * 2)
+                max(silent + policy.stableView, (masterAsked ?? suspected) + policy.probeLimit * 2)
             }
         return Wait(
             rank: lost, gate: gate, limit: gate,
@@ -87,14 +87,14 @@ extension GroupMachine {
     /// reachable ranks make progress, up to the load limit. If the host does not answer either, the limit is the one
     /// for an unresponsive engine.
     private mutating func loadWait(
-        for lost: RankView, _ view: GroupView, _ doubted: Instant, at now: Instant
+        for lost: RankView, _ view: GroupView, _ suspected: Instant, at now: Instant
     ) -> Wait {
-        let since = max(lost.absentSince ?? doubted, doubted)
+        let since = max(lost.absentSince ?? suspected, suspected)
         let silent = max(since, lost.hostAnsweredAt ?? since) + policy.unresponsiveAfter
         let heard = view.ranks.filter { $0.absentSince == nil }
-        let moved = max(movedAt ?? doubted, doubted)
+        let moved = max(movedAt ?? suspected, suspected)
         let stalls = heard.laggard.map { _ in moved + policy.loadStall }
-        let limit = min(doubted + policy.loadLimit, stalls ?? doubted + policy.loadLimit)
+        let limit = min(suspected + policy.loadLimit, stalls ?? suspected + policy.loadLimit)
         guard lost.hostAnswers(at: now) else {
             let gate = min(silent, limit)
             return Wait(
@@ -113,8 +113,8 @@ extension GroupMachine {
     /// without any result is abandoned after twice the probe limit.
     private mutating func asks(at now: Instant) -> Bool {
         let interval = min(policy.livenessInterval, policy.stableView / 2)
-        let patience = masterResult == nil ? policy.probeLimit * 2 : interval
-        let due = masterAsked.map { $0 + patience } ?? now
+        let timeout = masterResult == nil ? policy.probeLimit * 2 : interval
+        let due = masterAsked.map { $0 + timeout } ?? now
         guard due <= now else {
             decideAgain(at: due)
             return false
@@ -130,17 +130,17 @@ extension GroupMachine {
     /// The cause if this rank ended. An unreachable node counts as the cause only if that is possible: its host does
     /// not report that only the agent is gone, and it became unreachable recently. If the engine ran without it for
     /// longer, the node is not the cause.
-    func cause(of fallen: RankView, absent: [RankView], at now: Instant) -> EndCause {
+    func cause(of failed: RankView, absent: [RankView], at now: Instant) -> EndCause {
         let limit = policy.unresponsiveAfter + policy.probeLimit
         let suspect = absent.first { rank in
             guard let since = rank.absentSince, now - since <= limit else { return false }
             return !rank.hostAnswers(at: now)
         }
-        if let suspect { return EndCause(.failedAfterLoss(of: suspect.place, fallen.problem)) }
+        if let suspect { return EndCause(.failedAfterLoss(of: suspect.place, failed.problem)) }
         let others = absent.map {
             AbsentRank($0.place, for: (now - ($0.absentSince ?? now)).flooredToSeconds)
         }
-        return EndCause(.rankFailed(fallen.problem, absent: others), logTail: fallen.logTail)
+        return EndCause(.rankFailed(failed.problem, absent: others), logTail: failed.logTail)
     }
 }
 

@@ -13,13 +13,13 @@ extension GroupMachine {
             return cause(of: stuck, absent: absent, at: now)
         }
         return EndCause(
-            .rankFailed(blocked.blockage, hindered: stuck.problem), logTail: blocked.logTail)
+            .rankFailed(blocked.blockage, silentRank: stuck.problem), logTail: blocked.logTail)
     }
 
     /// Why a group is degraded if rank 0 reports a problem. Another rank may be the cause.
     func reason(ofSilent master: RankView, in view: GroupView) -> GroupReason {
         guard let blockage = view.ranks.blocked?.blockage else { return .rank(master.problem) }
-        return .rank(blockage, hindered: master.problem == blockage ? nil : master.problem)
+        return .rank(blockage, silentRank: master.problem == blockage ? nil : master.problem)
     }
 }
 

@@ -26,7 +26,7 @@ public struct GroupMachine: Hashable, Sendable {
     /// The result of the last probe of rank 0. Nil before the first probe and while one is running.
     var masterResult: ProbeResult?
     /// Since when a node is unreachable and rank 0 does not report that it serves.
-    var doubtedSince: Instant?
+    var suspectedSince: Instant?
     /// When to decide again if nothing happens before.
     public private(set) var nextDeadline: Instant?
 
@@ -37,7 +37,7 @@ public struct GroupMachine: Hashable, Sendable {
     /// The leader's node was suspended for `pause`. This time does not count for any limit.
     public mutating func slept(for pause: Duration) {
         movedAt = movedAt.map { $0 + pause }
-        doubtedSince = doubtedSince.map { $0 + pause }
+        suspectedSince = suspectedSince.map { $0 + pause }
         masterAnswered = masterAnswered.map { $0 + pause }
         masterAsked = masterAsked.map { $0 + pause }
     }
@@ -59,7 +59,7 @@ public struct GroupMachine: Hashable, Sendable {
             generation = view.generation
         }
         nextDeadline = nil
-        if let forgotten = view.forgotten { return GroupDecision(.waiting, .waits(forgotten)) }
+        if let orphan = view.orphan { return GroupDecision(.waiting, .waits(orphan)) }
         switch view.phase {
         case .running: return decideRunning(view, at: now)
         case .failed(let cause):
@@ -83,14 +83,14 @@ public struct GroupMachine: Hashable, Sendable {
         if let change = view.change, view.heldBack == nil { return end(view, EndCause(change)) }
         if !view.isWanted { return end(view, EndCause(.stopped)) }
         let absent = view.ranks.filter { $0.absentSince != nil }
-        if view.ranks.contains(where: \.hasFallen) {
+        if view.ranks.contains(where: \.hasFailed) {
             return decideFailed(view, absent: absent, at: now)
         }
         if let stuck = view.ranks.first(where: { $0.report?.state == .unresponsive }) {
             return end(view, cause(ofHang: stuck, in: view, absent: absent, at: now))
         }
         if !absent.isEmpty { return decideAbsent(view, absent, at: now) }
-        doubtedSince = nil
+        suspectedSince = nil
         let master = view.ranks.first
         if let master, !master.hasReported {
             var decision = GroupDecision(.waiting, .waits(.firstReport(master.node)))
@@ -114,7 +114,9 @@ public struct GroupMachine: Hashable, Sendable {
         noteLoads(view, at: now)
         guard let stuck = view.ranks.laggard, let movedAt else { return starting }
         let limit = movedAt + policy.loadStall
-        guard limit <= now else { return decideStanding(starting, stuck, since: movedAt, at: now) }
+        guard limit <= now else {
+            return decideStalledLoad(starting, stuck, since: movedAt, at: now)
+        }
         let culprit = view.ranks.blocked ?? stuck
         let reason = EndReason.loadStalled(
             culprit.place, culprit.report?.progress, culprit.report?.blocked, for: policy.loadStall)
@@ -122,7 +124,7 @@ public struct GroupMachine: Hashable, Sendable {
     }
 
     /// After half the limit without progress, reports this and asks for a check of all logs.
-    private mutating func decideStanding(
+    private mutating func decideStalledLoad(
         _ starting: GroupDecision, _ stuck: RankView, since moved: Instant, at now: Instant
     ) -> GroupDecision {
         let limit = moved + policy.loadStall
@@ -174,12 +176,12 @@ public struct GroupMachine: Hashable, Sendable {
         let since = firstFailureSeen ?? now
         firstFailureSeen = since
         let collected = since + policy.collectWindow
-        let ended = view.ranks.filter(\.hasFallen)
+        let ended = view.ranks.filter(\.hasFailed)
         guard collected <= now || ended.count + absent.count == view.ranks.count else {
             decideAgain(at: collected)
             return GroupDecision(.stopping, .collectingEnds)
         }
-        let first = ended.min { ($0.fellAt, $0.rank) < ($1.fellAt, $1.rank) }
+        let first = ended.min { ($0.failedAt, $0.rank) < ($1.failedAt, $1.rank) }
         return end(view, cause(of: first ?? view.ranks[0], absent: absent, at: now))
     }
 

@@ -16,8 +16,8 @@ public indirect enum GroupReason: Hashable, Sendable {
     case loading(ShardReason)
     /// Loading has made no progress for half its limit. The rank has the least progress.
     case stalled(RankPlace, LoadingProgress?)
-    /// A rank cannot start, does not answer or is blocked. `hindered`: the rank that does not answer because of it.
-    case rank(RankProblem, hindered: RankProblem? = nil)
+    /// A rank cannot start, does not answer or is blocked. `silentRank`: the rank that does not answer because of it.
+    case rank(RankProblem, silentRank: RankProblem? = nil)
     /// The generation continues without these agents. `master`: what is wrong with rank 0; nil if it answers.
     case agentsAbsent([NodeID], master: ShardReason? = nil)
     /// The generation ends if this node does not return in time.

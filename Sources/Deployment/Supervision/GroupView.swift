@@ -33,7 +33,7 @@ public struct GroupView: Hashable, Sendable {
     public var obstacle: GroupWait?
     /// What the leader waits for before it adopts a running generation that is not in the replicated state. Nil if
     /// there is none.
-    public var forgotten: GroupWait?
+    public var orphan: GroupWait?
     /// Which node will take the rank of a lost node, and when. Nil if unknown.
     public var takeover: Takeover?
     /// What the test requests say about the running generation. Nil if none has failed.
@@ -104,10 +104,10 @@ public struct RankView: Hashable, Sendable {
     }
 
     /// Whether the rank ended or permanently lost a scheduler. The time shows which rank was the first.
-    var hasFallen: Bool { hasEnded || isBroken }
+    var hasFailed: Bool { hasEnded || isBroken }
 
     /// When its process ended, by the leader's clock. If nobody observed the end, the time when its agent noticed it.
-    var fellAt: EndTime {
+    var failedAt: EndTime {
         guard let report else { return EndTime(microsecondsSinceEpoch: .max) }
         let reported = report.endedAt ?? EndTime(report.since)
         let (time, overflows) = reported.microsecondsSinceEpoch.subtractingReportingOverflow(

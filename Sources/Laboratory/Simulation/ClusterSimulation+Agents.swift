@@ -14,7 +14,7 @@ extension ClusterSimulation {
             canOpenDisk(index)
         else { return }
         hosts[index].isAgentUp = true
-        hosts[index].life += 1
+        hosts[index].runID += 1
         armed[index] = nil
         machines[index] = NodeMachine(
             configuration: nodeConfiguration(of: index),
@@ -73,12 +73,12 @@ extension ClusterSimulation {
         guard hosts[index].isAgentUp else { return }
         note("\(nodes[index].node) agent crashes")
         hosts[index].isAgentUp = false
-        hosts[index].life += 1
+        hosts[index].runID += 1
         hosts[index].pausedUntil = .zero
         hosts[index].unread = []
         hosts[index].loseUnflushed(using: &generator)
         machines[index] = nil
-        invariants.lifeEnded(nodes[index].node)
+        invariants.runEnded(nodes[index].node)
         plantAtCrash(index)
         hosts[index].rereadDisk()
         for pair in network.pairs(of: index) { network[pair].drainingStream = [nil, nil] }
@@ -94,7 +94,7 @@ extension ClusterSimulation {
                 let delay = generator.duration(in: .microseconds(100)...(.milliseconds(20)))
                 later(.agentGone(nodes[index].node), peer, after: read + delay - now)
             } else {
-                later(.streamLost(nodes[index].node), peer, after: Self.streamPatience)
+                later(.streamLost(nodes[index].node), peer, after: Self.streamTimeout)
             }
             scheduleDial(pair)
         }
@@ -139,7 +139,7 @@ extension ClusterSimulation {
         for shard in hosts[index].engines.keys.sorted() {
             hosts[index].engines[shard] = nil
             hosts[index].ended.append(shard)
-            fell(shard)
+            engineFailed(shard)
         }
     }
 
@@ -152,10 +152,10 @@ extension ClusterSimulation {
     // MARK: - Streams
 
     /// After this time without an acknowledgement, a stream is closed.
-    static let streamPatience = Duration.seconds(5)
+    static let streamTimeout = Duration.seconds(5)
 
     mutating func scheduleDial(_ pair: SimulatedNetwork.Pair) {
-        let delay = generator.duration(in: .milliseconds(5)...configuration.dialPatience)
+        let delay = generator.duration(in: .milliseconds(5)...configuration.dialTimeout)
         after(delay) { $0.dial(pair) }
     }
 
@@ -196,7 +196,7 @@ extension ClusterSimulation {
         let pair = SimulatedNetwork.Pair(sender, receiver)
         network[pair].cut[pair.direction(from: sender)] = true
         let stream = network[pair].stream
-        after(Self.streamPatience) { $0.drop(pair, stream: stream) }
+        after(Self.streamTimeout) { $0.drop(pair, stream: stream) }
     }
 
     /// Cuts the connections between these nodes and all others.

@@ -39,7 +39,7 @@ extension ClusterSimulation {
     mutating func flush(upTo token: PersistToken, on index: Int) {
         let isTooEarly = configuration.plantedBug == .confirmsBeforeFlush
         let delay = generator.duration(
-            in: isTooEarly ? SimulatedHost.forgottenFlush : hosts[index].flushTime)
+            in: isTooEarly ? SimulatedHost.backgroundFlush : hosts[index].flushTime)
         after(delay, on: index) {
             $0.hosts[index].flush(upTo: token)
             if !isTooEarly { $0.give(.persisted(token), to: index) }
@@ -96,7 +96,7 @@ extension ClusterSimulation {
     private func mayForget(_ index: Int) -> Bool {
         let disks = readableDisks(without: index)
         let voters = Set(recordedVoters + disks.compactMap(\.participants?.voters))
-        guard !isVoteTakenAway(from: voters, by: disks), !canBeginAnew(without: index) else {
+        guard !isVoteTakenAway(from: voters, by: disks), !canFormNewCluster(without: index) else {
             return false
         }
         return voters.allSatisfy { mayForget(index, of: $0.compactMap { indexOfNode[$0] }) }
@@ -106,26 +106,26 @@ extension ClusterSimulation {
         guard voters.contains(index) else { return true }
         let needed = (voters.count + 1) / 2
         let others = voters.filter { $0 != index && !hosts[$0].isDiskDamaged }
-        let remembering = others.filter { voter in
+        let intact = others.filter { voter in
             let witnesses = others.count { other in
                 let disks = hosts[other].disk.participants?.disks
                 return disks?[nodes[voter].node] == hosts[voter].diskID
             }
             return witnesses >= needed
         }
-        return remembering.count >= needed
+        return intact.count >= needed
     }
 
     /// Whether this node and the other nodes without data would form a majority according to their files. Then they
     /// could form a new cluster.
-    private func canBeginAnew(without index: Int) -> Bool {
-        let founders = 0..<min(NodeConfiguration.voterLimit, configuration.nodeCount)
-        let blank = founders.count { founder in
+    private func canFormNewCluster(without index: Int) -> Bool {
+        let initialNodes = 0..<min(NodeConfiguration.voterLimit, configuration.nodeCount)
+        let blank = initialNodes.count { founder in
             let host = hosts[founder]
             let isBlank = host.disk.participants == nil || host.isDiskDamaged || founder == index
             return isBlank && !host.joins
         }
-        return blank >= founders.count / 2 + 1
+        return blank >= initialNodes.count / 2 + 1
     }
 
     /// The disks that are still readable if this node loses its own.

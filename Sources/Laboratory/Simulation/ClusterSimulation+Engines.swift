@@ -42,10 +42,10 @@ extension ClusterSimulation {
         else { return }
         hosts[index].engines[shard] = nil
         note("\(nodes[index].node): \(shard) ends, \(status)")
-        tellEnded(
+        reportEnd(
             index, shard,
             .exited(status, at: EndTime(wall(of: index)), logTail: ["last words of \(shard)"]))
-        fell(shard)
+        engineFailed(shard)
     }
 
     /// The agent stops an engine.
@@ -87,22 +87,22 @@ extension ClusterSimulation {
         guard let engine = hosts[index].engines[shard] else { return }
         invariants.stopped(shard, on: nodes[index].node)
         hosts[index].engines[shard] = nil
-        tellEnded(index, shard, .stopped(.signal(15), at: EndTime(wall(of: index))))
+        reportEnd(index, shard, .stopped(.signal(15), at: EndTime(wall(of: index))))
         if configuration.plantedBug == .stopIsNoStop { hosts[index].engines[shard] = engine }
-        fell(shard)
+        engineFailed(shard)
     }
 
-    private mutating func tellEnded(_ index: Int, _ shard: ShardID, _ input: ShardInput) {
+    private mutating func reportEnd(_ index: Int, _ shard: ShardID, _ input: ShardInput) {
         hosts[index].ended.append(shard)
         give(.shard(shard, input), to: index)
     }
 
     /// The other ranks of the generation react after different times. Some end, and some hang forever.
-    mutating func fell(_ fallen: ShardID) {
-        invariants.fell(fallen)
+    mutating func engineFailed(_ failed: ShardID) {
+        invariants.engineFailed(failed)
         for index in hosts.indices {
             for shard in hosts[index].engines.keys.sorted()
-            where shard.group == fallen.group && shard.generation == fallen.generation {
+            where shard.group == failed.group && shard.generation == failed.generation {
                 if generator.chance(configuration.hangChance) {
                     hosts[index].engines[shard]?.isWedged = true
                 } else {
@@ -116,7 +116,7 @@ extension ClusterSimulation {
     mutating func wedge(_ index: Int, _ shard: ShardID) {
         note("\(nodes[index].node): \(shard) answers nothing from now on")
         hosts[index].engines[shard]?.isWedged = true
-        invariants.fell(shard)
+        invariants.engineFailed(shard)
     }
 
     // MARK: - Probes and requests

@@ -77,9 +77,9 @@ extension ClusterSimulation {
             if let (index, shard) = engine(chosenBy: fault) { wedge(index, shard) }
 
         case .operatorStop, .operatorRestart, .logRequest: operate(fault, index)
-        case .hastyQuestion: askBeforeCrash(fault, index)
+        case .abandonedRequest: askBeforeCrash(fault, index)
         case .newFile: rollOut(fault)
-        case .hastyChange:
+        case .rapidChange:
             changesAtLaunch = true
             operate(fault, index)
         case .nodeLeaves, .nodeJoins, .nodeReplaced, .voterMoves: injectIntoMembers(fault, index)
@@ -154,7 +154,7 @@ extension ClusterSimulation {
             invariants.operatorTouched(which)
             ask(index, .propose(.stop(which)))
             order(.start(which), after: fault.lasts)
-        case .operatorRestart, .hastyChange:
+        case .operatorRestart, .rapidChange:
             guard let group else { return }
             invariants.operatorTouched(group)
             ask(index, .propose(.restart(group)))

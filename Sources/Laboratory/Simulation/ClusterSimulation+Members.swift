@@ -12,7 +12,7 @@ extension ClusterSimulation {
     /// count: its log may be longer than that of the new cluster.
     var newestMachine: NodeMachine? {
         // Compares indices, because copying a machine is expensive.
-        let running = (memoryWatch?.members ?? Array(machines.indices)).filter {
+        let running = (diskLossWatch?.members ?? Array(machines.indices)).filter {
             hosts[$0].isAgentUp
         }
         let applied = running.map { machines[$0]?.appliedIndex ?? .zero }
@@ -37,8 +37,8 @@ extension ClusterSimulation {
         case .nodeLeaves:
             askMembers(.remove(nodes[index].node, isForced: generator.chance(0.5)), &generator)
         case .nodeJoins:
-            let strangers = Set(hosts.indices).subtracting(memberIndices).sorted()
-            guard let index = strangers.randomElement(using: &generator) else { return }
+            let nonMembers = Set(hosts.indices).subtracting(memberIndices).sorted()
+            guard let index = nonMembers.randomElement(using: &generator) else { return }
             addNode(index)
         case .nodeReplaced:
             askMembers(.remove(nodes[index].node, isForced: true), &generator)

@@ -54,7 +54,7 @@ public struct ClusterSimulation {
     /// Whether everything is repaired and operators have nothing left to do.
     var areRepairsDone = false
     /// What must survive the loss of disks. Nil before the loss.
-    var memoryWatch: MemoryWatch?
+    var diskLossWatch: DiskLossWatch?
 
     public init(
         _ configuration: SimulationConfiguration, keepsTranscript: Bool = false,
@@ -71,10 +71,10 @@ public struct ClusterSimulation {
         }
         indexOfNode = Dictionary(
             uniqueKeysWithValues: nodes.enumerated().map { ($0.element.node, $0.offset) })
-        let founders = Array(nodes.prefix(configuration.nodeCount))
+        let initialNodes = Array(nodes.prefix(configuration.nodeCount))
         hosts = nodes.indices.map { index in
-            var host = SimulatedHost(file: configuration.deployment, listed: founders)
-            host.isInService = index < founders.count
+            var host = SimulatedHost(file: configuration.deployment, listed: initialNodes)
+            host.isInService = index < initialNodes.count
             host.diskID = DiskID(UInt64(index + 1))
             return host
         }
@@ -90,7 +90,7 @@ public struct ClusterSimulation {
         start()
         if keepsCoverage { sample() }
         runFaults()
-        if configuration.losesMemories { loseMemories() }
+        if configuration.losesManyDisks { loseManyDisks() }
         return result
     }
 
@@ -149,8 +149,8 @@ public struct ClusterSimulation {
 
     /// Schedules an event for the running agent of a node. The event is dropped if that agent has ended before.
     mutating func after(_ delay: Duration, on index: Int, _ event: @escaping EventQueue.Event) {
-        let life = hosts[index].life
-        after(delay) { if $0.hosts[index].life == life, $0.hosts[index].isAgentUp { event(&$0) } }
+        let runID = hosts[index].runID
+        after(delay) { if $0.hosts[index].runID == runID, $0.hosts[index].isAgentUp { event(&$0) } }
     }
 
     /// Gives an input to the running agent of a node after a delay. The default is a short random delay.
@@ -199,9 +199,9 @@ public struct ClusterSimulation {
         let isLeader = machine.consensus.role == .leader
         // Most steps change nothing that the other invariants read.
         guard isLeader || invariants.checked[index] != machine.appliedIndex else { return }
-        if memoryWatch != nil {
+        if diskLossWatch != nil {
             if isLeader { checkBeginning(index, machine) }
-            if remembersFormerCluster(machine) { return }
+            if hasLogOfFormerCluster(machine) { return }
         }
         invariants.check(machine, index, hosts: hosts, at: now)
     }
@@ -247,7 +247,7 @@ public struct ClusterSimulation {
             send(bytes, from: index, to: node)
         case .connect(let contacts, let departed):
             connect(index, to: contacts, accepting: departed)
-        case .beginAnew(let node):
+        case .reset(let node):
             note("\(nodes[index].node) begins anew in the cluster of \(node)")
             after(.zero, on: index) {
                 $0.crashAgent(index)
@@ -271,7 +271,7 @@ public struct ClusterSimulation {
         case .forget(let shard): hosts[index].ended.removeAll { $0 == shard }
         case .callCanary: break  // Simulated engines have no requests.
         case .probeMaster(let group, _): probeMaster(group, from: index)
-        case .consultLogs(let shard):
+        case .readLogsNow(let shard):
             count("logs consulted")
             note("\(nodes[index].node) consults the logs of \(shard)")
         case .readLog(let reader, let shard, _, _):
@@ -284,9 +284,9 @@ public struct ClusterSimulation {
             answers[id] = answer
             invariants.answered(id, answer)
         case .log(_, let text): if keepsTranscript { note("\(nodes[index].node): \(text)") }
-        case .ledger(let event, let isNews, let isOwn):
+        case .ledger(let event, let isNew, let isOwn):
             if isOwn { invariants.posts(event) }
-            guard isNews, keepsTranscript else { return }
+            guard isNew, keepsTranscript else { return }
             let group = event.group?.name ?? ""
             note("\(nodes[index].node): applied \(event.kind) \(group) \(event.text)")
         }

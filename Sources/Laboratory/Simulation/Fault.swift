@@ -30,9 +30,9 @@ public struct Fault: Hashable, Sendable {
         case operatorRestart = "operator restarts"
         case logRequest = "log requests"
         case otherVersion = "other versions"
-        case hastyQuestion = "hasty questions"
+        case abandonedRequest = "abandoned requests"
         case newFile = "new files"
-        case hastyChange = "hasty changes"
+        case rapidChange = "rapid changes"
         case nodeLeaves = "nodes leave"
         case nodeJoins = "nodes join"
         case nodeReplaced = "nodes are replaced"
@@ -56,9 +56,9 @@ public struct Fault: Hashable, Sendable {
         var endsAgent: Bool {
             switch self {
             case .agentCrash, .agentFlap, .hostCrash, .writeCrash, .otherVersion, .diskLoss,
-                .bitFlip, .fullDisk, .hastyQuestion, .nodeReplaced:
+                .bitFlip, .fullDisk, .abandonedRequest, .nodeReplaced:
                 true
-            case .powerCut, .leaderStorm, .voteStorm, .newFile, .hastyChange, .partition,
+            case .powerCut, .leaderStorm, .voteStorm, .newFile, .rapidChange, .partition,
                 .oneWayCut, .lossySpell,
                 .disorder, .slowSender, .pause, .clockJump, .slowDisk, .engineKill, .engineWedge,
                 .operatorStop, .operatorRestart, .logRequest, .nodeLeaves, .nodeJoins, .voterMoves,
@@ -77,7 +77,7 @@ public struct Fault: Hashable, Sendable {
                 .voterMoves:
                 2
             case .powerCut, .otherVersion, .newFile, .clockJump, .leaderStorm, .voteStorm,
-                .disorder, .hastyQuestion, .hastyChange, .cordon, .drain, .forcedDrain:
+                .disorder, .abandonedRequest, .rapidChange, .cordon, .drain, .forcedDrain:
                 1
             }
         }

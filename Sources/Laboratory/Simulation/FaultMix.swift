@@ -90,13 +90,13 @@ struct FaultMix: Sendable {
         let nodes: [Int] =
             switch kind {
             case .powerCut, .lossySpell, .disorder, .engineKill, .engineWedge, .newFile,
-                .leaderStorm, .voteStorm, .nodeJoins, .hastyChange:
+                .leaderStorm, .voteStorm, .nodeJoins, .rapidChange:
                 []
             case .partition: (0..<nodeCount).filter { _ in generator.chance(0.4) }
             case .oneWayCut: [index] + others.filter { _ in generator.chance(0.5) }
             case .agentCrash, .agentFlap, .hostCrash, .slowSender, .pause, .clockJump, .slowDisk,
                 .otherVersion, .writeCrash, .diskLoss, .bitFlip, .fullDisk,
-                .operatorStop, .operatorRestart, .logRequest, .hastyQuestion, .nodeLeaves,
+                .operatorStop, .operatorRestart, .logRequest, .abandonedRequest, .nodeLeaves,
                 .nodeReplaced, .voterMoves, .cordon, .drain, .forcedDrain:
                 [index]
             }

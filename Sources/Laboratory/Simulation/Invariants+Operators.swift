@@ -94,7 +94,7 @@ extension Invariants {
         }
     }
 
-    mutating func lifeEnded(_ node: NodeID) {
+    mutating func runEnded(_ node: NodeID) {
         questions = questions.filter { $0.value.node != node }
     }
 }
@@ -104,9 +104,9 @@ extension MembersOrder {
     fileprivate var action: Command.Action? {
         switch self {
         case .add(let node): .admit(node)
-        case .remove(let node, _): .dismiss(node)
-        case .promote(let node): .seat(node, mayVote: true)
-        case .demote(let node): .seat(node, mayVote: false)
+        case .remove(let node, _): .removeNode(node)
+        case .promote(let node): .setVoter(node, mayVote: true)
+        case .demote(let node): .setVoter(node, mayVote: false)
         case .invite(let node, let token): .invite(node, token)
         case .revoke(let node): .revoke(node)
         case .lead: nil

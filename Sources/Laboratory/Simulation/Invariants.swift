@@ -70,7 +70,7 @@ struct Invariants {
     /// What has happened to one launch.
     private struct History {
         /// The group and the model path, according to the committed launch.
-        var group: PlannedGroup?
+        var group: Assignment?
         var model: String?
         /// The log indices of the launch and of its end.
         var launchedAt: LogIndex?
@@ -82,7 +82,7 @@ struct Invariants {
         /// The versions of SGLang with which its ranks have started.
         var sglang: Set<String?> = []
         /// Whether one of its engines has ended or hangs.
-        var hasFallen = false
+        var hasFailed = false
     }
 
     private subscript(launch: Launch) -> History {
@@ -156,12 +156,12 @@ struct Invariants {
 
     /// A leader without contact to a majority must step down.
     private mutating func checkContact(_ machine: NodeMachine, _ index: Int, at now: Instant) {
-        let patience = machine.configuration.consensus.electionTimeout.lowerBound + .seconds(2)
+        let timeout = machine.configuration.consensus.electionTimeout.lowerBound + .seconds(2)
         // After a pause, a node reads old messages late.
-        guard alone.lasts(patience, of: index, at: now),
-            asleep.isSteady(index, for: patience, at: now)
+        guard alone.lasts(timeout, of: index, at: now),
+            asleep.isSteady(index, for: timeout, at: now)
         else { return }
-        broken("\(machine.configuration.local) leads, and hears no majority for \(patience)")
+        broken("\(machine.configuration.local) leads, and hears no majority for \(timeout)")
     }
 
     /// A leader must not propose a launch while an older generation runs on a node of the last launch. Only nodes that
@@ -299,9 +299,9 @@ struct Invariants {
     ) {
         self[Launch(record)].group = record.launched
         let place = self[Launch(record)].launchedAt
-        if let stranger = rosters.stranger(in: record.launched, launchedAt: place) {
+        if let nonMember = rosters.nonMember(in: record.launched, launchedAt: place) {
             broken(
-                "\(record.name) is launched with \(stranger), which is not a node of the cluster")
+                "\(record.name) is launched with \(nonMember), which is not a node of the cluster")
         }
         let isHeard = { [disturbances] in disturbances.isSteady($0, for: .seconds(5), at: now) }
         guard let leader = leaders[newestTerm].flatMap({ indexOfNode[$0] }), isHeard(leader)
@@ -318,7 +318,7 @@ struct Invariants {
 
     /// A group that uses the transfer store may be launched only while the store's owner runs. The owner may be
     /// launched only while no group runs that used the old store.
-    private mutating func checkStore(_ group: PlannedGroup, _ state: ReplicatedState) {
+    private mutating func checkStore(_ group: Assignment, _ state: ReplicatedState) {
         guard group.store != nil, let owner = state.plan?.storeOwner else { return }
         guard owner == group.name else {
             if state.record(of: owner).phase != .running {
@@ -348,16 +348,16 @@ struct Invariants {
         switch cause.reason {
         case .rankFailed, .loadStalled, .canaryFailed, .accused:
             isJustified =
-                history.hasFallen || wasAwayInLoad(record, at: now)
+                history.hasFailed || wasAwayInLoad(record, at: now)
         case .nodeLost, .failedAfterLoss:
             let index = cause.node.flatMap { indexOfNode[$0] } ?? 0
             // If loading takes too long, the cause may be a node that is absent at that moment.
             isJustified =
-                history.hasFallen || wasAwayInLoad(record, at: now)
+                history.hasFailed || wasAwayInLoad(record, at: now)
                 || disturbances.lasted(
                     ClusterSimulation.stableView - .seconds(2), of: index,
                     within: Self.lateAgreement, at: now)
-            if !history.hasFallen, serves(record, hosts: hosts, at: now) {
+            if !history.hasFailed, serves(record, hosts: hosts, at: now) {
                 broken("\(record.name) is ended for a lost node, although its engine answers")
             }
         case .stopped, .restarted, .forcedOut, .revoked:
@@ -382,7 +382,7 @@ struct Invariants {
             // store, which is on the node of rank 0 of the first prefill group. Ranks move only while the group does
             // not run.
             let hasMoved = planned?.ranks != record.launched?.ranks
-            // If a forgotten cluster launched the generation and it has ended since, the launch is unknown here.
+            // If a former cluster launched the generation and it has ended since, the launch is unknown here.
             isJustified =
                 isApplyOrdered || record.launched == nil || !hasMoved || planned?.role == .router
                 || record.launched?.ranks.contains { rosters.departed.contains($0.node) } ?? false
@@ -517,8 +517,8 @@ struct Invariants {
     }
 
     /// Records that an engine ended or hangs by itself.
-    mutating func fell(_ shard: ShardID) {
-        self[Launch(shard)].hasFallen = true
+    mutating func engineFailed(_ shard: ShardID) {
+        self[Launch(shard)].hasFailed = true
     }
 
     // MARK: - At the end

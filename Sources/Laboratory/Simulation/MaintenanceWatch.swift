@@ -21,7 +21,7 @@ struct MaintenanceWatch {
         switch action {
         case .cordon(let node, _): cordoned.insert(node)
         case .uncordon(let node): cordoned.remove(node)
-        case .dismiss(let node) where rosters.members?.contains(node) != true:
+        case .removeNode(let node) where rosters.members?.contains(node) != true:
             cordoned.remove(node)
         case .plan(let next): planned(next, rosters.members)
         default: break
@@ -63,7 +63,7 @@ struct MaintenanceWatch {
     func violation(of plan: Plan) -> String? { forbidden[plan] }
 
     /// Whether a generation may end because an operator drained one of its nodes.
-    func excuses(_ launched: PlannedGroup?) -> Bool {
+    func excuses(_ launched: Assignment?) -> Bool {
         launched?.ranks.contains { drained.contains($0.node) } ?? false
     }
 }

@@ -39,7 +39,7 @@ extension SimulationConfiguration {
             configuration.obstacleChance = generator.pick([0, 0.2, 0.5])
         }
         var chance = SeededGenerator(seed: seed ^ 0x10_57)
-        configuration.losesMemories = chance.chance(0.34)
+        configuration.losesManyDisks = chance.chance(0.34)
         if chance.chance(0.2) {
             configuration.deployment.profile = configuration.profile.scaled(to: [.router: 2])
         }
@@ -64,7 +64,7 @@ extension SimulationConfiguration {
     private mutating func draw(using generator: inout SeededGenerator) {
         appendBytesLimit = generator.pick([256 * 1024, 1, 6000])
         logLimit = generator.pick([NodeConfiguration.standardLogLimit, 8, 30])
-        dialPatience = generator.pick([.seconds(1), .milliseconds(60)])
+        dialTimeout = generator.pick([.seconds(1), .milliseconds(60)])
         hangChance = generator.pick([0.15, 0.15, 0.8])
         newcomerCount = generator.pick([0, 0, 1, 2])
         let mix = FaultMix(using: &generator)

@@ -18,7 +18,7 @@ extension SimulationConfiguration {
         quiet \(quietStart.wholeMilliseconds) ms
         faults \(faultPeriod.wholeMilliseconds) ms
         converge \(convergenceLimit.wholeMilliseconds) ms
-        dial \(dialPatience.wholeMilliseconds) ms
+        dial \(dialTimeout.wholeMilliseconds) ms
         append \(appendBytesLimit) bytes
         log \(logLimit) entries
         hang \(Int((hangChance * 100).rounded())) %
@@ -26,7 +26,7 @@ extension SimulationConfiguration {
         store \((storeProcess ?? .owner).rawValue)
         obstacles \(Int((obstacleChance * 100).rounded())) %
         budget \(restartBudget) failures
-        memories \(losesMemories ? "lost" : "kept")
+        logs \(losesManyDisks ? "lost" : "kept")
 
         """ + (plantedBug.map { "planted \($0.rawValue)\n" } ?? "")
             + faults.map { "\($0)\n" }.joined()
@@ -78,8 +78,8 @@ extension SimulationConfiguration {
             plantedBug = PlantedBug(rawValue: String(words[1]))
             return plantedBug != nil
         }
-        if key == "memories" {
-            losesMemories = words[1] == "lost"
+        if key == "logs" {
+            losesManyDisks = words[1] == "lost"
             return ["lost", "kept"].contains(words[1])
         }
         if key == "engine" {
@@ -96,7 +96,7 @@ extension SimulationConfiguration {
         case "quiet": quietStart = .milliseconds(number)
         case "faults": faultPeriod = .milliseconds(number)
         case "converge": convergenceLimit = .milliseconds(number)
-        case "dial": dialPatience = .milliseconds(max(number, 5))
+        case "dial": dialTimeout = .milliseconds(max(number, 5))
         case "append": appendBytesLimit = Int(min(max(number, 1), 1_000_000))
         case "hang": hangChance = Double(min(number, 100)) / 100
         case "obstacles": obstacleChance = Double(min(number, 100)) / 100

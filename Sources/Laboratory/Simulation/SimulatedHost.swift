@@ -62,7 +62,7 @@ struct SimulatedHost {
     var sglang = Fact.known("0.5.18")
     var router = Fact.known(["python3", "-m", "sglang_router.launch_router"])
     /// Counts the starts of the agent. Frames and timers for an earlier start are ignored.
-    var life: UInt64 = 0
+    var runID: UInt64 = 0
     var isAgentUp = false
     var isHostUp = true
     /// Until this time, the agent is stopped by a signal or gets no CPU time.
@@ -85,7 +85,7 @@ struct SimulatedHost {
     static let quickFlush: ClosedRange<Duration> = .microseconds(200)...(.milliseconds(20))
     static let slowFlush: ClosedRange<Duration> = .milliseconds(100)...(.milliseconds(1500))
     /// The delay after which the kernel writes data without a flush.
-    static let forgottenFlush: ClosedRange<Duration> = .seconds(3)...(.seconds(10))
+    static let backgroundFlush: ClosedRange<Duration> = .seconds(3)...(.seconds(10))
 
     init(file: Deployment, listed: [ConfiguredNode]) {
         self.file = file

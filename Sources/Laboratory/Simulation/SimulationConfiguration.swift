@@ -29,7 +29,7 @@ public struct SimulationConfiguration: Sendable {
     /// snapshot even after a short absence.
     var tailEntriesLimit = RaftConfiguration.standard.tailEntriesLimit
     /// The longest delay before a node connects again.
-    public var dialPatience = Duration.seconds(1)
+    public var dialTimeout = Duration.seconds(1)
     /// The probability that an engine hangs forever when another rank of its generation has ended.
     public var hangChance = 0.15
     /// The probability that an examination finds an obstacle that is gone at the next one.
@@ -37,7 +37,7 @@ public struct SimulationConfiguration: Sendable {
     /// The probability that an examination takes seconds.
     var slowExaminationChance = 0.1
     /// Whether disks are lost after the cluster has converged.
-    public var losesMemories = false
+    public var losesManyDisks = false
     /// The nodes whose agents never end, by index. They show the effects of a long run time.
     var survivors: Set<Int> = []
     var plantedBug: PlantedBug?

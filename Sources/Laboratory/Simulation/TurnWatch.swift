@@ -6,7 +6,7 @@ import Planning
 import Supervision
 
 struct TurnWatch {
-    private var launched: [GroupName: (group: PlannedGroup, generation: Generation)] = [:]
+    private var launched: [GroupName: (group: Assignment, generation: Generation)] = [:]
     private var serving: Set<GroupName> = []
     /// Groups that ended for a change and do not serve again yet.
     private var changing: Set<GroupName> = []

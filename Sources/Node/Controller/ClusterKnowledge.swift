@@ -42,7 +42,7 @@ struct ClusterKnowledge: NodePart, Sendable {
     }
 
     /// Handles a message from a node to its leader.
-    mutating func hear(_ message: WireMessage, from sender: NodeID, at now: Instant) {
+    mutating func receive(_ message: WireMessage, from sender: NodeID, at now: Instant) {
         switch message {
         case .report(let report):
             guard view.contacts.contains(sender) else { return }

@@ -140,8 +140,8 @@ struct Controller: Sendable {
         return OrderAdmission(nodes: gates.schedulerInput(current))
     }
 
-    /// An operator stops a group, or all groups. Ends their forgotten generations too.
-    mutating func endForgotten(_ group: GroupName?, seeing view: NodeView) -> [StepQueue.Step] {
+    /// An operator stops a group, or all groups. Ends their orphan generations too.
+    mutating func endOrphans(_ group: GroupName?, seeing view: NodeView) -> [StepQueue.Step] {
         cluster.view = view
         guard cluster.hasHeardLiveMembers else { return [] }
         OrphanGenerations(cluster: cluster).end(group, steps: &steps)

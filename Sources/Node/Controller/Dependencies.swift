@@ -90,7 +90,7 @@ struct Dependencies: ClusterReader {
 
     /// What must happen before a launch, in this order: the nodes must be free, and the
     /// groups that it uses must run.
-    func prerequisites(of group: PlannedGroup?, _ record: GroupRecord) -> [GroupWait] {
+    func prerequisites(of group: Assignment?, _ record: GroupRecord) -> [GroupWait] {
         [
             unreportedHolder(record),
             storePrerequisite(of: group), group?.role == .router ? routerPrerequisite : nil,
@@ -132,7 +132,7 @@ struct Dependencies: ClusterReader {
     /// only after every group that used the old store has ended. A store in its own process must already serve.
     /// Otherwise rank 0 of the prefill group on the same node, which also tries to open a store, may take the port
     /// first.
-    private func storePrerequisite(of group: PlannedGroup?) -> GroupWait? {
+    private func storePrerequisite(of group: Assignment?) -> GroupWait? {
         guard let group, let owner = group.storeOwner else { return nil }
         guard owner == group.name else {
             let store = state.record(of: owner)
@@ -152,7 +152,7 @@ struct Dependencies: ClusterReader {
 
     /// How long a prefill group must be gone before its next generation starts. Nil if no running decode group can have
     /// known it. A decode group that was launched with a newer store did not know it.
-    func silence(before group: PlannedGroup?, _ record: GroupRecord) -> Duration? {
+    func silence(before group: Assignment?, _ record: GroupRecord) -> Duration? {
         guard let group, group.role == .prefill, record.generation > .none, let plan = state.plan,
             plan.groups.contains(where: {
                 let decode = state.record(of: $0.name)
@@ -160,6 +160,6 @@ struct Dependencies: ClusterReader {
                     && decode.storeGeneration == record.storeGeneration
             })
         else { return nil }
-        return state.deployment?.profile.decodePatience
+        return state.deployment?.profile.decodeHeartbeatTimeout
     }
 }

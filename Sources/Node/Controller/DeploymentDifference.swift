@@ -46,7 +46,7 @@ struct DeploymentPreview: ClusterReader {
 
     /// What a deployment would change, or why it would be refused.
     func answer(for new: Deployment) -> PeerAnswer {
-        (admission.notAllowed(new) ?? admission.misfit(of: new)).map { .refused($0) }
+        (admission.notAllowed(new) ?? admission.mismatch(of: new)).map { .refused($0) }
             ?? .document(Document(difference(to: new)))
     }
 
@@ -66,7 +66,7 @@ struct DeploymentPreview: ClusterReader {
     }
 
     private func difference(
-        of group: PlannedGroup, to new: Deployment
+        of group: Assignment, to new: Deployment
     ) -> DeploymentDifference.Group {
         let record = state.record(of: group.name)
         let running = record.phase == .running ? record.launched : nil
@@ -93,7 +93,7 @@ struct DeploymentPreview: ClusterReader {
 
 extension Deployment {
     /// The launch of every rank of a group, with the words of the engine program before the command.
-    fileprivate func specs(of group: PlannedGroup, _ generation: Generation, interface: String)
+    fileprivate func specs(of group: Assignment, _ generation: Generation, interface: String)
         -> [LaunchSpec]
     {
         guard profile.hasCommand(for: group) else { return [] }

@@ -57,8 +57,8 @@ struct Diagnoses: ClusterReader {
     /// Corrects the cause if the blamed rank only reports that another rank failed before it, and one node is absent.
     /// The rank on the absent node then counts as the first failure. Its log gives the reason once its agent is back.
     private func blamed(_ cause: EndCause, _ record: GroupRecord) -> EndCause {
-        guard cause.kind == .failure, let fallen = cause.rank, let found = cause.diagnosis,
-            found.rank == fallen, FailureKind.named(found.kind).role == .consequence,
+        guard cause.kind == .failure, let failed = cause.rank, let found = cause.diagnosis,
+            found.rank == failed, FailureKind.named(found.kind).role == .consequence,
             let ranks = record.launched?.ranks,
             let lost = ranks.firstIndex(where: { absentSince($0.node) != nil })
         else { return cause }
@@ -89,12 +89,12 @@ struct Diagnoses: ClusterReader {
         case .nodeLost:
             // The time since which the agent does not answer. The node may have failed somewhat earlier.
             return cause.node.flatMap { absentSince($0) }.flatMap { view.wall(at: $0) }
-        case .failure: return fellAt(cause.rank, on: cause.node, record)
+        case .failure: return failedAt(cause.rank, on: cause.node, record)
         case .planChanged, .byOperator, .dependency: return nil
         }
     }
 
-    private func fellAt(_ rank: NodeRank?, on node: NodeID?, _ record: GroupRecord) -> WallTime? {
+    private func failedAt(_ rank: NodeRank?, on node: NodeID?, _ record: GroupRecord) -> WallTime? {
         guard let node, let rank, let report = reports[node]?[record.shard(rank)] else {
             return nil
         }
@@ -102,7 +102,7 @@ struct Diagnoses: ClusterReader {
         if report.endedAt == nil, report.state == .loading, rank != .master,
             let master = record.launched?.ranks.first?.node
         {
-            return fellAt(.master, on: master, record)
+            return failedAt(.master, on: master, record)
         }
         let behind = Duration.zero - .microseconds(view.clockAhead(of: node).middle)
         if let ended = report.endedAt {
@@ -120,6 +120,7 @@ extension FailureDiagnosis {
         let time = EndTime(time).microsecondsSinceEpoch
         self.init(
             kind: kind.id, rank: place.rank, node: place.node, worldRank: nil, die: nil, line: "",
-            time: TimeSpan(earliest: time, latest: time), accuser: nil, rivals: [], echoes: [])
+            time: TimeSpan(earliest: time, latest: time), accuser: nil, tiedRanks: [],
+            otherFindings: [])
     }
 }

@@ -30,7 +30,7 @@ struct GateReconciler: Sendable {
 
     /// Why a group cannot be launched, according to the examination of its nodes.
     func obstacle(
-        to group: PlannedGroup?, _ cluster: ClusterKnowledge, expires: Bool = true,
+        to group: Assignment?, _ cluster: ClusterKnowledge, expires: Bool = true,
         counting counts: (GateFinding) -> Bool = { _ in true }
     ) -> GroupWait? {
         let rules = GateRules(cluster: cluster)
@@ -56,7 +56,7 @@ struct GateReconciler: Sendable {
 
     /// Starts an examination of a group's nodes if its result is needed and the last one is old.
     mutating func examine(
-        _ group: PlannedGroup?, isLaunchNear: Bool, _ cluster: ClusterKnowledge,
+        _ group: Assignment?, isLaunchNear: Bool, _ cluster: ClusterKnowledge,
         conditions: [GroupName: GroupSummary], steps: inout StepQueue,
         using generator: inout SeededGenerator
     ) {
@@ -170,7 +170,7 @@ struct GateReconciler: Sendable {
         for node in nodes {
             let key = Unfitness.Key(group: group, node: node)
             let finding = findings.first {
-                $0.node == node && $0.standing == .blocks && $0.check.isOfOneNode
+                $0.node == node && $0.effect == .blocks && $0.check.isOfOneNode
             }
             guard let finding else {
                 unfit[key] = nil

@@ -14,7 +14,7 @@ struct GateRules: ClusterReader {
 
     /// Only SGLang needs dies, and only the operator knows what a custom command needs. Other groups notice a port
     /// conflict when they start. The installed software is always examined, because the commands depend on it.
-    func scope(of group: PlannedGroup) -> DoctorRound.Scope? {
+    func scope(of group: Assignment) -> DoctorRound.Scope? {
         guard let deployment = state.deployment else { return nil }
         let engine = deployment.engine
         var examinesHosts = false
@@ -27,7 +27,7 @@ struct GateRules: ClusterReader {
             hasPreflight: deployment.policy.hasPreflight)
     }
 
-    func subject(of group: PlannedGroup) -> LaunchGate.Subject {
+    func subject(of group: Assignment) -> LaunchGate.Subject {
         let record = state.record(of: group.name)
         return LaunchGate.Subject(
             group: group, generation: record.generation, deployment: state.revision,
@@ -35,7 +35,7 @@ struct GateRules: ClusterReader {
     }
 
     /// The nodes that the plan adds to a running group that has served.
-    func newcomers(to group: PlannedGroup) -> [NodeID] {
+    func newcomers(to group: Assignment) -> [NodeID] {
         let record = state.record(of: group.name)
         guard record.hasServed, let launched = record.launched else { return [] }
         return group.nodes.filter { launched.rank(of: $0) == nil }
@@ -47,7 +47,7 @@ struct GateRules: ClusterReader {
     }
 
     /// Whether a planned group replaces an outdated one: under the same name, or on its nodes.
-    func isSuccessor(_ group: PlannedGroup) -> Bool {
+    func isSuccessor(_ group: Assignment) -> Bool {
         state.groups.contains { record in
             guard isOutdated(record), state.isWanted(group.name) else { return false }
             return record.name == group.name
@@ -76,7 +76,7 @@ struct GateRules: ClusterReader {
 
     /// The ports of serving groups that the ranks of this group will connect to: the transfer store and, for a decode
     /// group, the bootstrap server of every prefill group.
-    func servedPorts(neededBy group: PlannedGroup, conditions: [GroupName: GroupSummary])
+    func servedPorts(neededBy group: Assignment, conditions: [GroupName: GroupSummary])
         -> [DialTarget]
     {
         (state.plan?.groups ?? []).flatMap { planned -> [DialTarget] in
@@ -95,7 +95,7 @@ struct GateRules: ClusterReader {
 
     /// A finding if the profile cannot be translated for that version.
     func unsupportedSettings(
-        of group: PlannedGroup, for sglang: Version?
+        of group: Assignment, for sglang: Version?
     ) -> [GateFinding] {
         guard let sglang, let profile = state.deployment?.profile,
             let role = profile.role(group.role)

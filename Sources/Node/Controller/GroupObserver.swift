@@ -49,7 +49,7 @@ struct GroupObserver: ClusterReader {
         return view
     }
 
-    private func rankViews(of group: PlannedGroup?, _ record: GroupRecord) -> [RankView] {
+    private func rankViews(of group: Assignment?, _ record: GroupRecord) -> [RankView] {
         (group?.ranks ?? []).enumerated().map { index, planned in
             let rank = NodeRank(index)
             let shard = record.shard(rank)

@@ -43,17 +43,17 @@ struct GroupReconciler: Sendable {
         let planned = state.plan?.names ?? []
         let unplanned = state.groups.filter { $0.phase == .running }.map(\.name)
             .filter { !planned.contains($0) }
-        let names = (planned + unplanned + orphans.forgottenGroups).uniqued
+        let names = (planned + unplanned + orphans.orphanGroups).uniqued
         for name in names {
             let (record, group) = (state.record(of: name), state.plan?.group(name))
-            let forgotten = orphans.forgottenStep(
+            let orphan = orphans.orphanStep(
                 of: name, isPlanComing: steps.inFlight.contains(.plan))
             var view = GroupObserver(
                 cluster: cluster, gates: gates, conditions: conditions, isPlanCurrent: isPlanCurrent
             ).groupView(name)
             view.takeover = plan.takeover(of: group, record, gates.schedulerInput(cluster))
             view.canary = canary.finding(of: record)
-            view.forgotten = forgotten?.wait
+            view.orphan = orphan?.wait
             var machine = machines[name] ?? GroupMachine(policy: cluster.supervision)
             machine.policy.timing = cluster.timing
             let decision = machine.decide(view, at: cluster.now, using: &generator)
@@ -63,7 +63,7 @@ struct GroupReconciler: Sendable {
                 steps: &steps, using: &generator)
             conditions[name] = summary(of: record, decision, gates[name], cluster)
             callOperator(decision, for: name, steps: &steps)
-            if let adoption = forgotten?.proposal, cluster.hasHeardLiveMembers {
+            if let adoption = orphan?.proposal, cluster.hasHeardLiveMembers {
                 steps.propose(adoption, about: .group(name))
                 continue
             }

@@ -21,7 +21,7 @@ import WireProtocol
 struct LaunchGate: Equatable, Sendable {
     /// The launch for which the nodes are examined.
     struct Subject: Hashable, Sendable {
-        let group: PlannedGroup
+        let group: Assignment
         let generation: Generation
         let deployment: UInt64
         /// Whether the previous generation still runs. Such a result does not count for a launch.
@@ -42,7 +42,7 @@ struct LaunchGate: Equatable, Sendable {
     var due: Instant?
 
     /// The findings that prevent the launch. Nil while they are not known.
-    var obstacles: [GateFinding]? { findings?.filter { $0.standing == .blocks } }
+    var obstacles: [GateFinding]? { findings?.filter { $0.effect == .blocks } }
 }
 
 /// Examinations for a group found that a node cannot run a rank.

@@ -31,7 +31,7 @@ struct MemberAdmission: ClusterReader {
             guard state.roster.knownNode(node) == nil else { return nil }
             return Refusal(unknown: node, among: known)
         case .remove(let node, let isForced):
-            if state.holds(.dismiss(node)) != nil { return nil }
+            if state.holds(.removeNode(node)) != nil { return nil }
             if let refusal = Refusal(unknown: node, among: known) { return refusal }
             guard known.count > 1 else { return .state(.lastNode(node)) }
             return objection(toVotesWithout: node, consensus)
@@ -69,7 +69,7 @@ struct MemberAdmission: ClusterReader {
         switch consensus.refusal(of: .demote(node), at: now) {
         case nil: return nil
         case .noMajorityAfterwards(let answering, let need):
-            return .votesNeeded(of: node, answering: answering, need: need, isShutOut: false)
+            return .votesNeeded(of: node, answering: answering, need: need, isRevocation: false)
         case .lastVoter?: return .onlyVoter(node)
         case let refusal?: return .raft(refusal)
         }

@@ -24,7 +24,7 @@ struct OrderAdmission: ClusterReader {
         case .uncordon(let node): Refusal(unknown: node, among: members)
         case .apply(let deployment, _):
             tooLarge(action, limitBytes: 256 << 10) ?? notAllowed(deployment)
-                ?? misfit(of: deployment)
+                ?? mismatch(of: deployment)
         case .record, .admit, .invite: tooLarge(action, limitBytes: 2000)
         case .restart(let group), .stop(let group?), .start(let group?): unknown(group)
         default: nil
@@ -42,7 +42,7 @@ struct OrderAdmission: ClusterReader {
     }
 
     /// Refuses a deployment whose plan is invalid, or in which a group does not fit that is new or fits now.
-    func misfit(of deployment: Deployment) -> Refusal? {
+    func mismatch(of deployment: Deployment) -> Refusal? {
         guard let plan = state.plan else { return nil }
         let next = Scheduler.schedule(deployment, on: nodes.candidates(), keeping: nodes.keptPlan)
         if let error = Command.Action.plan(next).validationError { return .state(.invalid(error)) }

@@ -10,7 +10,7 @@ import Supervision
 import WireProtocol
 
 /// A generation that is newer than the last generation of its group in the agreed state.
-struct ForgottenGeneration: Equatable, Sendable {
+struct OrphanGeneration: Equatable, Sendable {
     let generation: Generation
     /// The node of each rank, as far as nodes have reported. Empty if no rank runs any more.
     var holders: [NodeRank: NodeID] = [:]
@@ -18,8 +18,8 @@ struct ForgottenGeneration: Equatable, Sendable {
     var cluster: ClusterNumber?
 }
 
-/// The next step for a forgotten generation.
-struct ForgottenStep: Sendable {
+/// The next step for an orphan generation.
+struct OrphanStep: Sendable {
     let wait: GroupWait
     var proposal: Command.Action?
 }
@@ -28,11 +28,11 @@ struct ForgottenStep: Sendable {
 struct OrphanGenerations: ClusterReader {
     let cluster: ClusterKnowledge
 
-    /// The forgotten generation of a group, according to the newest reports. Nil if there is none, or if the agreed
+    /// The orphan generation of a group, according to the newest reports. Nil if there is none, or if the agreed
     /// generation runs.
-    func forgottenGeneration(of group: GroupName) -> ForgottenGeneration? {
+    func orphanGeneration(of group: GroupName) -> OrphanGeneration? {
         let record = state.record(of: group)
-        var newest: ForgottenGeneration?
+        var newest: OrphanGeneration?
         for node in view.contacts.everyone.map(\.node) {
             for report in reports[node]?.shards ?? [] where report.shard.group == group {
                 let shard = report.shard
@@ -46,20 +46,20 @@ struct OrphanGenerations: ClusterReader {
                     report.formerCluster == nil || record.launched == nil
                 else { continue }
                 if shard.generation > newest?.generation ?? .none {
-                    newest = ForgottenGeneration(
+                    newest = OrphanGeneration(
                         generation: shard.generation, cluster: report.formerCluster)
                 }
                 guard shard.generation == newest?.generation, !isOver else { continue }
                 newest?.holders[shard.rank] = node
             }
         }
-        // A generation that was just launched is not reported yet. Only a complete forgotten generation replaces it.
+        // A generation that was just launched is not reported yet. Only a complete orphan generation replaces it.
         let isWhole = newest?.holders.count == record.launched?.ranks.count
         return record.phase == .running && !isWhole ? nil : newest
     }
 
     /// The groups for which nodes report newer generations than the agreed state, by name.
-    var forgottenGroups: [GroupName] {
+    var orphanGroups: [GroupName] {
         let reported = reports.all.values.flatMap(\.shards).map(\.shard)
         let newer = reported.filter { $0.generation > state.record(of: $0.group).generation }
         let names = Set(newer.map(\.group)).filter(\.name.isSafeName).sorted()
@@ -73,17 +73,17 @@ struct OrphanGenerations: ClusterReader {
     /// Reports add no group to the agreed state once it has this many.
     static let groupLimit = 1000
 
-    /// The current plan, changed so that every forgotten group has its ranks where they run. The next plan then leaves
+    /// The current plan, changed so that every orphan group has its ranks where they run. The next plan then leaves
     /// them there.
-    func planWithForgotten(_ plan: Plan?, _ profile: Profile) -> Plan? {
+    func planWithOrphans(_ plan: Plan?, _ profile: Profile) -> Plan? {
         var kept = plan ?? Plan(epoch: .none, groups: [], spares: [])
         var shapes = profile.groupShapes.map { ($0.name, $0.role, $0.index, $0.nodes) }
         shapes += (0..<profile.groups(of: .router)).map { (Role.router.group($0), .router, $0, 1) }
         for (name, role, index, nodes) in shapes {
-            guard let forgotten = forgottenGeneration(of: name) else { continue }
+            guard let orphan = orphanGeneration(of: name) else { continue }
             let held = kept.groups.firstIndex { $0.name == name }
             let ranks = (0..<nodes).map { index in
-                let node = forgotten.holders[NodeRank(index)]
+                let node = orphan.holders[NodeRank(index)]
                 let planned = kept.nodes(of: name).dropFirst(index).first
                 return PlannedRank(node: node ?? planned ?? NodeID(""), address: "")
             }
@@ -93,7 +93,7 @@ struct OrphanGenerations: ClusterReader {
             } else {
                 // The scheduler reads only the nodes of the ranks here.
                 kept.groups.append(
-                    PlannedGroup(
+                    Assignment(
                         name: name, role: role, index: index, ranks: ranks,
                         distInit: nil, http: Endpoint(host: "", port: 0), bootstrap: nil,
                         store: nil))
@@ -107,7 +107,7 @@ struct OrphanGenerations: ClusterReader {
     /// could end them.
     func waitForRunningEngines() -> (PlanWait?, Instant?)? {
         let reports = reports.all.values.flatMap(\.shards)
-        let end = cluster.reportTimes.since + Self.holderPatience
+        let end = cluster.reportTimes.since + Self.holderTimeout
         guard state.plan == nil, now < end,
             reports.contains(where: { !$0.state.isOver })
         else { return nil }
@@ -118,15 +118,15 @@ struct OrphanGenerations: ClusterReader {
         )
     }
 
-    /// The next step for the forgotten generation of a group: take it over, end it, or wait. Nil if there is none.
-    func forgottenStep(of name: GroupName, isPlanComing: Bool) -> ForgottenStep? {
-        guard let forgotten = forgottenGeneration(of: name) else { return nil }
-        func step(_ wait: AdoptionWait, _ proposal: Command.Action? = nil) -> ForgottenStep {
-            ForgottenStep(wait: .lostLaunch(name, forgotten.generation, wait), proposal: proposal)
+    /// The next step for the orphan generation of a group: take it over, end it, or wait. Nil if there is none.
+    func orphanStep(of name: GroupName, isPlanComing: Bool) -> OrphanStep? {
+        guard let orphan = orphanGeneration(of: name) else { return nil }
+        func step(_ wait: AdoptionWait, _ proposal: Command.Action? = nil) -> OrphanStep {
+            OrphanStep(wait: .lostLaunch(name, orphan.generation, wait), proposal: proposal)
         }
         guard let plan = state.plan else { return step(.firstPlan) }
-        guard !forgotten.holders.isEmpty else {
-            return step(.number, .adopt(name, forgotten.generation, nil, of: forgotten.cluster))
+        guard !orphan.holders.isEmpty else {
+            return step(.number, .adopt(name, orphan.generation, nil, of: orphan.cluster))
         }
         guard state.isWanted, !state.record(of: name).isStoppedByOperator else {
             return step(.startOrder)
@@ -135,16 +135,15 @@ struct OrphanGenerations: ClusterReader {
         let role = plan.wanted.first { $0.name == name }?.role
         let size = role.map { state.deployment?.profile.role($0)?.nodes ?? 1 }
         let isWhole =
-            size.map { (0..<$0).allSatisfy { forgotten.holders[NodeRank($0)] != nil } } ?? false
-        let silent = silentHolders(besides: forgotten)
+            size.map { (0..<$0).allSatisfy { orphan.holders[NodeRank($0)] != nil } } ?? false
+        let silent = silentHolders(besides: orphan)
         guard isWhole || silent.isEmpty else { return step(.holders(silent)) }
-        if let owner = plan.storeOwner, owner != name, planned?.store != nil, mayRunForgotten(owner)
-        {
+        if let owner = plan.storeOwner, owner != name, planned?.store != nil, mayRunOrphan(owner) {
             return step(.storeOwner(owner))
         }
         let isPlaced =
             planned?.ranks.enumerated().allSatisfy {
-                forgotten.holders[NodeRank($0.offset)] == $0.element.node
+                orphan.holders[NodeRank($0.offset)] == $0.element.node
             } ?? false
         // The next plan places an engine where it runs. It does the same for a router if the node may keep it.
         if isWhole, !isPlaced, role?.isEngine == true || isPlanComing {
@@ -153,39 +152,39 @@ struct OrphanGenerations: ClusterReader {
         return step(
             .agreement,
             .adopt(
-                name, forgotten.generation, isWhole && isPlaced ? planned : nil,
-                of: forgotten.cluster))
+                name, orphan.generation, isWhole && isPlaced ? planned : nil,
+                of: orphan.cluster))
     }
 
-    /// Whether a group has a forgotten generation, or may have one on a node that has not reported yet.
-    private func mayRunForgotten(_ name: GroupName) -> Bool {
-        forgottenGeneration(of: name) != nil
+    /// Whether a group has an orphan generation, or may have one on a node that has not reported yet.
+    private func mayRunOrphan(_ name: GroupName) -> Bool {
+        orphanGeneration(of: name) != nil
             || state.record(of: name).phase == .idle
-                && !silentHolders(besides: ForgottenGeneration(generation: .none)).isEmpty
+                && !silentHolders(besides: OrphanGeneration(generation: .none)).isEmpty
     }
 
-    /// Proposes to end the forgotten generation of a group, or those of all groups.
+    /// Proposes to end the orphan generation of a group, or those of all groups.
     func end(_ group: GroupName?, steps: inout StepQueue) {
-        for name in forgottenGroups where group == nil || group == name {
-            guard let forgotten = forgottenGeneration(of: name) else { continue }
+        for name in orphanGroups where group == nil || group == name {
+            guard let orphan = orphanGeneration(of: name) else { continue }
             steps.propose(
-                .adopt(name, forgotten.generation, nil, of: forgotten.cluster), about: .group(name))
+                .adopt(name, orphan.generation, nil, of: orphan.cluster), about: .group(name))
         }
     }
 
-    /// The nodes that may hold the other ranks of a forgotten generation. The leader waits for a node without an agent
-    /// if rank 0 runs or if the node's host answers. The engine may serve, and loading it again may take longer than
-    /// this wait.
-    private func silentHolders(besides forgotten: ForgottenGeneration) -> [NodeID] {
+    /// The nodes that may hold the other ranks of an orphan generation. The leader waits for a node without an agent if
+    /// rank 0 runs or if the node's host answers. The engine may serve, and loading it again may take longer than this
+    /// wait.
+    private func silentHolders(besides orphan: OrphanGeneration) -> [NodeID] {
         view.contacts.names.filter { node in
             guard reports[node] == nil else { return false }
             guard let absentSince = absentSince(node) else { return true }
-            return now - absentSince < Self.holderPatience
-                && (forgotten.holders[.master] != nil || view.hostAnswers(node))
+            return now - absentSince < Self.holderTimeout
+                && (orphan.holders[.master] != nil || view.hostAnswers(node))
         }
     }
 
-    private static let holderPatience = Duration.seconds(600)
+    private static let holderTimeout = Duration.seconds(600)
 
     // MARK: - Engines of another cluster
 
@@ -205,7 +204,7 @@ struct OrphanGenerations: ClusterReader {
                 record.generation == shard.generation
                 && record.launched?.rank(of: node) == shard.rank
             return !isTakenOver
-                && forgottenGeneration(of: shard.group)?.generation != shard.generation
+                && orphanGeneration(of: shard.group)?.generation != shard.generation
         }
     }
 }

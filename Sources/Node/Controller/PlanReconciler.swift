@@ -24,8 +24,8 @@ struct PlanReconciler: Sendable {
         guard let deployment = cluster.state.deployment else { return }
         let orphans = OrphanGenerations(cluster: cluster)
         let kept =
-            orphans.forgottenGroups.isEmpty
-            ? nodes.keptPlan : orphans.planWithForgotten(nodes.keptPlan, deployment.profile)
+            orphans.orphanGroups.isEmpty
+            ? nodes.keptPlan : orphans.planWithOrphans(nodes.keptPlan, deployment.profile)
         var next = plans.schedule(deployment, on: nodes.candidates(), keeping: kept)
         next.revision = cluster.state.revision
         if cluster.state.plan == nil, let first = waitBeforeFirstPlan(next, cluster) {
@@ -70,7 +70,7 @@ struct PlanReconciler: Sendable {
     /// Which node takes the rank of an absent node. The result has the time if the group does not run. Otherwise the
     /// rank moves when the generation ends. Nil if no node is absent, or if the node keeps its rank.
     mutating func takeover(
-        of planned: PlannedGroup?, _ record: GroupRecord, _ nodes: SchedulerInput
+        of planned: Assignment?, _ record: GroupRecord, _ nodes: SchedulerInput
     ) -> Takeover? {
         let cluster = nodes.cluster
         guard let planned, let deployment = cluster.state.deployment,

@@ -54,14 +54,14 @@ struct RosterReconciler: Sendable {
             guard due <= cluster.now else { return }
             nextDeadline = nil
         }
-        guard cluster.state.roster.isAgreed else { return enrol(cluster, steps: &steps) }
+        guard cluster.state.roster.isAgreed else { return initializeRoster(cluster, steps: &steps) }
         guard cluster.view.hasRecordedParticipants else { return steps.change(.record) }
         guard cluster.view.participants == cluster.view.agreedParticipants else { return }
         if let step = VoterChanges(cluster: cluster).next { steps.change(step) }
     }
 
     /// Proposes the first roster from the configuration files. The wait for absent nodes is limited.
-    private mutating func enrol(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
+    private mutating func initializeRoster(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
         let others = cluster.configuration.nodes.map(\.node).filter { $0 != cluster.local }
         let isComplete = others.allSatisfy { cluster.absentSince($0) == nil }
         guard isComplete || cluster.now >= cluster.reportTimes.since + cluster.timing.planGrace
@@ -69,7 +69,7 @@ struct RosterReconciler: Sendable {
             nextDeadline = cluster.now + cluster.configuration.reportInterval
             return
         }
-        steps.propose(.enrol(cluster.configuration.nodes), about: .roster)
+        steps.propose(.initializeRoster(cluster.configuration.nodes), about: .roster)
     }
 
     /// Records the keys of the nodes that have joined.

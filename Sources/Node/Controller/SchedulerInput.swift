@@ -15,13 +15,13 @@ struct SchedulerInput: ClusterReader {
 
     /// The assignments that the next plan keeps if it can.
     var keptPlan: Plan? {
-        state.planWithoutVoidMoves { absentSince($0) == nil && view.contacts.isMember($0) }
+        state.planWithoutNeedlessMoves { absentSince($0) == nil && view.contacts.isMember($0) }
     }
 
     /// The nodes of the cluster as input for the scheduler. `assumed` overrides what is known about some of them.
     func candidates(assuming assumed: [NodeID: Candidate.Eligibility] = [:]) -> [Candidate] {
         let holders = Set(
-            orphans.forgottenGroups.compactMap(orphans.forgottenGeneration).flatMap(
+            orphans.orphanGroups.compactMap(orphans.orphanGeneration).flatMap(
                 \.holders.values))
         return members.map { member in
             let known = eligibility(of: member.node)
@@ -50,13 +50,13 @@ struct SchedulerInput: ClusterReader {
     }
 
     /// How long a node stays unfit after its last examination.
-    private static let unfitMemory = Duration.seconds(600)
+    private static let unfitRetention = Duration.seconds(600)
 
     /// Whether a node has been unfit for at least as long as an engine may be unresponsive. A driver frees devices
     /// sooner than that.
     func isUnfit(_ node: NodeID) -> Bool {
         unfit.contains { key, unfitness in
-            key.node == node && now - unfitness.seenAt < Self.unfitMemory
+            key.node == node && now - unfitness.seenAt < Self.unfitRetention
                 && unfitness.seenAt - unfitness.since >= timing.unresponsiveAfter
         }
     }

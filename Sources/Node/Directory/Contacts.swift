@@ -22,13 +22,15 @@ struct Contacts: Equatable, Sendable {
     private let allNames: Set<NodeID>
 
     /// Uses the newest known roster, or the configuration file if there is none.
-    init(file: [ConfiguredNode], roster: Roster, news: RosterNews?, participants: [Participants]) {
-        let isNewsNewer = news.map { $0.serial > roster.serial } ?? false
+    init(
+        file: [ConfiguredNode], roster: Roster, update: RosterUpdate?, participants: [Participants]
+    ) {
+        let isUpdateNewer = update.map { $0.serial > roster.serial } ?? false
         members =
-            isNewsNewer ? news?.nodes ?? [] : roster.isAgreed ? roster.nodes : file
+            isUpdateNewer ? update?.nodes ?? [] : roster.isAgreed ? roster.nodes : file
         credentials = roster.credentials
-        if isNewsNewer, let news {
-            credentials.merge(news.credentials) { own, newer in
+        if isUpdateNewer, let update {
+            credentials.merge(update.credentials) { own, newer in
                 own.key == newer.key && !newer.isRevoked ? own : newer
             }
         }
@@ -37,7 +39,7 @@ struct Contacts: Equatable, Sendable {
         var names = memberNames
         for node in participants.flatMap(\.all) where !names.contains(node) {
             let place =
-                roster.knownNode(node) ?? news?.nodes.first { $0.node == node }
+                roster.knownNode(node) ?? update?.nodes.first { $0.node == node }
                 ?? file.first { $0.node == node }
             if let place {
                 known.append(place)
@@ -67,7 +69,8 @@ extension Roster {
                 let command = try? Command(decoding: bytes)
             else { continue }
             switch command.action {
-            case .enrol, .admit, .dismiss, .seat, .recoverAlone, .identify, .invite, .revoke:
+            case .initializeRoster, .admit, .removeNode, .setVoter, .recoverAlone, .identify,
+                .invite, .revoke:
                 state.apply(command)
             default: break
             }

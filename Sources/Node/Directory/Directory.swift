@@ -22,7 +22,7 @@ struct KnownNodes: Equatable, Sendable {
 
     /// Whether other nodes reported that this node was removed. It then starts nothing. It still asks for votes while
     /// it is a voter in its own log.
-    var isDismissed: Bool { roster.dismissal != nil }
+    var isRemoved: Bool { roster.removal != nil }
 }
 
 /// The directory of one node.
@@ -30,10 +30,10 @@ struct Directory: NodePart, Sendable {
     /// The input of the directory.
     enum Input: Sendable {
         case membership(SwimInput)
-        case roster(RosterNews, from: NodeID)
-        case memory(Memory, from: NodeID)
+        case roster(RosterUpdate, from: NodeID)
+        case logSummary(LogSummary, from: NodeID)
         case key(NodeKey?, of: NodeID)
-        case shutOut(NodeID, by: NodeID)
+        case revoke(NodeID, by: NodeID)
     }
 
     /// The new and the previous SWIM state of a node.
@@ -58,24 +58,24 @@ struct Directory: NodePart, Sendable {
     /// The data from which the contacts were last computed.
     var sources: Sources?
     /// The revocations that are not in the log yet, by the node that began each.
-    var shutOuts: [NodeID: ShutOut] = [:]
+    var pendingRevocations: [NodeID: PendingRevocation] = [:]
 
     /// How the deployment in this node's file differs from the agreed one. Nil if they are the same.
     var deploymentDifference: NodeNote?
     /// How the nodes in this node's file differ from the agreed ones.
     var nodesDifference: NodeNote?
 
-    /// The memories of the other nodes.
-    var memories = MemorySurvey()
-    /// The memory that this node last sent to the others.
-    var sentMemory: Memory?
-    /// When to send the memory again while there is no leader.
-    var memoryDue = Instant.zero
-    /// Since when this node knows that the cluster that continues is not the one that it remembers.
+    /// The log summaries of the other nodes.
+    var logSurvey = LogSurvey()
+    /// The log summary that this node last sent to the others.
+    var sentLogSummary: LogSummary?
+    /// When to send the log summary again while there is no leader.
+    var logSummaryDue = Instant.zero
+    /// Since when this node knows that the cluster that continues is not the one in its log.
     var supersededSince: Instant?
-    /// How this node's memory compares with the others. Raft uses this rank in elections.
-    var memoryRank = MemoryRank.undecided
-    /// The node whose cluster continues. This node must set its memory aside and start without one.
+    /// How this node's log compares with the others. Raft uses this rank in elections.
+    var logRank = LogRank.undecided
+    /// The node whose cluster continues. This node must set its Raft state aside and start without one.
     var supersededBy: NodeID?
 
     /// Creates a directory from the configuration file and the disk.
@@ -84,7 +84,7 @@ struct Directory: NodePart, Sendable {
         incarnation: Incarnation, seed: UInt64, at now: Instant, wall: WallTime
     ) {
         let contacts = Contacts(
-            file: configuration.nodes, roster: disk, news: nil,
+            file: configuration.nodes, roster: disk, update: nil,
             participants: [consensus.participants])
         membership = Swim(
             local: configuration.local, incarnation: incarnation,
@@ -96,7 +96,7 @@ struct Directory: NodePart, Sendable {
             configuration: configuration, agreed: agreed, consensus: consensus, nodes: nodes,
             at: now, wall: wall)
         noteMemberships()
-        rank(view.memory)
+        rank(view.logSummary)
     }
 
     /// Handles an input, and compares the known nodes with the agreed state.
@@ -108,13 +108,13 @@ struct Directory: NodePart, Sendable {
         (self.view, now, wall) = (view, view.now, view.wall)
         switch input {
         case .membership(let input): handle(input)
-        case .roster(let news, let sender): heard(news, from: sender)
-        case .memory(let memory, let sender): heard(memory, from: sender)
+        case .roster(let update, let sender): received(update, from: sender)
+        case .logSummary(let logSummary, let sender): received(logSummary, from: sender)
         case .key(let key, let node): nodes.keys[node] = key
-        case .shutOut(let node, let asker): shutOut(node, by: asker)
+        case .revoke(let node, let asker): revoke(node, by: asker)
         case nil: break
         }
-        compareMemories()
+        compareLogs()
         refreshContacts()
         if compared != (state.revision, state.revisions.last?.time) { compareDeployments() }
         defer { changes.removeAll(keepingCapacity: true) }
@@ -124,7 +124,7 @@ struct Directory: NodePart, Sendable {
     }
 
     /// Handles a SWIM message or a heartbeat. These inputs need no new view.
-    mutating func hear(
+    mutating func receive(
         _ input: SwimInput, at now: Instant, wall: WallTime, into actions: inout [NodeAction]
     ) {
         (self.now, self.wall) = (now, wall)
@@ -139,31 +139,31 @@ struct Directory: NodePart, Sendable {
     }
 
     /// Whether the passing of time changes nothing outside of SWIM.
-    var isIdle: Bool { view.leader != nil && supersededSince == nil && shutOuts.isEmpty }
+    var isIdle: Bool { view.leader != nil && supersededSince == nil && pendingRevocations.isEmpty }
 
     var nextDeadline: Instant? {
-        earlier(nodes.isDismissed ? nil : membership.nextDeadline, memoryDeadline)
+        earlier(nodes.isRemoved ? nil : membership.nextDeadline, resetDeadline)
     }
 
     // MARK: - Membership
 
     private mutating func handle(_ input: SwimInput) {
         if case .received(let message, let sender) = input {
-            remind(sender)
+            resendRemoval(sender)
             compareClocks(message, from: sender)
         }
         drive(input)
         switch input {
         case .streamOpened(let node):
-            tellRoster(to: node)
-            tellMemory(to: node)
+            sendRoster(to: node)
+            sendLogSummary(to: node)
             // The agent is present, even if SWIM has not declared it alive again yet.
             nodes.agentGoneReports[node] = now
             streams[node, default: 0] += 1
         case .agentGone(let node):
             nodes.agentGoneReports[node] = now
-            memories.lost(node)
-        case .streamLost(let node): memories.lost(node)
+            logSurvey.lost(node)
+        case .streamLost(let node): logSurvey.lost(node)
         case .tick, .received, .heartbeat, .describe, .configure, .leave: break
         }
     }
@@ -172,7 +172,7 @@ struct Directory: NodePart, Sendable {
         switch input {
         case .configure, .describe, .leave: break
         case .tick, .received, .heartbeat, .streamOpened, .agentGone, .streamLost:
-            if nodes.isDismissed { return }
+            if nodes.isRemoved { return }
         }
         var effects: [SwimAction] = []
         membership.step(input, at: now, into: &effects)

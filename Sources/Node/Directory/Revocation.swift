@@ -7,7 +7,7 @@ import Consensus
 import WireProtocol
 
 /// A node that is refused for a short time, without an entry in the log.
-struct ShutOut: Equatable, Sendable {
+struct PendingRevocation: Equatable, Sendable {
     /// Enough for an election and a commit.
     static let duration = Duration.seconds(20)
 
@@ -16,25 +16,26 @@ struct ShutOut: Equatable, Sendable {
 }
 
 extension Directory {
-    /// This node refuses at most one node for each asker, and none for an asker that is shut out itself. So a
+    /// This node refuses at most one node for each asker, and none for an asker that is revoked itself. So a
     /// compromised node cannot use this to prevent its own revocation.
-    mutating func shutOut(_ node: NodeID, by asker: NodeID) {
+    mutating func revoke(_ node: NodeID, by asker: NodeID) {
         guard node != local, nodes.contacts.contains(node) else { return }
-        shutOuts[node] = nil
-        if shutOuts[asker]?.node != node {
-            let time = ShutOut.duration.wholeSeconds
+        pendingRevocations[node] = nil
+        if pendingRevocations[asker]?.node != node {
+            let time = PendingRevocation.duration.wholeSeconds
             log(
                 .warning,
                 "\(asker) revokes \(node): it is refused for \(time), until the revocation is agreed"
             )
         }
-        shutOuts[asker] = ShutOut(node: node, until: now + ShutOut.duration)
-        if asker == local { send(.shutOut(node), to: otherNames.filter { $0 != node }) }
+        pendingRevocations[asker] = PendingRevocation(
+            node: node, until: now + PendingRevocation.duration)
+        if asker == local { send(.revoke(node), to: otherNames.filter { $0 != node }) }
     }
 
     /// Once the roster has the revocation, only the roster counts.
-    mutating func forgetOldShutOuts() {
-        shutOuts = shutOuts.filter { [now, view] in
+    mutating func forgetCommittedRevocations() {
+        pendingRevocations = pendingRevocations.filter { [now, view] in
             now < $0.value.until
                 && view.agreed.state.roster.credentials[$0.value.node]?.isRevoked != true
         }
@@ -50,6 +51,6 @@ extension NodeView {
         guard others < voters.size else {
             return node == leader?.node ? .revokesLeader : nil
         }
-        return .votesNeeded(of: node, answering: others, need: voters.size, isShutOut: true)
+        return .votesNeeded(of: node, answering: others, need: voters.size, isRevocation: true)
     }
 }

@@ -14,20 +14,20 @@ import WireProtocol
 /// The knowledge of a node about the roster, besides the applied log.
 struct RosterKnowledge: Equatable, Sendable {
     struct Received: Equatable, Sendable {
-        let roster: RosterNews
+        let roster: RosterUpdate
         let sender: NodeID
     }
 
     /// The roster on disk at the start, committed or not. Nil once this node has caught up.
     var onDisk: Roster?
     /// The newest roster received from another node, if it is newer than the applied one.
-    var news: Received?
+    var update: Received?
     /// The newest received roster that does not contain this node.
-    var dismissal: Received?
+    var removal: Received?
     /// The last generation of each group that is over, according to other nodes.
     var fences: [GroupName: Generation] = [:]
     /// When each removed node was last told of its removal, because it still sent SWIM messages.
-    var remindedAt: [NodeID: Instant] = [:]
+    var removalSentAt: [NodeID: Instant] = [:]
 }
 
 extension Directory {
@@ -37,10 +37,10 @@ extension Directory {
         let serialOnDisk: UInt64?
         let participants: Participants
         let agreedParticipants: Participants
-        let news: RosterNews?
+        let update: RosterUpdate?
         /// The term in which this node leads. Nil if another node leads.
         let leads: Term?
-        let shutOut: Set<NodeID>
+        let revokedNodes: Set<NodeID>
     }
 
     /// The newest roster in this node's own log.
@@ -54,23 +54,23 @@ extension Directory {
     /// Computes the contacts again if their sources have changed.
     mutating func refreshContacts() {
         if view.agreed.isCaughtUp { nodes.roster.onDisk = nil }
-        forgetOldNews()
-        forgetOldShutOuts()
+        forgetOldUpdates()
+        forgetCommittedRevocations()
         let current = Sources(
             serial: state.roster.serial, serialOnDisk: nodes.roster.onDisk?.serial,
             participants: view.participants, agreedParticipants: view.agreedParticipants,
-            news: nodes.roster.news?.roster,
+            update: nodes.roster.update?.roster,
             leads: view.leader.flatMap { $0.node == local ? $0.term : nil },
-            shutOut: Set(shutOuts.values.map(\.node)))
+            revokedNodes: Set(pendingRevocations.values.map(\.node)))
         guard current != sources else { return }
         let isFirst = sources == nil
         if current.serial != sources?.serial { nodesDifference = compareNodes() }
         sources = current
         let before = nodes.contacts
         nodes.contacts = Contacts(
-            file: configuration.nodes, roster: ownRoster, news: current.news,
+            file: configuration.nodes, roster: ownRoster, update: current.update,
             participants: [current.participants, current.agreedParticipants])
-        for node in current.shutOut {
+        for node in current.revokedNodes {
             nodes.contacts.credentials[node] = Credential(isRevoked: true)
         }
         if nodes.contacts != before || isFirst {
@@ -80,9 +80,9 @@ extension Directory {
         }
         guard state.roster.isAgreed else { return }
         // Only participants receive the log, so the leader sends the roster to all nodes.
-        guard current.leads == nil else { return tellRosterToAll() }
+        guard current.leads == nil else { return broadcastRoster() }
         // An added node accepts no stream from a leader that its file does not name, until it has the roster.
-        for node in otherNames where !before.contains(node) { tellRoster(to: node) }
+        for node in otherNames where !before.contains(node) { sendRoster(to: node) }
     }
 
     /// The nodes that this node connects to and accepts streams from.
@@ -93,68 +93,69 @@ extension Directory {
 
     // MARK: - Sending the roster
 
-    private mutating func tellRosterToAll() {
-        send(.roster(rosterNews(forMembers: true)), to: otherNames)
-        send(.roster(rosterNews(forMembers: false)), to: departed.map(\.node))
+    private mutating func broadcastRoster() {
+        send(.roster(rosterUpdate(forMembers: true)), to: otherNames)
+        send(.roster(rosterUpdate(forMembers: false)), to: departed.map(\.node))
     }
 
-    mutating func tellRoster(to node: NodeID) {
+    mutating func sendRoster(to node: NodeID) {
         guard state.roster.isAgreed else { return }
-        send(.roster(rosterNews(forMembers: nodes.contacts.contains(node))), to: [node])
+        send(.roster(rosterUpdate(forMembers: nodes.contacts.contains(node))), to: [node])
     }
 
     /// The roster that this node has applied. Removed nodes also get the last generation of each group that is over.
-    private func rosterNews(forMembers isForMembers: Bool) -> RosterNews {
-        var fences: [RosterNews.Fence] = []
+    private func rosterUpdate(forMembers isForMembers: Bool) -> RosterUpdate {
+        var fences: [RosterUpdate.Fence] = []
         if !isForMembers {
             fences = state.groups.map { record in
                 let isRunning = record.phase == .running && record.generation > .none
-                return RosterNews.Fence(
+                return RosterUpdate.Fence(
                     group: record.name,
                     generation: Generation(record.generation.value - (isRunning ? 1 : 0)))
             }
         }
-        var news = RosterNews(
+        var update = RosterUpdate(
             serial: state.roster.serial, nodes: nodes.contacts.everyone, fences: fences)
-        news.credentials = state.roster.credentials.mapValues {
+        update.credentials = state.roster.credentials.mapValues {
             Credential(key: $0.key, isRevoked: $0.isRevoked)
         }
-        return news
+        return update
     }
 
     /// A removed node that still sends SWIM messages does not know of its removal yet.
-    mutating func remind(_ node: NodeID) {
+    mutating func resendRemoval(_ node: NodeID) {
         guard nodes.contacts.departed.contains(where: { $0.node == node }),
-            nodes.roster.remindedAt[node].map({ now - $0 >= .seconds(1) }) ?? true
+            nodes.roster.removalSentAt[node].map({ now - $0 >= .seconds(1) }) ?? true
         else { return }
-        nodes.roster.remindedAt[node] = now
-        tellRoster(to: node)
+        nodes.roster.removalSentAt[node] = now
+        sendRoster(to: node)
     }
 
     // MARK: - Receiving a roster
 
-    mutating func heard(_ news: RosterNews, from sender: NodeID) {
-        guard news.serial > 0, news.serial >= state.roster.serial else { return }
-        if news.nodes.contains(where: { $0.node == local }) {
-            heardOfMembers(news, from: sender)
-        } else if !state.roster.contains(local) || news.serial > state.roster.serial {
-            heardOfDismissal(news, from: sender)
+    mutating func received(_ update: RosterUpdate, from sender: NodeID) {
+        guard update.serial > 0, update.serial >= state.roster.serial else { return }
+        if update.nodes.contains(where: { $0.node == local }) {
+            receivedMembers(update, from: sender)
+        } else if !state.roster.contains(local) || update.serial > state.roster.serial {
+            receivedRemoval(update, from: sender)
         }
     }
 
-    private mutating func heardOfMembers(_ news: RosterNews, from sender: NodeID) {
-        if let dismissal = nodes.roster.dismissal, news.serial > dismissal.roster.serial {
-            nodes.roster.dismissal = nil
+    private mutating func receivedMembers(_ update: RosterUpdate, from sender: NodeID) {
+        if let removal = nodes.roster.removal, update.serial > removal.roster.serial {
+            nodes.roster.removal = nil
         }
-        guard news.serial > max(state.roster.serial, nodes.roster.news?.roster.serial ?? 0) else {
+        guard update.serial > max(state.roster.serial, nodes.roster.update?.roster.serial ?? 0)
+        else {
             return
         }
-        nodes.roster.news = .init(roster: news, sender: sender)
+        nodes.roster.update = .init(roster: update, sender: sender)
     }
 
-    private mutating func heardOfDismissal(_ news: RosterNews, from sender: NodeID) {
-        guard news.serial >= nodes.roster.dismissal?.roster.serial ?? 0 else { return }
-        if nodes.roster.dismissal == nil {
+    private mutating func receivedRemoval(_ update: RosterUpdate, from sender: NodeID) {
+        guard update.serial >= nodes.roster.removal?.roster.serial ?? 0 else { return }
+        if nodes.roster.removal == nil {
             let text =
                 hasTakenPart
                 ? "\(sender) reports that this node was removed from the cluster. This node starts no "
@@ -162,35 +163,35 @@ extension Directory {
                 : "this node has reached \(sender), and waits to be added to the cluster"
             log(.warning, text)
         }
-        nodes.roster.dismissal = .init(roster: news, sender: sender)
-        for fence in news.fences {
+        nodes.roster.removal = .init(roster: update, sender: sender)
+        for fence in update.fences {
             nodes.roster.fences[fence.group] = max(
                 nodes.roster.fences[fence.group] ?? .none, fence.generation)
         }
     }
 
     /// Whether a roster from that node no longer counts. It may be forged, with a serial that the log never reaches.
-    private func isOverruled(_ sender: NodeID) -> Bool {
+    private func isIgnored(_ sender: NodeID) -> Bool {
         let followsAnother = view.leader.map { $0.node != sender && $0.term == view.agreed.term }
-        return followsAnother == true || shutOuts.values.contains { $0.node == sender }
+        return followsAnother == true || pendingRevocations.values.contains { $0.node == sender }
     }
 
     /// Discards received rosters once the log has the same or a newer one.
-    private mutating func forgetOldNews() {
-        if let news = nodes.roster.news,
-            news.roster.serial <= state.roster.serial || isOverruled(news.sender)
+    private mutating func forgetOldUpdates() {
+        if let update = nodes.roster.update,
+            update.roster.serial <= state.roster.serial || isIgnored(update.sender)
         {
-            nodes.roster.news = nil
+            nodes.roster.update = nil
         }
-        if let dismissal = nodes.roster.dismissal, dismissal.roster.serial > state.roster.serial,
-            isOverruled(dismissal.sender)
+        if let removal = nodes.roster.removal, removal.roster.serial > state.roster.serial,
+            isIgnored(removal.sender)
         {
-            (nodes.roster.dismissal, nodes.roster.fences) = (nil, [:])
+            (nodes.roster.removal, nodes.roster.fences) = (nil, [:])
         }
-        if let dismissal = nodes.roster.dismissal, state.roster.serial > dismissal.roster.serial,
+        if let removal = nodes.roster.removal, state.roster.serial > removal.roster.serial,
             state.roster.contains(local)
         {
-            nodes.roster.dismissal = nil
+            nodes.roster.removal = nil
             log(.info, "this node was taken into the cluster again")
         }
     }
@@ -205,7 +206,7 @@ extension Directory {
     /// Nil if this node belongs to the cluster.
     var outside: OutsideCluster? {
         let isRemoved =
-            nodes.isDismissed
+            nodes.isRemoved
             || view.agreed.isCaughtUp && state.roster.isAgreed && !state.roster.contains(local)
         guard isRemoved || configuration.joins && view.participants.all.isEmpty else { return nil }
         return OutsideCluster(

@@ -64,11 +64,11 @@ struct ReportReader: Sendable {
 
 extension Requests {
     /// The longest time that a status waits for reports. A reachable leader answers within milliseconds.
-    private static let reportsPatience = Duration.milliseconds(500)
+    private static let reportsTimeout = Duration.milliseconds(500)
 
     /// Requests the reports of all nodes from the leader. Without a leader, requests each node's own report.
     mutating func refreshReports(for id: RequestID, seeing view: NodeView) -> [Output] {
-        let isFirst = reader.wait(id, until: view.now + Self.reportsPatience)
+        let isFirst = reader.wait(id, until: view.now + Self.reportsTimeout)
         let queries = isFirst ? askForReports(seeing: view) : []
         return queries + answerReaders(at: view.now)
     }

@@ -167,7 +167,7 @@ struct Requests: Sendable {
     }
 
     /// Handles what Raft says about a proposal or a read.
-    mutating func hear(_ effect: RaftAction, applied: LogIndex) -> [Output] {
+    mutating func receive(_ effect: RaftAction, applied: LogIndex) -> [Output] {
         switch effect {
         case .proposed(let id, let index, let term):
             guard let place = proposals.firstIndex(where: { $0.id == id }) else { return [] }
@@ -200,7 +200,7 @@ struct Requests: Sendable {
     }
 
     /// A snapshot replaced the log up to this index. The results of the proposals in that part are unknown.
-    mutating func overtaken(upTo last: LogIndex) -> [Output] {
+    mutating func replacedBySnapshot(upTo last: LogIndex) -> [Output] {
         settle { proposal in
             guard let index = proposal.index, index <= last else { return nil }
             return .refused(.deposed(mayBeAgreed: true))

@@ -13,7 +13,7 @@ public struct AgentFacts: Sendable {
     /// Whether the node's secret is a join token.
     public var hasJoinToken = false
     /// The nodes as which two agents run.
-    public var twins: [NodeID] = []
+    public var duplicates: [NodeID] = []
     /// The nodes that reject the secret of this node.
     public var rejectingSecret: [NodeID] = []
     /// Why this node and others do not accept each other, in the words of the node that refuses.
@@ -24,7 +24,7 @@ public struct AgentFacts: Sendable {
 
 /// Why this agent and others cannot communicate.
 enum ConnectionProblem: Hashable {
-    case twin(NodeID)
+    case duplicate(NodeID)
     case distrust(String)
     case secretDiffers(from: [NodeID])
     case secretRejectedByAll
@@ -43,7 +43,7 @@ extension StatusReport {
     /// If the cluster needs these peers, the status reports that separately.
     var connectionProblems: [ConnectionProblem] {
         let differs = !agent.rejectingSecret.isEmpty && !isRejectedByAll
-        return agent.twins.map { .twin($0) } + agent.distrust.map { .distrust($0) }
+        return agent.duplicates.map { .duplicate($0) } + agent.distrust.map { .distrust($0) }
             + (differs ? [.secretDiffers(from: agent.rejectingSecret)] : [])
     }
 

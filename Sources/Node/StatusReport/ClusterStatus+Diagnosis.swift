@@ -21,12 +21,12 @@ extension ClusterStatus {
         /// The rank that reported the failure, if the failed rank itself logged nothing.
         public let reportedByRank: NodeRank?
         /// Other ranks that may have failed first.
-        public let rivals: [NodeRank]
+        public let tiedRanks: [NodeRank]
         public let meaning: String
         public let remedy: String
         public let summary: String
         /// The findings in the logs of other ranks, by time.
-        public let others: [Echo]
+        public let others: [OtherFinding]
 
         /// If no log line shows the failure, the line is what the leader has `seen`.
         public init(_ found: FailureDiagnosis, seen: EndReason? = nil) {
@@ -42,16 +42,16 @@ extension ClusterStatus {
             time = WallTime(millisecondsSinceEpoch: found.time.middle / 1000)
             marginMs = found.marginMilliseconds
             reportedByRank = found.accuser
-            rivals = found.rivals
+            tiedRanks = found.tiedRanks
             meaning = known.meaning
             remedy = known.remedy
             summary = found.summary.isEmpty ? "\(found.place): \(known.title)" : found.summary
-            others = found.echoes.map { Echo($0) }
+            others = found.otherFindings.map { OtherFinding($0) }
         }
     }
 
     /// A finding in the log of another rank.
-    public struct Echo: Codable, Hashable, Sendable {
+    public struct OtherFinding: Codable, Hashable, Sendable {
         public let rank: NodeRank
         public let node: NodeID
         public let kind: String
@@ -61,15 +61,15 @@ extension ClusterStatus {
         /// The time after the first failure, in milliseconds.
         public let afterMs: Int64
 
-        init(_ echo: FailureDiagnosis.Echo) {
-            let known = FailureKind.named(echo.kind, saying: echo.line)
-            rank = echo.rank
-            node = echo.node
-            kind = echo.kind
+        init(_ otherFinding: FailureDiagnosis.OtherFinding) {
+            let known = FailureKind.named(otherFinding.kind, saying: otherFinding.line)
+            rank = otherFinding.rank
+            node = otherFinding.node
+            kind = otherFinding.kind
             title = known.title
             role = known.role
-            line = echo.line
-            afterMs = echo.milliseconds
+            line = otherFinding.line
+            afterMs = otherFinding.milliseconds
         }
     }
 }

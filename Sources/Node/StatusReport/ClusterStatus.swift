@@ -103,7 +103,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var generation: UInt64
         public var state: GroupCondition
         public var why: String
-        public var standing = Standing()
+        public var availability = Availability()
         public var master: String?
         /// Nil if the group has never had nodes.
         public var url: String?
@@ -119,7 +119,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var ranks: [Rank]
 
         enum CodingKeys: String, CodingKey {
-            case name, role, generation, state, why, standing
+            case name, role, generation, state, why, availability
             case master = "dist_init_master"
             case url, bootstrapPort, restarts, lastFailure, gate, repairs, lastRestart, ranks
         }
@@ -127,7 +127,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
 
     /// How reliable the status of a group is now. The state alone does not show whether a degraded group still serves,
     /// or whether the observation is outdated.
-    public struct Standing: JSONInlined, Hashable, Sendable {
+    public struct Availability: JSONInlined, Hashable, Sendable {
         /// Whether its engine answers requests. Nil if this is not known.
         public var serving: Bool?
         /// Seconds since the leader last reported on the group. Nil if no leader has.
@@ -197,7 +197,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var restarts: Int
         public var since: WallTime?
         public var why: String
-        public var standing = Standing()
+        public var availability = Availability()
         public var lastFailure: Failure?
         public var repairs: RepairSummary?
         public var lastRestart: RestartSummary?
@@ -219,7 +219,7 @@ extension ClusterStatus.Router {
         }
         return ClusterStatus.Group(
             name: name, role: .router, generation: generation, state: state, why: why,
-            standing: standing, url: url,
+            availability: availability, url: url,
             restarts: restarts, lastFailure: lastFailure, repairs: repairs,
             lastRestart: lastRestart,
             ranks: rank.map { [$0] } ?? [])

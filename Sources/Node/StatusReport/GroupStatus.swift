@@ -14,7 +14,7 @@ import WireProtocol
 struct GroupJudgement {
     var condition: GroupCondition
     var why: String
-    var standing: ClusterStatus.Standing
+    var availability: ClusterStatus.Availability
 }
 
 extension StatusReport {
@@ -35,7 +35,7 @@ extension StatusReport {
         return ClusterStatus.Group(
             name: name.name, role: role,
             generation: record.generation.value, state: condition, why: judgement.why,
-            standing: judgement.standing,
+            availability: judgement.availability,
             master: shown?.distInit.flatMap { _ in shown?.ranks.first?.node.name },
             url: shown.map { "\(role == .store ? "tcp" : "http")://\($0.http)" },
             bootstrapPort: shown?.bootstrap?.port, restarts: record.restarts,
@@ -52,13 +52,13 @@ extension StatusReport {
         return ClusterStatus.Router(
             name: name.name, node: rank?.node, url: status.url, state: status.state,
             generation: status.generation, pid: rank?.pid, restarts: status.restarts,
-            since: rank?.since, why: status.why, standing: status.standing,
+            since: rank?.since, why: status.why, availability: status.availability,
             lastFailure: status.lastFailure, repairs: status.repairs,
             lastRestart: status.lastRestart)
     }
 
     private func rankStatus(
-        of group: PlannedGroup, _ record: GroupRecord, _ condition: GroupCondition
+        of group: Assignment, _ record: GroupRecord, _ condition: GroupCondition
     ) -> [ClusterStatus.Rank] {
         group.ranks.enumerated().map { index, planned in
             let shard = record.shard(NodeRank(index))
@@ -124,15 +124,15 @@ extension StatusReport {
         guard let summary = leaderView[record.name] else {
             return unseen(record)
         }
-        let standing = ClusterStatus.Standing(
+        let availability = ClusterStatus.Availability(
             serving: summary.serves, ageSeconds: view.leaderViewAt.map { (now - $0).inSeconds },
             isStale: !consensus.hasQuorum, nextLaunch: summary.launchAt,
             needsOperator: summary.needsOperator)
         var judgement = GroupJudgement(
             condition: summary.condition,
             why: summary.text + (summary.servesDegraded ? "; the engine answers" : ""),
-            standing: standing)
-        if standing.isStale { outdate(&judgement, record, summary) }
+            availability: availability)
+        if availability.isStale { outdate(&judgement, record, summary) }
         return judgement
     }
 
@@ -147,21 +147,21 @@ extension StatusReport {
         let isDown = view.agreed.isCaughtUp && record.phase != .running
         return GroupJudgement(
             condition: condition, why: why,
-            standing: .init(serving: isDown ? false : nil, isStale: !consensus.hasQuorum))
+            availability: .init(serving: isDown ? false : nil, isStale: !consensus.hasQuorum))
     }
 
     /// Marks the last view of a running generation as outdated. If rank 0 runs on this node, the node still probes it.
     private func outdate(
         _ judgement: inout GroupJudgement, _ record: GroupRecord, _ summary: GroupSummary
     ) {
-        judgement.standing.nextLaunch = nil
+        judgement.availability.nextLaunch = nil
         guard record.phase == .running else { return }
         let age = view.leaderViewAt.map { (now - $0).wholeSeconds } ?? "some time"
-        judgement.standing.serving = nil
+        judgement.availability.serving = nil
         if let own = ownReport[record.shard(.master)],
             own.state == .ready || own.state == .unresponsive
         {
-            judgement.standing.serving = own.isHealthy
+            judgement.availability.serving = own.isHealthy
             judgement.why =
                 own.reason.map { "rank 0 \($0.text)" }
                 ?? "rank 0 is here and answers; no leader checks the group"
@@ -185,7 +185,7 @@ extension StatusReport {
             return reported.contains { !$0.state.isOver } ? nil : false
         }
         let ofRoles = engines.map { group in
-            engines.filter { $0.role == group.role }.map(\.standing.serving).anyHolds
+            engines.filter { $0.role == group.role }.map(\.availability.serving).anyHolds
         }
         return ofRoles.allHold
     }

@@ -48,7 +48,7 @@ extension StatusReport {
 
     private func gateWait(among groups: [GroupName]) -> RolloutProgress.Wait? {
         groups.lazy.compactMap { group in
-            leaderView[group]?.gate.first { $0.standing == .blocks }.map { .gate(group, $0) }
+            leaderView[group]?.gate.first { $0.effect == .blocks }.map { .gate(group, $0) }
         }.first
     }
 

@@ -26,7 +26,7 @@ enum NoPlan: Hashable {
     /// This node has not heard yet what is agreed.
     case behind(NodeID)
     case noDeployment
-    case underway
+    case inFlight
 }
 
 extension StatusReport {
@@ -43,7 +43,9 @@ extension StatusReport {
             reasons.append(.noPlan(why))
         }
         let ofGroups = groups.filter { $0.state != .ready }.map { group in
-            let serves = groups.contains { $0.role == group.role && $0.standing.serving != false }
+            let serves = groups.contains {
+                $0.role == group.role && $0.availability.serving != false
+            }
             return (
                 urgency: urgency(group.state), reason: NotReady.group(group, isRoleDown: !serves)
             )
@@ -75,7 +77,7 @@ extension StatusReport {
         guard state.plan == nil else { return nil }
         if let why = whyNoLeader { return .noLeader(why) }
         guard view.agreed.isCaughtUp else { return .behind(local) }
-        return state.deployment == nil ? .noDeployment : .underway
+        return state.deployment == nil ? .noDeployment : .inFlight
     }
 
     // MARK: - The quorum
@@ -103,17 +105,17 @@ extension StatusReport {
         let quorum = consensus.quorum
         let here = view.votersHere
         guard here.count >= quorum.size else { return .noQuorum(need: quorum.size) }
-        if consensus.memoryRank == .undecided, !unasked.isEmpty,
-            let deadline = memories.deadline(for: consensus.memory), deadline > now
+        if consensus.logRank == .undecided, !unasked.isEmpty,
+            let deadline = logSurvey.deadline(for: consensus.logSummary), deadline > now
         {
             return .waits(for: unasked, until: wall.second(of: deadline, at: now))
         }
-        if consensus.memoryRank == .behind {
-            let others = memories.reported.filter { $0.value.cluster != nil }.map(\.key)
+        if consensus.logRank == .behind {
+            let others = logSurvey.reported.filter { $0.value.cluster != nil }.map(\.key)
             return .behind(local, others: others.sorted())
         }
-        guard here.count(where: { !consensus.onProbation.contains($0) }) >= quorum.rememberingSize
-        else { return .onProbation(consensus.onProbation, need: quorum.rememberingSize) }
+        guard here.count(where: { !consensus.onProbation.contains($0) }) >= quorum.intactSize
+        else { return .onProbation(consensus.onProbation, need: quorum.intactSize) }
         let refusing = consensus.refusingVoters.filter(here.contains)
         return refusing.isEmpty ? .electing : .notElected(by: refusing)
     }

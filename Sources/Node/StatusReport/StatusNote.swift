@@ -73,14 +73,14 @@ extension StatusReport {
     /// A finding that several nodes or checks share appears once.
     private var gateNotes: [StatusNote] {
         let lists = leaderView.groups.flatMap { group in
-            [GateFinding.Standing.accepted, .unknown].map { standing in
-                group.gate.filter { $0.standing == standing }
+            [GateFinding.Effect.accepted, .unknown].map { availability in
+                group.gate.filter { $0.effect == effect }
             }
         }
         return lists.flatMap { findings in
             findings.map { finding in
                 StatusNote.gate(
-                    evidence: finding.text, isAccepted: finding.standing == .accepted,
+                    evidence: finding.text, isAccepted: finding.effect == .accepted,
                     on: findings.filter { $0.text == finding.text }.compactMap(\.node).uniqued)
             }
         }.uniqued
@@ -89,7 +89,7 @@ extension StatusReport {
     private var routerNotes: [StatusNote] {
         leaderView.groups.filter { state.plan?.group($0.group)?.role == .router }.flatMap {
             router in
-            router.gate.filter { $0.standing == .blocks }.map {
+            router.gate.filter { $0.effect == .blocks }.map {
                 StatusNote.blockedRouter(router.group, $0)
             }
         }.uniqued

@@ -24,8 +24,8 @@ struct StatusReport: NodePart {
     var outside: OutsideCluster?
     var agent = AgentFacts()
     var clocks = ClockComparison()
-    /// The memories of the other nodes, and the nodes that have not sent theirs.
-    var memories = MemorySurvey()
+    /// The log summaries of the other nodes, and the nodes that have not sent theirs.
+    var logSurvey = LogSurvey()
     var unasked: [NodeID] = []
 
     /// The newest known report of a node.

@@ -135,7 +135,7 @@ extension NodeDifference {
 extension ConnectionProblem {
     var text: String {
         switch self {
-        case .twin(let node):
+        case .duplicate(let node):
             "two agents run as \(node): the cluster uses the one that was started first. Stop the other"
         case .distrust(let words): words
         case .secretDiffers(let nodes):

@@ -57,12 +57,12 @@ extension Refusal {
             "\(node) holds rank \(held.rank) of \(held.group), which runs: stop that first (glm-agent stop "
                 + "\(held.group)), or use --force: its generation ends, and the next is launched with "
                 + "another node, if there is one"
-        case .votesNeeded(let node, let answering, let need, isShutOut: false):
+        case .votesNeeded(let node, let answering, let need, isRevocation: false):
             "without \(node), \(answering) of the voters answer and \(need) are needed, so nothing "
                 + "could be agreed on any more: bring nodes back first, or remove one that is gone"
-        case .votesNeeded(let node, let answering, let need, isShutOut: true):
+        case .votesNeeded(let node, let answering, let need, isRevocation: true):
             "without \(node), \(answering) of the voters answer, and \(need) are needed. "
-                + "\(node) is shut out for \(ShutOut.duration.wholeSeconds) only"
+                + "\(node) is refused for \(PendingRevocation.duration.wholeSeconds) only"
         case .onlyVoter(let node):
             "\(node) is still the only voter: wait until `glm-agent members` shows a second voter"
         case .enoughVoters(let node, let voters):
@@ -107,7 +107,7 @@ extension Refusal {
         case .tooLarge: "shorten its names and texts, or the profile"
         case .notAllowed: "push the present file with this entry, and then repeat this command"
         case .rosterFull: "give the node the name of a removed node"
-        case .votesNeeded(_, _, _, isShutOut: true):
+        case .votesNeeded(_, _, _, isRevocation: true):
             "bring the missing voters back, or see `glm-agent recover --help`"
         case .noEngine: "`glm-agent status` shows what runs"
         case .neverStarted: "`glm-agent status` shows what it waits for"
@@ -136,9 +136,9 @@ extension NoLeader {
             "\(count), and they wait for \(nodes.names) until \(deadline.secondText), as "
                 + "\(nodes.count == 1 ? "it" : "they") may know newer orders"
         case .behind(let node, let others):
-            "\(count). \(node) remembers less of the cluster than others, and waits until one of them leads"
+            "\(count). \(node) has a shorter Raft log than others, and waits until one of them leads"
                 + others.names(after: ": ")
-        case .onProbation(let doubted, let need): probationText(doubted, need: need)
+        case .onProbation(let distrusted, let need): probationText(distrusted, need: need)
         case .notElected(let nodes):
             "\(count), but \(nodes.names) \(nodes.count == 1 ? "does" : "do") not elect this "
                 + "node: a leader is known there, or the Raft log there is newer"
@@ -146,16 +146,16 @@ extension NoLeader {
         }
     }
 
-    private func probationText(_ doubted: [NodeID], need: Int) -> String {
-        let intact = here.filter { !doubted.contains($0) }
-        let unreachable = missing.filter { !doubted.contains($0) }
+    private func probationText(_ distrusted: [NodeID], need: Int) -> String {
+        let intact = here.filter { !distrusted.contains($0) }
+        let unreachable = missing.filter { !distrusted.contains($0) }
         let lacking = need - min(max(need, 0), intact.count)
         let remedy =
             unreachable.count < lacking
             ? ""
             : ". Start the agent on \(lacking == 1 ? "one unreachable node" : "\(lacking) unreachable nodes")"
         return "an election needs \(need) voters with an intact Raft log"
-            + intact.names(after: ". Intact: ") + doubted.names(after: ". New or copied disk: ")
+            + intact.names(after: ". Intact: ") + distrusted.names(after: ". New or copied disk: ")
             + unreachable.names(after: ". Unreachable: ") + remedy
     }
 }

@@ -17,7 +17,7 @@ extension NotReady {
         case .stopped: "the deployment is stopped by the operator"
         case .noPlan(let why): "no plan: \(why.text)"
         case .group(let group, let isRoleDown):
-            "\(group.name) \(group.standing.serving == true ? "serves, but is" : "is") \(group.stateText)"
+            "\(group.name) \(group.availability.serving == true ? "serves, but is" : "is") \(group.stateText)"
                 + (isRoleDown ? "; no \(group.role) group serves" : "")
         case .router(let router, let isOnly):
             "\(isOnly ? "the router" : router.name) is \(router.stateText)"
@@ -47,7 +47,7 @@ extension NoPlan {
         case .noLeader(let why): "only a leader can plan, and there is none: \(why.text)"
         case .behind(let node): "\(node) has not heard yet from the leader what is agreed"
         case .noDeployment: "the leader has yet to agree on a deployment with the others"
-        case .underway: "the leader is making the plan"
+        case .inFlight: "the leader is making the plan"
         }
     }
 }
@@ -63,7 +63,7 @@ extension StatusNote {
             "\(nodes.names) started with a file that has no effect, because it differs "
                 + "from revision \(revision): \(note.text(on: node))"
         case .unasked(let nodes):
-            "\(nodes.names) did not answer when the nodes compared what they remember of the cluster: an "
+            "\(nodes.names) did not answer when the nodes compared their Raft logs: an "
                 + "order that only \(nodes.count == 1 ? "it remembers" : "they remember") is lost"
         case .onProbation(let nodes):
             "\(nodes.names) \(nodes.count == 1 ? "is" : "are") on probation: the state directory is new or a copy, "

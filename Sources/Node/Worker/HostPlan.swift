@@ -62,7 +62,7 @@ extension Worker {
             objection: group == nil ? nil : checked?.objection)
     }
 
-    private func plannedShards(of groups: [PlannedGroup], sglang: Version?) -> [ShardOfPlan] {
+    private func plannedShards(of groups: [Assignment], sglang: Version?) -> [ShardOfPlan] {
         guard let deployment else { return [] }
         let profile = deployment.profile
         return groups.compactMap { planned in
@@ -103,7 +103,7 @@ extension Worker {
     }
 
     /// The shard that runs now, or the one that will run next.
-    func nextShard(of group: PlannedGroup, _ rank: NodeRank) -> ShardID {
+    func nextShard(of group: Assignment, _ rank: NodeRank) -> ShardID {
         let record = state.record(of: group.name)
         return ShardID(
             group: group.name,

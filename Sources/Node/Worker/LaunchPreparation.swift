@@ -73,7 +73,7 @@ extension Worker {
 
     /// What a shard is launched from. Nil if it can no longer be launched, and then the shard fails. The next
     /// generation may already be agreed before this node may act on it, and a waiting shard would block it.
-    private mutating func launchable(_ shard: ShardID) -> (PlannedGroup, Deployment)? {
+    private mutating func launchable(_ shard: ShardID) -> (Assignment, Deployment)? {
         guard let group = launchedGroup(of: shard),
             let deployment = deployment(ofRevision: state.record(of: shard.group).revision),
             deployment.profile.hasCommand(for: group)

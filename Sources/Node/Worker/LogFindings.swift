@@ -70,21 +70,21 @@ extension Worker {
     // MARK: - The logs of CANN
 
     /// Reads the CANN logs once each time a group becomes degraded.
-    mutating func consultLogs() {
-        guard !consulted.isEmpty || shards.keys.contains(where: { isDoubted($0) }) else { return }
+    mutating func readLogsNow() {
+        guard !alreadyRead.isEmpty || shards.keys.contains(where: { isSuspect($0) }) else { return }
         for shard in shards.keys.sorted() where shards[shard]?.isRunning == true {
-            guard isDoubted(shard) else {
-                consulted.remove(shard)
+            guard isSuspect(shard) else {
+                alreadyRead.remove(shard)
                 continue
             }
-            guard consulted.insert(shard).inserted else { continue }
-            actions.append(.consultLogs(shard))
+            guard alreadyRead.insert(shard).inserted else { continue }
+            actions.append(.readLogsNow(shard))
         }
-        consulted.formIntersection(shards.keys)
+        alreadyRead.formIntersection(shards.keys)
     }
 
     /// Whether this node sees a problem with the shard, or the leader considers its group degraded.
-    private func isDoubted(_ shard: ShardID) -> Bool {
+    private func isSuspect(_ shard: ShardID) -> Bool {
         guard let report = shards[shard]?.report else { return false }
         if report.state == .unresponsive || (report.state == .ready && !report.isHealthy) {
             return true

@@ -25,7 +25,7 @@ struct LastSent<Value: Equatable & Sendable>: Sendable {
 
     /// Compares the current value with the one that was sent last.
     /// - Returns: whether the value must be sent now. It then counts as sent.
-    mutating func isNews(_ value: Value, to leader: LeaderContact?, at now: Instant) -> Bool {
+    mutating func isNew(_ value: Value, to leader: LeaderContact?, at now: Instant) -> Bool {
         let isDue = interval != nil && due <= now
         let isNew = value != last || leader != self.leader
         guard isDue || isNew else { return false }
@@ -36,26 +36,26 @@ struct LastSent<Value: Equatable & Sendable>: Sendable {
 }
 
 extension Worker {
-    mutating func tellLeader() -> [WireMessage] {
+    mutating func messagesToLeader() -> [WireMessage] {
         var messages: [WireMessage] = []
         logFindings = logFindings.filter {
             $0.key.generation >= state.record(of: $0.key.group).generation
         }
         // The findings are sent before the report, so that the leader knows the reason when it learns of an end.
         let findings = currentFindings
-        if sentFindings.isNews(findings, to: view.leader, at: now) {
+        if sentFindings.isNew(findings, to: view.leader, at: now) {
             messages.append(.findings(findings))
         }
         let leads = view.leader?.node == local
         if let inventory, leads || inventoryDue <= now,
-            sentInventory.isNews(inventory, to: view.leader, at: now)
+            sentInventory.isNew(inventory, to: view.leader, at: now)
         {
             messages.append(.inventory(inventory))
             if !leads { inventoryDue = now + Self.inventoryPause }
         }
         findUnwatched()
         let report = currentReport
-        if sentReport.isNews(view.relevantPart(of: report), to: view.leader, at: now) {
+        if sentReport.isNew(view.relevantPart(of: report), to: view.leader, at: now) {
             messages.append(.report(report))
         }
         return messages

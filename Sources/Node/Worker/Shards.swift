@@ -9,8 +9,8 @@ import Supervision
 
 extension Worker {
     /// The shards that the committed state wants on this node.
-    var wantedShards: [ShardID: PlannedGroup] {
-        var wanted: [ShardID: PlannedGroup] = [:]
+    var wantedShards: [ShardID: Assignment] {
+        var wanted: [ShardID: Assignment] = [:]
         for record in state.groups where record.phase == .running {
             guard let group = record.launched, let rank = group.rank(of: local) else { continue }
             let shard = record.shard(rank)
@@ -32,7 +32,7 @@ extension Worker {
                 actions.append(.forget(shard))
             }
         }
-        guard view.agreed.isCaughtUp, !view.nodes.isDismissed,
+        guard view.agreed.isCaughtUp, !view.nodes.isRemoved,
             !shards.keys.contains(where: { wanted[$0] == nil })
         else { return }
         for shard in wanted.keys.sorted() where shards[shard] == nil {
@@ -84,7 +84,7 @@ extension Worker {
 
     /// The group of a shard as it was launched. Nil if the shard's generation is not the newest one that this node
     /// knows. A shard of a newer generation is left alone until this node knows that generation.
-    func launchedGroup(of shard: ShardID) -> PlannedGroup? {
+    func launchedGroup(of shard: ShardID) -> Assignment? {
         let record = state.record(of: shard.group)
         let hasRank = record.launched?.ranks.indices.contains(shard.rank.value) == true
         return record.generation == shard.generation && hasRank ? record.launched : nil
@@ -106,6 +106,6 @@ extension Worker {
     func formerCluster(of shard: ShardID) -> ClusterNumber? {
         guard let launcher = launchers[shard] else { return nil }
         let known = [view.participants.cluster, state.record(of: shard.group).formerCluster]
-        return known.contains { $0?.isAkin(to: launcher) == true } ? nil : launcher
+        return known.contains { $0?.sharesHistory(with: launcher) == true } ? nil : launcher
     }
 }

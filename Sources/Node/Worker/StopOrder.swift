@@ -14,8 +14,8 @@ import Supervision
 import WireProtocol
 
 extension Worker {
-    /// The time for the news of rank 0's end to arrive here, in addition to its grace period.
-    static let newsTime = Duration.seconds(5)
+    /// The time for the report of rank 0's end to arrive here, in addition to its grace period.
+    static let propagationTime = Duration.seconds(5)
 
     /// Whether a shard whose generation is over must wait for rank 0 before it stops.
     mutating func waitsForMaster(_ shard: ShardID) -> Bool {
@@ -26,7 +26,7 @@ extension Worker {
             return false
         }
         let limit =
-            stopLimits[shard] ?? now + timing.stopGrace + Self.newsTime
+            stopLimits[shard] ?? now + timing.stopGrace + Self.propagationTime
         stopLimits[shard] = now < limit ? limit : nil
         return now < limit
     }

@@ -27,7 +27,7 @@ struct Worker: NodePart, Sendable {
     /// The log findings of the shards. They are kept until a newer generation is launched.
     var logFindings: [ShardID: ShardFindings] = [:]
     /// The shards of degraded groups whose CANN logs were already read.
-    var consulted: Set<ShardID> = []
+    var alreadyRead: Set<ShardID> = []
     /// Since when each group serves although not all its schedulers on this node were found.
     var unwatchedSince: [ShardID: Instant] = [:]
     /// The agent's notes about this node for operators.
@@ -61,12 +61,12 @@ struct Worker: NodePart, Sendable {
         if state.deployment != checked?.deployment { checkDeployment() }
         handle(input)
         let current = Basis(self)
-        let isNews = current != basis
+        let isNew = current != basis
         basis = current
-        if isNews || !stopLimits.isEmpty { reconcileShards() }
-        let messages = isNews || reportDeadline <= now ? tellLeader() : []
+        if isNew || !stopLimits.isEmpty { reconcileShards() }
+        let messages = isNew || reportDeadline <= now ? messagesToLeader() : []
         reconcileRouter()
-        consultLogs()
+        readLogsNow()
         actions += self.actions
         self.actions.removeAll(keepingCapacity: true)
         return messages
@@ -137,7 +137,7 @@ struct Worker: NodePart, Sendable {
         let applied: LogIndex
         let isCaughtUp: Bool
         let isDurable: Bool
-        let isDismissed: Bool
+        let isRemoved: Bool
         let fences: [GroupName: Generation]
         let leader: LeaderContact?
         let shards: [ShardID: ShardMachine]
@@ -151,7 +151,7 @@ struct Worker: NodePart, Sendable {
             applied = view.agreed.index
             isCaughtUp = view.agreed.isCaughtUp
             isDurable = view.agreed.isDurable
-            isDismissed = view.nodes.isDismissed
+            isRemoved = view.nodes.isRemoved
             fences = view.nodes.roster.fences
             leader = view.leader
             shards = worker.shards

@@ -21,7 +21,7 @@ public struct ClusterNumber: JSONScalar, Hashable, Comparable, Sendable, CustomS
     private static let formation: UInt64 = 0xFFFF_FFFF_0000_0000
 
     /// Whether both clusters come from the same formation. Then the generations of their groups can be compared.
-    public func isAkin(to other: ClusterNumber) -> Bool {
+    public func sharesHistory(with other: ClusterNumber) -> Bool {
         (value ^ other.value) & Self.formation == 0
     }
 

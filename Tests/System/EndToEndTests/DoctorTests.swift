@@ -40,7 +40,7 @@ extension EndToEnd {
             settings.hostRoots = hosts.map(\.directory)
             try TestCluster.run(settings) { cluster in
                 _ = try cluster.waitUntilReady()
-                let (code, document) = try diagnosis(cluster, cluster.nodes[4])
+                let (code, document) = try doctorReport(cluster, cluster.nodes[4])
                 #expect(code == 3)
                 let findings = document["findings"]?.arrayValue ?? []
                 for (index, fault) in Self.faults.enumerated() {
@@ -71,7 +71,7 @@ extension EndToEnd {
                 _ = try cluster.waitUntilReady()
                 try cluster.end(cluster.nodes[3], signal: 9)
                 cluster.pause(.seconds(3))
-                let (code, document) = try diagnosis(cluster, cluster.nodes[0])
+                let (code, document) = try doctorReport(cluster, cluster.nodes[0])
                 #expect(code == 3)
                 let found = (document["findings"]?.arrayValue ?? []).filter {
                     $0["check"]?.integerValue == 0
@@ -97,7 +97,7 @@ extension EndToEnd {
                 }
                 var found: JSONValue?
                 try cluster.wait(for: "the doctor to find what is left") {
-                    let (_, document) = try diagnosis(cluster, cluster.nodes[0])
+                    let (_, document) = try doctorReport(cluster, cluster.nodes[0])
                     found = document["findings"]?.arrayValue?.first {
                         ($0["evidence"]?.stringValue ?? "").contains("decode-0.g1.r1 still runs")
                     }
@@ -125,20 +125,20 @@ extension EndToEnd {
         func `the doctor reports an error if another process holds a shard's port, and names it`()
             throws
         {
-            var stranger: StreamListener?
+            var nonMember: StreamListener?
             try TestCluster.run(
                 prepare: { cluster in
                     let port = Endpoint(host: cluster.nodes[2].address, port: 8001)
-                    stranger = try StreamListener(cluster.loop, on: port) { $0.close() }
+                    nonMember = try StreamListener(cluster.loop, on: port) { $0.close() }
                     try cluster.startAll()
                 },
                 { cluster in
-                    defer { stranger?.close() }
+                    defer { nonMember?.close() }
                     let holder = "is held by process \(getpid()) "
                     try cluster.wait(for: "a shard to wait for its port") {
                         $0.json.compact.contains(holder)
                     }
-                    let (code, document) = try diagnosis(cluster, cluster.nodes[0])
+                    let (code, document) = try doctorReport(cluster, cluster.nodes[0])
                     let found = (document["findings"]?.arrayValue ?? []).filter {
                         $0["check"]?.integerValue == 4 && $0["severity"] == "error"
                     }
@@ -146,8 +146,8 @@ extension EndToEnd {
                     #expect(found.first?["evidence"]?.stringValue?.contains(holder) == true)
                     let weights = document["checks"]?[12]?["state"]
                     #expect(weights == "info", "a rehearsal needs none")
-                    stranger?.close()
-                    stranger = nil
+                    nonMember?.close()
+                    nonMember = nil
                     _ = try cluster.waitUntilReady()
                 })
         }
@@ -195,7 +195,7 @@ extension EndToEnd {
                 let held = "die 4 held by process 4711 (python3)"
                 try cluster.wait(for: "the gate to close") {
                     let gate = $0.json.elements("groups").flatMap { $0.elements("gate") }
-                    let blocking = gate.filter { $0.text("standing") == "blocks" }
+                    let blocking = gate.filter { $0.text("effect") == "blocks" }
                     return blocking.contains { $0.text("evidence").contains("ret is -8005") }
                         && blocking.contains { $0.text("evidence").contains("process 4711") }
                 }
@@ -205,7 +205,7 @@ extension EndToEnd {
                 let status = try cluster.status(cluster.nodes[0])
                 #expect(status.group("mixed-0")?.generation == 0, "nothing is launched")
                 #expect(cluster.nodes.flatMap { cluster.shards(on: $0) }.isEmpty)
-                let (code, document) = try diagnosis(cluster, cluster.nodes[0])
+                let (code, document) = try doctorReport(cluster, cluster.nodes[0])
                 #expect(code == 3 && document["checks"]?[8]?["state"] == "error")
                 try hosts[1].set(["npu_smi": "ok", "processes": ""])
                 try cluster.wait(for: "the first launch") {
@@ -234,7 +234,7 @@ extension EndToEnd {
                 }
                 let status = try cluster.status(cluster.nodes[0])
                 let gate = status.json.elements("groups").flatMap { $0.elements("gate") }
-                let blocking = gate.filter { $0.text("standing") == "blocks" }
+                let blocking = gate.filter { $0.text("effect") == "blocks" }
                 // CANN differs, and so does HCCL, which is part of it.
                 #expect(
                     !blocking.isEmpty
@@ -243,7 +243,7 @@ extension EndToEnd {
                         }, "\(blocking)")
                 #expect(
                     gate.contains {
-                        $0.text("standing") == "accepted" && $0.number("check") == 8
+                        $0.text("effect") == "accepted" && $0.number("check") == 8
                             && $0["dies"] == [5]
                     }, "\(gate)")
                 #expect(
@@ -267,7 +267,7 @@ extension EndToEnd {
             }
         }
 
-        private func diagnosis(
+        private func doctorReport(
             _ cluster: TestCluster, _ node: TestNode
         ) throws -> (code: Int32, document: JSONValue) {
             let command = try cluster.begin(["doctor", "--json", "--socket", node.socket])

@@ -104,7 +104,8 @@ struct Step: CBORRecord {
         } else {
             let entry = try LogEntry(index: index, term: raft.term, payload: .init(decoding: value))
             message = .append(
-                previousIndex: raft.lastIndex, previousTerm: raft.memory.lastTerm, entries: [entry],
+                previousIndex: raft.lastIndex, previousTerm: raft.logSummary.lastTerm,
+                entries: [entry],
                 commit: index)
         }
         return RaftMessage(term: raft.term, message, cluster: raft.participants.cluster)
@@ -203,7 +204,7 @@ struct DoctorAnswers: Codable {
     func diagnose() throws {
         let (node, other) = (NodeID("a"), NodeID("b"))
         let sound = try DoctorAnswers()
-        let diagnosis = Diagnosis(
+        let diagnosis = DoctorReport(
             of: ClusterExamination(
                 nodes: [
                     ExaminedNode(node, .examined(facts)),

@@ -40,7 +40,7 @@ extension FuzzTarget {
                 ]
                 let caller = AccessPolicy().caller(.host("192.0.2.1"), headers)
                 guard caller.role == .monitor else {
-                    fatalError("a stranger has the role \(caller.role)")
+                    fatalError("an unknown client has the role \(caller.role)")
                 }
             },
             FuzzedDecoder("metrics", texts: { [soundMetrics] }, read: readMetrics),
@@ -153,9 +153,9 @@ private final class SimulatedAgent: ControlSource {
     func testWebhooks(completion: @escaping ([WebhookStatus]) -> Void) { completion([]) }
 
     func diagnose(
-        _ visit: DoctorVisit, onProgress: @escaping (String) -> Void,
-        completion: @escaping (Diagnosis) -> Void
-    ) { completion(Diagnosis(of: ClusterExamination(nodes: []))) }
+        _ options: DoctorOptions, onProgress: @escaping (String) -> Void,
+        completion: @escaping (DoctorReport) -> Void
+    ) { completion(DoctorReport(of: ClusterExamination(nodes: []))) }
 }
 
 private let soundMetrics = SGLang.Metric.allCases.flatMap(\.names).map { name in

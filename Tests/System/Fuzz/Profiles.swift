@@ -59,7 +59,7 @@ func readProfile(_ text: String) throws {
 }
 
 private func render(_ profile: Profile) throws {
-    _ = (profile.json, profile.yaml, profile.decodePatience)
+    _ = (profile.json, profile.yaml, profile.decodeHeartbeatTimeout)
     let nodes = (1...8).map {
         Candidate(node: NodeID("n\($0)"), address: "10.0.0.\($0)")
     }

@@ -74,7 +74,7 @@ struct ToolOutput: ToolQuestions {
     }
 
     func ask<Value>(
-        _ arguments: [String], maxAge: Duration, patience: Duration?,
+        _ arguments: [String], maxAge: Duration, queueTimeout: Duration?,
         parse: @escaping Parser<Value>, completion: @escaping (Fact<Value>) -> Void
     ) {
         let text = answers.first { arguments.contains($0.word) }?.text ?? ""

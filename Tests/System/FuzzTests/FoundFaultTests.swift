@@ -48,7 +48,7 @@ private func repeated(_ text: String, _ count: Int) -> String {
     func `each answer that makes no sense is one finding`(question: String) throws {
         let found = try ToolOutput.examination(answering: question, with: "nonsense")
         let cluster = ClusterExamination(nodes: [ExaminedNode(NodeID("a"), .examined(found))])
-        let findings = Diagnosis(of: cluster).findings.map(\.evidence)
+        let findings = DoctorReport(of: cluster).findings.map(\.evidence)
         #expect(findings.filter { $0.contains("nonsense") }.uniqued.count == 1)
     }
 

@@ -43,7 +43,7 @@ struct AgreedLog {
             configuration: .standard, local: nodes[0].node,
             bootstrap: Participants(voters: [nodes[0].node]), restored: .empty,
             disk: DiskID(1), seed: 1, at: .zero)
-        consensus.memoryRank = .longest
+        consensus.logRank = .longest
         applied = AppliedLog(restoredIndex: consensus.lastIndex)
         while consensus.role != .leader || !applied.isCaughtUp { pass(.seconds(1)) }
         // No group is launched before the cluster has its number.
@@ -76,7 +76,7 @@ struct AgreedLog {
     private var present: KnownNodes {
         let roster = applied.state.roster
         let contacts = Contacts(
-            file: configuration.nodes, roster: roster, news: nil, participants: [])
+            file: configuration.nodes, roster: roster, update: nil, participants: [])
         let members = contacts.names.map { node in
             Member(node: node, state: .alive, incarnation: Incarnation(1), since: .zero)
         }

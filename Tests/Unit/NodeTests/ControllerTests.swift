@@ -41,7 +41,7 @@ import WireProtocol
         for node in nodes.map(\.node) {
             let report = NodeReport(
                 node: node, applied: log.applied.index, shards: [])
-            controller.cluster.hear(.report(report), from: node, at: log.now)
+            controller.cluster.receive(.report(report), from: node, at: log.now)
         }
     }
 
@@ -76,7 +76,7 @@ import WireProtocol
         let others = (5...10_000).map {
             ConfiguredNode(node: NodeID("node-\($0)"), address: "10.1.\($0 / 256).\($0 % 256)")
         }
-        log.agree(.enrol(log.configuration.nodes + others))
+        log.agree(.initializeRoster(log.configuration.nodes + others))
         let admission = MemberAdmission(cluster: controller.admission(seeing: view).cluster)
         var generator = SeededGenerator(seed: 1)
         let token = JoinToken(using: &generator, expires: WallTime(millisecondsSinceEpoch: 1))
@@ -91,12 +91,12 @@ import WireProtocol
         throws
     {
         let node = NodeID("node-4")
-        log.agree(.enrol(log.configuration.nodes))
+        log.agree(.initializeRoster(log.configuration.nodes))
         log.change(.record)
         log.change(.addLearner(node))
         let group = try #require(log.plan().groups.first { $0.rank(of: node) != nil })
         log.agree(.launch(group, Generation(1), stoppedAt: nil))
-        for other in log.configuration.nodes.dropFirst() { log.agree(.dismiss(other.node)) }
+        for other in log.configuration.nodes.dropFirst() { log.agree(.removeNode(other.node)) }
         func removes() -> Bool {
             var (roster, steps) = (RosterReconciler(), StepQueue())
             roster.reconcile(ClusterKnowledge(log.view, term: log.consensus.term), steps: &steps)

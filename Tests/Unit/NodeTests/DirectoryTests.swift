@@ -29,26 +29,26 @@ import WireProtocol
     private func roster(_ names: [String], serial: UInt64) -> Directory.Input {
         let nodes = names.map { ConfiguredNode(node: NodeID($0), address: "10.0.0.1") }
         return .roster(
-            RosterNews(serial: serial, nodes: nodes, fences: []), from: NodeID("node-2"))
+            RosterUpdate(serial: serial, nodes: nodes, fences: []), from: NodeID("node-2"))
     }
 
     @Test mutating func `the nodes come from the file until a roster is committed`() {
         #expect(dials(after: nil) == ["node-2", "node-3", "node-4"])
         #expect(dials(after: nil) == nil)
-        log.agree(.enrol(Array(log.configuration.nodes.prefix(2))))
+        log.agree(.initializeRoster(Array(log.configuration.nodes.prefix(2))))
         #expect(dials(after: nil) == ["node-2"])
     }
 
     @Test mutating func `a node without a leader accepts a newer roster from any other node`() {
         #expect(
             dials(after: roster(["node-1", "node-2", "node-9"], serial: 5)) == ["node-2", "node-9"])
-        #expect(!directory.nodes.isDismissed)
+        #expect(!directory.nodes.isRemoved)
     }
 
     /// The added node may not know the leader, and then accepts no stream from it.
     @Test mutating func `a node that does not lead sends the roster to an added node`() throws {
         var actions: [NodeAction] = []
-        log.agree(.enrol(log.configuration.nodes))
+        log.agree(.initializeRoster(log.configuration.nodes))
         _ = directory.step(nil, seeing: log.viewOfFollower, into: &actions)
         actions = []
         log.agree(.admit(ConfiguredNode(node: NodeID("node-9"), address: "10.0.0.9")))
@@ -62,7 +62,7 @@ import WireProtocol
 
     @Test mutating func `a node that is missing in a newer roster leaves the cluster`() {
         _ = dials(after: roster(["node-2", "node-3"], serial: 5))
-        #expect(directory.nodes.isDismissed)
+        #expect(directory.nodes.isRemoved)
         #expect(directory.outside?.wasRemoved == true)
     }
 

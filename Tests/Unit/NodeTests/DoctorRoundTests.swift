@@ -25,7 +25,7 @@ import WireProtocol
             round.next(after: [one: facts]).map(\.question) == [.reach(dials: [store], pings: [])])
         let dial = Dial(from: one, to: other, endpoint: store.endpoint, failure: "timed out")
         _ = round.next(after: [one: .document(of: Reachability(dials: [dial]))])
-        let blocking = round.examination.gate(accepting: []).filter { $0.standing == .blocks }
+        let blocking = round.examination.gate(accepting: []).filter { $0.effect == .blocks }
         #expect(blocking.map(\.evidence) == ["cannot reach 10.0.0.1:24670 of b: timed out"])
     }
 
@@ -38,7 +38,7 @@ import WireProtocol
         ]
         for answer in answers { #expect(round.next(after: [one: answer]).map(\.node) == [one]) }
         #expect(round.next(after: [one: .document(of: [ReadCommand("s", .known("no"))])]).isEmpty)
-        let evidence = Set(Diagnosis(of: round.examination).findings.map(\.evidence))
+        let evidence = Set(DoctorReport(of: round.examination).findings.map(\.evidence))
         #expect(
             evidence.isSuperset(of: [
                 "its agent did not answer", "SGLang rejects the command of s: no",
@@ -50,6 +50,6 @@ import WireProtocol
             [one], .init(group: GroupName("decode-0"), examinesHosts: false), clocksAhead: [:])
         #expect(round.next().map(\.question) == [.software(launchOf: GroupName("decode-0"))])
         #expect(round.next().isEmpty)
-        #expect(round.examination.gate(accepting: []).map(\.standing) == [.blocks])
+        #expect(round.examination.gate(accepting: []).map(\.effect) == [.blocks])
     }
 }

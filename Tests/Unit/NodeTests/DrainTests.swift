@@ -112,8 +112,8 @@ import WireProtocol
         #expect(
             try order(&cluster, spare, .cordon, of: asked)
                 == .accepted(.unchanged(.cordon(node, .cordon))))
-        let stranger = OperatorRequest.propose(.cordon(NodeID("nobody"), .cordon))
-        guard case .refused(.unknownName(.node, "nobody", _)) = try cluster.ask(asked, stranger)
+        let nonMember = OperatorRequest.propose(.cordon(NodeID("nobody"), .cordon))
+        guard case .refused(.unknownName(.node, "nobody", _)) = try cluster.ask(asked, nonMember)
         else {
             Issue.record("an unknown node is not refused as unknown")
             return

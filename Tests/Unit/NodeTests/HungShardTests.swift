@@ -15,7 +15,7 @@ import Testing
         cluster.simulation.wedge(cluster.index(process.node), process.shard)
     }
 
-    private func consultations(_ cluster: Cluster, of group: String) -> [String] {
+    private func logReads(_ cluster: Cluster, of group: String) -> [String] {
         cluster.simulation.transcript.filter { $0.contains("consults the logs of \(group).g1") }
     }
 
@@ -26,14 +26,14 @@ import Testing
         cluster.settle()
         try wedge("decode-0", in: &cluster)
         cluster.wait { (try? $0.group("decode-0", by: 0).generation) == 2 }
-        #expect(consultations(cluster, of: "decode-0").count == 2, "\(cluster.story)")
-        #expect(consultations(cluster, of: "prefill-0").isEmpty)
+        #expect(logReads(cluster, of: "decode-0").count == 2, "\(cluster.story)")
+        #expect(logReads(cluster, of: "prefill-0").isEmpty)
         let story = cluster.simulation.transcript
-        let consulted = try #require(
+        let alreadyRead = try #require(
             story.lastIndex { $0.contains("consults the logs of decode-0.g1") })
         let ended = try #require(
             story.firstIndex { $0.contains("applied ended decode-0") })
-        #expect(consulted < ended, "\(cluster.story)")
+        #expect(alreadyRead < ended, "\(cluster.story)")
     }
 
     @Test func `missing schedulers cause a note and no failure while the group serves`()
@@ -113,7 +113,7 @@ import Testing
         cluster.pass(.milliseconds(500))
         for index in cluster.indices {
             let group = try cluster.group("decode-0", by: index)
-            #expect(group.state == .degraded && group.standing.serving == false)
+            #expect(group.state == .degraded && group.availability.serving == false)
             #expect(group.why == "rank 0 on \(master.node): \(line)")
             #expect(group.ranks[0].why == line)
         }
@@ -140,7 +140,7 @@ import Testing
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
         try wedge("decode-0", in: &cluster)
-        cluster.wait { !self.consultations($0, of: "decode-0").isEmpty }
+        cluster.wait { !self.logReads($0, of: "decode-0").isEmpty }
         let other = try #require(
             cluster.processes(of: "decode-0").first { $0.shard.rank.value == 1 })
         let index = cluster.index(other.node)

@@ -61,7 +61,7 @@ import WireProtocol
             #expect(group.state == .waiting && group.generation == 0)
             #expect(group.why.hasPrefix("for node-4: \(Self.held)"), "\(group.why)")
             #expect(try !cluster.status(index).ready)
-            let blocking = group.gate.filter { $0.standing == .blocks }
+            let blocking = group.gate.filter { $0.effect == .blocks }
             #expect(blocking.map(\.node?.name) == ["node-4"])
             #expect(blocking.map(\.text) == [Self.held])
         }
@@ -108,7 +108,7 @@ import WireProtocol
         let why = try cluster.group("decode-0", by: 0).why
         #expect(why.contains(Self.held) && why.contains("an operator must act"), "\(why)")
         for node in 0..<2 {
-            #expect(try cluster.group("decode-0", by: node).standing.needsOperator)
+            #expect(try cluster.group("decode-0", by: node).availability.needsOperator)
         }
         let calls = cluster.simulation.transcript.filter { $0.contains("cannot be launched") }
         #expect(calls.count == 1, "\(calls)")

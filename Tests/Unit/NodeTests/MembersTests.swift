@@ -46,7 +46,7 @@ import WireProtocol
                 asked, .members(.remove(NodeID(cluster.name(index)), isForced: false)))
             #expect(answer.isAccepted, "\(answer)")
             cluster.wait { (try? $0.status(asked).members.count) == index }
-            cluster.wait { (try? $0.machine(index).isDismissed) == true }
+            cluster.wait { (try? $0.machine(index).isRemoved) == true }
             let status = try cluster.status(index)
             #expect(!status.ready)
             #expect(status.reasons.first?.contains("was removed from the cluster") == true)
@@ -80,7 +80,7 @@ import WireProtocol
         let next = NodeID(cluster.name((old + 1) % 5))
         let node = cluster.simulation.nodes[6]
         #expect(try cluster.ask(old, .members(.remove(node.node, isForced: false))).isAccepted)
-        cluster.wait { (try? $0.machine(6).isDismissed) == true }
+        cluster.wait { (try? $0.machine(6).isRemoved) == true }
         #expect(try cluster.ask(old, .members(.lead(next))).isAccepted)
         cluster.pass(.seconds(10))
         #expect(try cluster.ask(old, .members(.add(node))).isAccepted)
@@ -98,7 +98,7 @@ import WireProtocol
         cluster.wait { (try? $0.machine(asked).consensus.participants.all.count) == 4 }
         let term = try cluster.machine(asked).consensus.term
         cluster.simulation.startAgent(gone)
-        cluster.wait { (try? $0.machine(gone).isDismissed) == true }
+        cluster.wait { (try? $0.machine(gone).isRemoved) == true }
         cluster.pass(.seconds(10))
         // Voters compare logs, and the log of this node may be the longest.
         cluster.wait { (try? $0.machine(gone).consensus.role) == .preCandidate }
@@ -237,7 +237,7 @@ import WireProtocol
         let isSpare = leader == cluster.spare
         let order = MembersOrder.remove(NodeID(cluster.name(leader)), isForced: true)
         #expect(try cluster.ask(cluster.follower, .members(order)).isAccepted)
-        cluster.wait(.seconds(60)) { (try? $0.machine(leader).isDismissed) == true }
+        cluster.wait(.seconds(60)) { (try? $0.machine(leader).isRemoved) == true }
         let next = try #require(
             cluster.indices.first {
                 $0 != leader && cluster.simulation.machines[$0]?.consensus.role == .leader
@@ -279,8 +279,8 @@ import WireProtocol
     @Test func `a file with other nodes is reported and has no effect`() throws {
         var cluster = try cluster(5)
         let index = cluster.spare
-        let stranger = ConfiguredNode(node: NodeID("node-9"), address: "10.0.0.9")
-        cluster.simulation.hosts[index].listed = [cluster.simulation.nodes[index], stranger]
+        let nonMember = ConfiguredNode(node: NodeID("node-9"), address: "10.0.0.9")
+        cluster.simulation.hosts[index].listed = [cluster.simulation.nodes[index], nonMember]
         cluster.simulation.crashAgent(index)
         cluster.simulation.startAgent(index)
         let asked = try #require(cluster.indices.first { $0 != index })

@@ -79,27 +79,27 @@ import WireProtocol
     }
 
     @Test mutating func `a forged roster counts only until the node follows the leader`() throws {
-        var news = try RosterNews(
+        var update = try RosterUpdate(
             serial: 1 << 60, nodes: cluster.machine(victim).members, fences: [])
-        news.credentials = [liar: Credential(key: NodeKey("second key"))]
+        update.credentials = [liar: Credential(key: NodeKey("second key"))]
         cluster.simulation.crashAgent(victim)
         cluster.simulation.startAgent(victim)
-        cluster.simulation.give(.frame(WireMessage.roster(news).frame, from: liar), to: victim)
+        cluster.simulation.give(.frame(WireMessage.roster(update).frame, from: liar), to: victim)
         #expect(try !cluster.machine(victim).credentials.isEmpty)
         cluster.settle()
         #expect(try cluster.machine(victim).credentials.isEmpty)
     }
 
-    @Test mutating func `a node that is shut out can no longer keep another node out`() throws {
+    @Test mutating func `a node that is revoked can no longer keep another node out`() throws {
         let honest = NodeID(cluster.name(leader))
-        cluster.simulation.give(.frame(WireMessage.shutOut(honest).frame, from: liar), to: victim)
+        cluster.simulation.give(.frame(WireMessage.revoke(honest).frame, from: liar), to: victim)
         #expect(try Array(cluster.machine(victim).credentials.keys) == [honest])
         cluster.simulation.give(.operate(RequestID(1), .members(.revoke(liar))), to: victim)
         #expect(try Array(cluster.machine(victim).credentials.keys) == [liar])
     }
 
     @Test mutating func `a node cannot ask for a command that only the leader decides on`() throws {
-        let end = Command.Action.dismiss(NodeID(cluster.name(victim)))
+        let end = Command.Action.removeNode(NodeID(cluster.name(victim)))
         lie(.request(RequestID(1), .propose(Command(end, at: time))), to: [leader])
         #expect(try cluster.machine(leader).members.count == 5)
     }
@@ -164,18 +164,18 @@ import WireProtocol
 
     @Test mutating func `a follower cannot tell another node that it was removed`() throws {
         let fences = ["prefill-0", "decode-0"].map {
-            RosterNews.Fence(group: GroupName($0), generation: Generation(9))
+            RosterUpdate.Fence(group: GroupName($0), generation: Generation(9))
         }
-        lie(.roster(RosterNews(serial: 99, nodes: [], fences: fences)), to: [victim, leader])
-        #expect(try !cluster.machine(victim).isDismissed)
+        lie(.roster(RosterUpdate(serial: 99, nodes: [], fences: fences)), to: [victim, leader])
+        #expect(try !cluster.machine(victim).isRemoved)
     }
 
     @Test mutating func `one node cannot make the others give up their log`() throws {
         let number = try cluster.machine(victim).consensus.participants.cluster
-        let larger = Memory(
+        let larger = LogSummary(
             cluster: ClusterNumber(7), lastTerm: Term(9), lastIndex: LogIndex(9), disk: nil,
             voterCount: 99, leader: liar)
-        lie(.memory(larger), to: [victim, leader])
+        lie(.logSummary(larger), to: [victim, leader])
         #expect(!cluster.simulation.transcript.contains { $0.contains("another cluster") })
         #expect(try cluster.machine(victim).consensus.participants.cluster == number)
     }

@@ -15,7 +15,7 @@ import WireProtocol
 @Suite struct WorkerTests {
     private var log: AgreedLog
     private var worker: Worker
-    private let group: PlannedGroup
+    private let group: Assignment
     private let shard: ShardID
 
     /// `node-1`, which has rank 0 of a group in a committed launch.

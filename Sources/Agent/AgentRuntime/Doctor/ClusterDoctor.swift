@@ -11,11 +11,11 @@ import WireProtocol
 
 /// Runs the examinations that operators ask for.
 final class ClusterDoctor {
-    private typealias Caller = (onProgress: (String) -> Void, completion: (Diagnosis) -> Void)
+    private typealias Caller = (onProgress: (String) -> Void, completion: (DoctorReport) -> Void)
 
     private let driver: NodeDriver
     /// The callers that wait for running examinations.
-    private var callers: [DoctorVisit: [Caller]] = [:]
+    private var callers: [DoctorOptions: [Caller]] = [:]
 
     init(_ driver: NodeDriver) {
         self.driver = driver
@@ -23,22 +23,25 @@ final class ClusterDoctor {
 
     /// Only one examination of each kind runs at a time. Further callers get its result too.
     func diagnose(
-        _ visit: DoctorVisit, onProgress: @escaping (String) -> Void,
-        completion: @escaping (Diagnosis) -> Void
+        _ options: DoctorOptions, onProgress: @escaping (String) -> Void,
+        completion: @escaping (DoctorReport) -> Void
     ) {
-        callers[visit, default: []].append((onProgress, completion))
-        guard callers[visit]?.count == 1 else { return }
+        callers[options, default: []].append((onProgress, completion))
+        guard callers[options]?.count == 1 else { return }
         let survey = survey { [weak self] text in
-            for caller in self?.callers[visit] ?? [] { caller.onProgress(text) }
+            for caller in self?.callers[options] ?? [] { caller.onProgress(text) }
         }
         let clocks = survey.nodes.reduce(into: [NodeID: Duration]()) {
             $0[$1] = driver.clockAhead(of: $1)
         }
-        let round = DoctorRound(survey.nodes, hasPreflight: visit.hasPreflight, clocksAhead: clocks)
+        let round = DoctorRound(
+            survey.nodes, hasPreflight: options.hasPreflight, clocksAhead: clocks)
         run(round, after: [:], survey) { [self] examination in
-            var diagnosis = Diagnosis(of: examination)
+            var diagnosis = DoctorReport(of: examination)
             diagnosis.failedGroups = driver.machine.failedGroups
-            for caller in callers.removeValue(forKey: visit) ?? [] { caller.completion(diagnosis) }
+            for caller in callers.removeValue(forKey: options) ?? [] {
+                caller.completion(diagnosis)
+            }
         }
     }
 

@@ -71,16 +71,16 @@ final class PlannedListeners {
     }
 
     private func keep() {
-        timer = loop.after(limit) { [weak self] in self?.letGo() }
+        timer = loop.after(limit) { [weak self] in self?.release() }
     }
 
     /// Closes these ports at once.
-    func letGo(of endpoints: [Endpoint]) {
+    func release(_ endpoints: [Endpoint]) {
         for endpoint in endpoints { fixed.removeValue(forKey: endpoint)?.close() }
     }
 
     /// Closes all ports at once.
-    func letGo() {
+    func release() {
         for listener in Array(fixed.values) + Array(searched.values) { listener.close() }
         fixed = [:]
         searched = [:]

@@ -42,7 +42,7 @@ final class LaunchPreparer {
     /// Leaves the ports to a shard that is launched now. A doctor may have begun to listen after they were checked.
     /// - Returns: its whole environment, or nil if it inherits the agent's and sources the scripts itself.
     func handOver(_ spec: LaunchSpec, _ engine: EngineKind) -> [NamedValue]? {
-        listeners.letGo()
+        listeners.release()
         return software.base(for: spec, engine)
     }
 
@@ -72,7 +72,7 @@ final class LaunchPreparer {
     }
 
     private func checkPorts(_ request: LaunchRequest, end: @escaping (PreparationResult?) -> Void) {
-        listeners.letGo(of: request.endpoints)
+        listeners.release(request.endpoints)
         ports.conflicts(request.endpoints) { conflicts in
             let taken = conflicts.map { PlannedPort($0.endpoint, .taken, reason: $0.reason) }
             end(taken.isEmpty ? nil : .portsInUse(taken))

@@ -22,9 +22,9 @@ final class InventoryCollection {
     /// For values that change slowly, and for the details of healthy dies.
     private static let adviceMaxAge = Duration.seconds(300)
     /// How long optional questions may wait. If npu-smi needs a second per call, the required questions come first.
-    private static let advicePatience = Duration.seconds(15)
+    private static let adviceTimeout = Duration.seconds(15)
     /// How long hccn_tool's questions may wait. A slow tool must not make the examination of the node time out.
-    private static let fabricPatience = Duration.seconds(35)
+    private static let fabricTimeout = Duration.seconds(35)
 
     /// Starts all calls. `join` ends with the last answer.
     init(
@@ -81,9 +81,10 @@ final class InventoryCollection {
         }
         guard request.scope == .whole else { return }
         ask(["-t", "ecc"] + chip, maxAge: nil, NPUOutput.ecc) { self.dies[index].ecc = $0 }
-        askFabric(index, "-link", HCCNOutput.link, \.link, patience: Self.advicePatience)
+        askFabric(index, "-link", HCCNOutput.link, \.link, queueTimeout: Self.adviceTimeout)
         askFabric(
-            index, "-net_health", HCCNOutput.netHealth, \.netHealth, patience: Self.advicePatience)
+            index, "-net_health", HCCNOutput.netHealth, \.netHealth,
+            queueTimeout: Self.adviceTimeout)
     }
 
     /// Runs `npu-smi info`. A question without `maxAge` is optional.
@@ -93,17 +94,17 @@ final class InventoryCollection {
     ) {
         npu.ask(
             ["info"] + options, maxAge: maxAge ?? Self.adviceMaxAge,
-            patience: maxAge == nil ? Self.advicePatience : nil,
+            queueTimeout: maxAge == nil ? Self.adviceTimeout : nil,
             parse: parse, completion: join.awaiting(store))
     }
 
     private func askFabric<Value>(
         _ index: Int, _ subject: String, _ parse: @escaping Parser<Value>,
         _ field: WritableKeyPath<DieFabric, Fact<Value>>,
-        patience: Duration = InventoryCollection.fabricPatience
+        queueTimeout: Duration = InventoryCollection.fabricTimeout
     ) {
         fabric.ask(
-            ["-i", "\(dies[index].id)", subject, "-g"], maxAge: .zero, patience: patience,
+            ["-i", "\(dies[index].id)", subject, "-g"], maxAge: .zero, queueTimeout: queueTimeout,
             parse: parse,
             completion: join.awaiting { self.dies[index].fabric[keyPath: field] = $0 })
     }

@@ -13,7 +13,7 @@ import Glibc
 /// What an inventory needs of a tool. The fuzzers answer without a process.
 protocol ToolQuestions {
     func ask<Value>(
-        _ arguments: [String], maxAge: Duration, patience: Duration?,
+        _ arguments: [String], maxAge: Duration, queueTimeout: Duration?,
         parse: @escaping Parser<Value>, completion: @escaping (Fact<Value>) -> Void)
 }
 
@@ -56,7 +56,7 @@ public final class VendorTool: ToolQuestions {
         let arguments: [String]
         /// When an optional question is dropped; nil for a required one.
         var deadline: Instant?
-        let patience: Duration
+        let queueTimeout: Duration
         var completions: [(Result<String, Gap>) -> Void]
         var isRepeated = false
 
@@ -76,11 +76,11 @@ public final class VendorTool: ToolQuestions {
     /// - Parameters:
     ///   - arguments: the arguments after the name of the tool.
     ///   - maxAge: the largest age of a cached answer; zero always runs the tool.
-    ///   - patience: nil for a required question. Otherwise the question waits until no required one is left, and is
-    ///     dropped after this time. The question with the most patience comes first.
+    ///   - queueTimeout: nil for a required question. Another question waits until no required one is left, and is
+    ///     dropped after this time. The question with the longest timeout comes first.
     ///   - completion: called with the output, which may be an error message, after this call has returned.
     func ask(
-        _ arguments: [String], maxAge: Duration = .zero, patience: Duration? = nil,
+        _ arguments: [String], maxAge: Duration = .zero, queueTimeout: Duration? = nil,
         completion: @escaping (Result<String, Gap>) -> Void
     ) {
         let now = runner.loop.now
@@ -88,12 +88,12 @@ public final class VendorTool: ToolQuestions {
             runner.loop.soon { completion(.success(answer.text)) }
         } else if let same = waiting.firstIndex(where: { $0.arguments == arguments }) {
             waiting[same].completions.append(completion)
-            if patience == nil { waiting[same].deadline = nil }
+            if queueTimeout == nil { waiting[same].deadline = nil }
         } else {
             waiting.append(
                 Question(
-                    arguments: arguments, deadline: patience.map { now + $0 },
-                    patience: patience ?? .zero,
+                    arguments: arguments, deadline: queueTimeout.map { now + $0 },
+                    queueTimeout: queueTimeout ?? .zero,
                     completions: [completion]))
             runner.loop.soon { [weak self] in self?.startNext() }
         }
@@ -101,11 +101,13 @@ public final class VendorTool: ToolQuestions {
 
     /// Runs the tool in the same way, and parses its output.
     func ask<Value>(
-        _ arguments: [String], maxAge: Duration = .zero, patience: Duration? = nil,
+        _ arguments: [String], maxAge: Duration = .zero, queueTimeout: Duration? = nil,
         parse: @escaping Parser<Value>, completion: @escaping (Fact<Value>) -> Void
     ) {
         let line = line(arguments)
-        ask(arguments, maxAge: maxAge, patience: patience) { completion($0.parsed(line, parse)) }
+        ask(arguments, maxAge: maxAge, queueTimeout: queueTimeout) {
+            completion($0.parsed(line, parse))
+        }
     }
 
     /// The command line of a call, for messages.
@@ -133,7 +135,7 @@ public final class VendorTool: ToolQuestions {
 
     private func start(_ executable: String, _ lock: HostLock?) {
         othersSince = nil
-        let optional = waiting.indices.min { waiting[$0].patience > waiting[$1].patience }
+        let optional = waiting.indices.min { waiting[$0].queueTimeout > waiting[$1].queueTimeout }
         let question = waiting.remove(
             at: waiting.firstIndex { $0.deadline == nil } ?? optional ?? 0)
         calls += 1

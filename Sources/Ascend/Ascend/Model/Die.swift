@@ -20,7 +20,7 @@ public struct DieProcess: Codable, Hashable, Sendable {
 
     /// Every rank of a world opens the first die of each other rank and uses 126 to 200 MB there. Such a process is
     /// only a visitor and does not own the die.
-    public var isVisitor: Bool { memoryMegabytes < 200 }
+    public var isPeerContext: Bool { memoryMegabytes < 200 }
 }
 
 /// The network state of the NPU, as hccn_tool reports it.

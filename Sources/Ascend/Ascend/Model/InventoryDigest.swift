@@ -64,7 +64,7 @@ extension NodeInventory {
         let holding = Set((holders.value ?? []).flatMap(\.dies))
         let held = (dies ?? []).filter { die in
             holding.contains(die.id) || die.isAtBaseline == false
-                || die.processes.contains { !$0.isVisitor }
+                || die.processes.contains { !$0.isPeerContext }
         }
         let ofHoldersAlone = holding.subtracting((dies ?? []).map(\.id))
         return InventoryDigest(

@@ -38,18 +38,19 @@ extension Accused: CBORRecord {
 
 extension FailureDiagnosis: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(kind, rank, node, worldRank, die, line, time, accuser, rivals, echoes)
+        output.record(
+            kind, rank, node, worldRank, die, line, time, accuser, tiedRanks, otherFindings)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             kind: fields.next(), rank: fields.next(), node: fields.next(), worldRank: fields.next(),
             die: fields.next(), line: fields.next(), time: fields.next(), accuser: fields.next(),
-            rivals: fields.next(), echoes: fields.next())
+            tiedRanks: fields.next(), otherFindings: fields.next())
     }
 }
 
-extension FailureDiagnosis.Echo: CBORRecord {
+extension FailureDiagnosis.OtherFinding: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(rank, node, kind, line, milliseconds)
     }

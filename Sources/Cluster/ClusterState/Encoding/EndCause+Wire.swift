@@ -33,8 +33,8 @@ extension EndCause: CBORRecord {
 extension EndReason: CBORRecord {
     public func write(to output: inout CBORWriter) {
         switch self {
-        case .rankFailed(let problem, let hindered, let absent):
-            output.record(1, problem, hindered, absent)
+        case .rankFailed(let problem, let silentRank, let absent):
+            output.record(1, problem, silentRank, absent)
         case .loadStalled(let place, let progress, let blocked, let time):
             output.record(2, place, progress, blocked, time)
         case .canaryFailed(let place, let finding): output.record(3, place, finding)
@@ -60,7 +60,7 @@ extension EndReason: CBORRecord {
         switch try fields.choice() {
         case 1:
             self = try .rankFailed(
-                fields.next(), hindered: fields.next(), absent: fields.nextShortened())
+                fields.next(), silentRank: fields.next(), absent: fields.nextShortened())
         case 2:
             self = try .loadStalled(fields.next(), fields.next(), fields.next(), for: fields.next())
         case 3: self = try .canaryFailed(fields.next(), fields.next())

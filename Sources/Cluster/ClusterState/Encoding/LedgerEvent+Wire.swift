@@ -24,7 +24,7 @@ extension LedgerEvent.Content: CBORRecord {
         switch self {
         case .deployed(let revision, let profile, let atOnce):
             output.record(1, revision, profile, atOnce)
-        case .hastened(let profile): output.record(2, profile)
+        case .rolloutAtOnce(let profile): output.record(2, profile)
         case .planned(let epoch, let groups): output.record(3, epoch, groups)
         case .launched(let group, let generation, let lastEnd):
             output.record(4, group, generation, lastEnd)
@@ -45,7 +45,7 @@ extension LedgerEvent.Content: CBORRecord {
         case .cordoned(let node, let kind): output.record(15, node, kind)
         case .added(let node): output.record(16, node)
         case .removed(let node): output.record(17, node)
-        case .seated(let node, let mayVote): output.record(18, node, mayVote)
+        case .voterSet(let node, let mayVote): output.record(18, node, mayVote)
         case .recovered(let node): output.record(19, node)
         case .invited(let node, let expires): output.record(20, node, expires)
         case .identified(let node): output.record(21, node)
@@ -60,7 +60,7 @@ extension LedgerEvent.Content: CBORRecord {
         case 1:
             self = try .deployed(
                 revision: fields.next(), profile: fields.next(), atOnce: fields.next())
-        case 2: self = try .hastened(profile: fields.next())
+        case 2: self = try .rolloutAtOnce(profile: fields.next())
         case 3: self = try .planned(fields.next(), fields.next())
         case 4: self = try .launched(fields.next(), fields.next(), after: fields.next())
         case 5: self = try .adopted(fields.next(), fields.next(), runs: fields.next())
@@ -80,7 +80,7 @@ extension LedgerEvent.Content: CBORRecord {
         case 15: self = try .cordoned(fields.next(), fields.next())
         case 16: self = try .added(fields.next())
         case 17: self = try .removed(fields.next())
-        case 18: self = try .seated(fields.next(), mayVote: fields.next())
+        case 18: self = try .voterSet(fields.next(), mayVote: fields.next())
         case 19: self = try .recovered(fields.next())
         case 20: self = try .invited(fields.next(), expires: fields.next())
         case 21: self = try .identified(fields.next())

@@ -54,7 +54,7 @@ extension Plan: CBORRecord {
     }
 }
 
-extension PlannedGroup: CBORRecord {
+extension Assignment: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(name, role, index, ranks, distInit, http, bootstrap, store, needs, launchHash)
     }

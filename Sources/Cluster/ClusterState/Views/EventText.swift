@@ -9,7 +9,8 @@ extension LedgerEvent {
         switch content {
         case .deployed(let revision, let profile, let atOnce):
             "deployment \(profile), revision \(revision)" + (atOnce ? ", all groups at once" : "")
-        case .hastened(let profile): "deployment \(profile): all remaining groups change at once"
+        case .rolloutAtOnce(let profile):
+            "deployment \(profile): all remaining groups change at once"
         case .planned(let epoch, let groups):
             "plan of epoch \(epoch): " + groups.map(\.text).joined(separator: ", ")
         case .launched(_, _, nil): "first launch"
@@ -44,7 +45,7 @@ extension LedgerEvent {
         case .cordoned(let node, .force?): "the operator drains \(node), by force"
         case .added(let new): "the operator added \(new.node) (\(new.address))"
         case .removed(let node): "the operator removed \(node)"
-        case .seated(let node, let mayVote):
+        case .voterSet(let node, let mayVote):
             "the operator lets \(node) \(mayVote ? "vote" : "learn only")"
         case .recovered(let node):
             "the operator made \(node) the only voter; what it lacked is lost, and every other node is removed"

@@ -37,11 +37,12 @@ extension OrderConsequence {
         case .admit(let node):
             "\(node): added. It gets the log as soon as its agent runs (with `join: true` in its "
                 + "file). Then it becomes a voter, if there are fewer than five. \(watchMembers)"
-        case .dismiss(let node):
+        case .removeNode(let node):
             "\(node): removed; it loses its vote, stops its engines and is notified. \(watchMembers)"
-        case .seat(let node, mayVote: true):
+        case .setVoter(let node, mayVote: true):
             "\(node): may vote; it does once it has the log. \(watchMembers)"
-        case .seat(let node, mayVote: false): "\(node): is a learner from now on. \(watchMembers)"
+        case .setVoter(let node, mayVote: false):
+            "\(node): is a learner from now on. \(watchMembers)"
         case .invite(let node, let expires):
             "\(node): may join once with this token, until \(expires). Write the token into "
                 + "its secret file, and start its agent. A new node also needs `join: true` in its file"
@@ -58,8 +59,8 @@ extension OrderConsequence {
     ) -> String {
         var parts: [String] = []
         if !moving.isEmpty {
-            let doubt = ending == nil ? ", and a group whose rank no spare can take ends" : ""
-            parts.append("\(moving.text) moves to a spare\(doubt)\(restarts.clause)")
+            let caveat = ending == nil ? ", and a group whose rank no spare can take ends" : ""
+            parts.append("\(moving.text) moves to a spare\(caveat)\(restarts.clause)")
         }
         if let ending, !ending.isEmpty {
             let verbs = ending.count == 1 ? "ends and starts" : "end and start"
@@ -81,7 +82,7 @@ extension OrderConsequence.Fact {
         case .cordon(let node, .force?): "\(node) is drained by force already, or being drained"
         case .member(let node): "\(node.node) is a node of the cluster already, at \(node.address)"
         case .removed(let node): "\(node) was removed already"
-        case .seat(let node, let mayVote):
+        case .setVoter(let node, let mayVote):
             "\(node) \(mayVote ? "may vote" : "is a learner") already"
         case .leader(let node): "\(node) leads already"
         }

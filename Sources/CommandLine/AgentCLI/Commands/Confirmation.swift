@@ -38,8 +38,8 @@ extension Invocation {
         guard !arguments.has(.yes), typedLine != nil, isWatched,
             let outage = order(try control.why(group).outage)
         else { return true }
-        let stakes = try Stakes(of: try control.status(), self)
-        return try confirms("\(outage). \(stakes.text)")
+        let impact = try Impact(of: try control.status(), self)
+        return try confirms("\(outage). \(impact.text)")
     }
 
     /// Whether a person reads the output.
@@ -52,7 +52,7 @@ private var typedLine: (() -> String?)? {
 }
 
 /// What users lose when groups end: the requests in flight, and the time until the groups have loaded again.
-struct Stakes: Equatable {
+struct Impact: Equatable {
     /// The number of requests per group, by role; nil for an engine that does not report it.
     var requests: [String: [Int64?]] = [:]
     /// The longest of the groups' latest loading times.
@@ -77,10 +77,11 @@ struct Stakes: Equatable {
     }
 }
 
-extension Stakes {
+extension Impact {
     /// Asks the serving engines, and reads the events.
     init(of status: ClusterStatus, _ invocation: Invocation) throws {
-        for group in status.groups where group.standing.serving == true && group.role != .store {
+        for group in status.groups where group.availability.serving == true && group.role != .store
+        {
             requests[group.role.rawValue, default: []].append(group.url.flatMap(Self.requests))
         }
         load = Self.lastLoad(try invocation.control.events())

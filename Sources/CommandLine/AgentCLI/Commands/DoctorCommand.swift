@@ -20,20 +20,20 @@ func examine(_ invocation: Invocation) throws -> ExitCode {
     // Closing the loop waits for a disk that hangs, so the diagnosis is printed first.
     let loop = try Loop()
     defer { loop.close() }
-    let diagnosis = try isLocal ? examineHost(invocation, loop) : examineCluster(invocation)
-    invocation.show(diagnosis) { DoctorView(diagnosis: diagnosis, screen: $0).text }
+    let doctorReport = try isLocal ? examineHost(invocation, loop) : examineCluster(invocation)
+    invocation.show(doctorReport) { DoctorView(doctorReport: doctorReport, screen: $0).text }
     // Dies that could not be examined count as an error. With --strict, warnings and unknown facts count too.
     let limit: Severity = arguments.has(.strict) ? .unknown : .error
-    return !diagnosis.unexamined.isEmpty || diagnosis.worst >= limit ? .notReady : .success
+    return !doctorReport.unexamined.isEmpty || doctorReport.worst >= limit ? .notReady : .success
 }
 
-private func examineCluster(_ invocation: Invocation) throws -> Diagnosis {
+private func examineCluster(_ invocation: Invocation) throws -> DoctorReport {
     let path = controlPath(
         "/v1/doctor", ["preflight": invocation.arguments.has(.preflight) ? "1" : "0"])
     return try invocation.control.last(path, onProgress: invocation.console.complain)
 }
 
-private func examineHost(_ invocation: Invocation, _ loop: Loop) throws -> Diagnosis {
+private func examineHost(_ invocation: Invocation, _ loop: Loop) throws -> DoctorReport {
     let root = try invocation.hostRoot()
     let examiner = NodeExaminer(loop, root: root, environment: currentEnvironment())
     let progress = loop.after(.seconds(2)) {
@@ -47,5 +47,5 @@ private func examineHost(_ invocation: Invocation, _ loop: Loop) throws -> Diagn
             finish(ClusterExamination(nodes: [node]))
         }
     }
-    return Diagnosis(of: examined)
+    return DoctorReport(of: examined)
 }

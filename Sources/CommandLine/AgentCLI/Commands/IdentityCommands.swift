@@ -22,7 +22,7 @@ private func revokeNode(_ invocation: Invocation) throws -> ExitCode {
     let body = MembersBody(
         order: .revoke, node: invocation.subject, address: nil, superPod: nil, force: nil)
     let warning =
-        "\(invocation.subject) will be shut out until it is reinstalled, and its groups will end."
+        "\(invocation.subject) will be refused until it is reinstalled, and its groups will end."
     guard try invocation.confirmsAtTerminal(warning) else { return .failure }
     // The first attempt shuts the node out. If it was the leader, the others need some seconds to elect a new one.
     for attempt in 0..<120 {
@@ -61,12 +61,12 @@ extension CommandSpec {
         ])
 
     static let membersRevoke = CommandSpec(
-        name: "members revoke", run: revokeNode, summary: "shut out a node that was taken over",
+        name: "members revoke", run: revokeNode, summary: "revoke a node that was taken over",
         discussion: """
             All agents close their connections to the node at once, and never accept its key again. The node is
             removed from the cluster. A group with a rank on it ends, and restarts when another node can take
             the rank. The engines on the node itself are not stopped. Run this command on a node that you trust.
             """,
         options: [.socket, .json, .yes], positionals: [.member],
-        examples: ["glm-agent members revoke node-4": "shut out node-4"])
+        examples: ["glm-agent members revoke node-4": "revoke node-4"])
 }

@@ -78,8 +78,8 @@ extension Invocation {
                 ? "\(change.profile), with other settings"
                 : "from \(change.from ?? "") to \(change.profile)")
         let ends = names.isEmpty ? [] : ["would end for good: \(names.joined(separator: ", "))"]
-        let stakes = try Stakes(of: try control.status(), self)
-        return ([title] + ends + view.summary + [stakes.text]).joined(separator: "\n  ")
+        let impact = try Impact(of: try control.status(), self)
+        return ([title] + ends + view.summary + [impact.text]).joined(separator: "\n  ")
     }
 }
 

@@ -32,10 +32,10 @@ private func run(_ configuration: AgentConfiguration, _ invocation: Invocation) 
     while true {
         let error = try run(
             configuration, notifier, endsWithInput: invocation.arguments.has(.withInput))
-        guard error?.kind == .beginsAnew else {
+        guard error?.kind == .mustReset else {
             return error.map { ExitCode(endedBy: $0) } ?? .success
         }
-        try Agent.setMemoryAside(configuration)
+        try Agent.setRaftStateAside(configuration)
     }
 }
 
@@ -77,7 +77,7 @@ private func run(
     defer { withExtendedLifetime(settled) {} }
     loop.run()
     // If a signal arrives while the agent sets its state aside, the agent must still end.
-    if failure?.kind == .beginsAnew {
+    if failure?.kind == .mustReset {
         guard isStopRequested else { return failure }
         failure = nil
     }
@@ -92,8 +92,8 @@ extension ExitCode {
         self =
             switch error.kind {
             case .storage: .stateDirectory
-            case .twin: .twin
-            case .beginsAnew, .other: .failure
+            case .duplicate: .duplicate
+            case .mustReset, .other: .failure
             }
     }
 }

@@ -30,8 +30,8 @@ func stopGroups(_ invocation: Invocation) throws -> ExitCode {
         let warning =
             "this stops every group of \(status.cluster): no request is answered "
             + "until you run `glm-agent start` and the engines have loaded again"
-        let stakes = try Stakes(of: status, invocation)
-        guard try invocation.confirms("\(warning). \(stakes.text)") else { return .failure }
+        let impact = try Impact(of: status, invocation)
+        guard try invocation.confirms("\(warning). \(impact.text)") else { return .failure }
     }
     return try invocation.order("/v1/stop", OrderBody(group: group)) { _, status in
         StoppedGoal(group: group, generations: status.generations)

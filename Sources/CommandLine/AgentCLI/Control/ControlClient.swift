@@ -28,7 +28,7 @@ struct ControlClient {
     /// The timeout of an order, which the cluster must first commit. The agent gives up after ten seconds.
     var orderTimeout = Duration.seconds(15)
     /// After this time the user is told that the client waits for the agent.
-    var patience = Duration.seconds(2)
+    var noticeDelay = Duration.seconds(2)
     /// Called once per slow request, with a message for people.
     var onWaiting: ((String) -> Void)?
 
@@ -146,7 +146,7 @@ struct ControlClient {
         let client = try HTTPClient(loop)
         defer { client.close() }
         let limit = request.timeout ?? timeout
-        var timers = [loop.after(patience) { onWaiting?("waiting for the agent at \(socket)") }]
+        var timers = [loop.after(noticeDelay) { onWaiting?("waiting for the agent at \(socket)") }]
         var refusal: [UInt8]?
         let result: Result<HTTPResponse, CommandFailure> = try loop.result { finish in
             timers.append(loop.after(limit) { finish(.failure(silence(limit))) })

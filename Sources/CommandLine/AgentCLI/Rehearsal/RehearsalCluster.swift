@@ -87,7 +87,7 @@ final class RehearsalCluster {
     private func ended(_ node: RehearsalSite.Node, _ exit: ChildExit) {
         guard let onKill, exit == .signalled(SIGKILL),
             let index = agents.firstIndex(where: { $0.node == node }),
-            kills.mayGoOn(after: node.name, at: loop.now)
+            kills.mayRestart(after: node.name, at: loop.now)
         else { return }
         agents[index].restart = loop.after(Self.restartDelay) { [weak self] in
             self?.startAgain(index)
@@ -225,7 +225,7 @@ struct AgentKills {
     private var times: [String: [Instant]] = [:]
 
     /// Records a kill. Returns whether the agent may be restarted.
-    mutating func mayGoOn(after node: String, at now: Instant) -> Bool {
+    mutating func mayRestart(after node: String, at now: Instant) -> Bool {
         let recent = (times[node] ?? []).filter { now - $0 < Self.window } + [now]
         times[node] = recent
         return recent.count < Self.limit

@@ -8,11 +8,11 @@ import Doctor
 
 /// A diagnosis as lines of text.
 struct DoctorView {
-    let diagnosis: Diagnosis
+    let doctorReport: DoctorReport
     var screen = Screen()
 
     var text: String {
-        let findings = diagnosis.findings.grouped(by: Found.init).map { found, alike in
+        let findings = doctorReport.findings.grouped(by: Found.init).map { found, alike in
             var found = found
             found.nodes = alike.compactMap(\.node?.name)
             return found
@@ -24,7 +24,7 @@ struct DoctorView {
     private func checks(_ findings: [Found]) -> [String] {
         var table = Table("#", "CHECK", "STATE", "")
         for check in Check.allCases {
-            let state = diagnosis.worst(of: check)
+            let state = doctorReport.worst(of: check)
             let own = findings.filter { $0.check == check }
             let bad = own.filter { $0.severity > .info }.count
             let note = bad > 1 ? "\(bad) findings" : own.first { $0.severity == .ok }?.evidence
@@ -37,7 +37,7 @@ struct DoctorView {
 
     /// The checks examine nodes. Only the logs explain why a group has failed, so these lines refer to `glm-agent why`.
     private var failedGroups: [String] {
-        diagnosis.failedGroups.map {
+        doctorReport.failedGroups.map {
             "\($0) has failed: `glm-agent why \($0)` shows the cause and what to do"
         }
     }

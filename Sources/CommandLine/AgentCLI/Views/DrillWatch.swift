@@ -58,7 +58,7 @@ struct DrillWatch {
     /// Whether the status has shown a problem of the target rank.
     private var wasStopped = false
     /// Since when the status shows no problem of that rank any more.
-    private var goesOnSince: Instant?
+    private var resumedSince: Instant?
     private var isThawedUnnoticed = false
 
     /// If an agent returns within this time, the other nodes may not notice its absence.
@@ -111,9 +111,9 @@ struct DrillWatch {
         let row = status.groups.first { $0.name == group }?.ranks.first { $0.rank == rank }
         let isWell = row?.why.isEmpty ?? false
         if !isWell, row?.pid != nil { wasStopped = true }
-        let goesOn = wasStopped && isWell && row?.pid != nil
-        goesOnSince = goesOn ? goesOnSince ?? now : nil
-        isThawedUnnoticed = goesOnSince.map { now - $0 >= Self.thawedFor } ?? false
+        let resumes = wasStopped && isWell && row?.pid != nil
+        resumedSince = resumes ? resumedSince ?? now : nil
+        isThawedUnnoticed = resumedSince.map { now - $0 >= Self.thawedFor } ?? false
     }
 
     /// All groups with a new generation, including the target of the drill.

@@ -24,7 +24,7 @@ extension StatusView {
 
     /// The urgency of a group's state. 0 is the most urgent.
     private static func level(_ group: ClusterStatus.Group) -> Int {
-        switch (group.state, group.standing.serving) {
+        switch (group.state, group.availability.serving) {
         case (.failed, _): 0
         // An operator stopped the group intentionally.
         case (.stopped, _): 3

@@ -122,7 +122,7 @@ struct StatusView {
 
     /// The launch obstacles, each with its remedy.
     private func obstacles(of group: ClusterStatus.Group) -> [String] {
-        group.gate.filter { $0.standing == .blocks }.map { finding in
+        group.gate.filter { $0.effect == .blocks }.map { finding in
             let place = [finding.node?.name, finding.dies.isEmpty ? nil : finding.dies.shown]
                 .compactMap { $0 }.joined(separator: ", ")
             return "check \(finding.check.number)\(place.isEmpty ? "" : ": \(place)"): "

@@ -18,7 +18,7 @@ struct WhyView {
         guard let failure = answer.presentFailure else {
             let never =
                 answer.lastFailure == nil
-                ? ["", "No generation of it has failed, as far as is remembered."] : []
+                ? ["", "No generation of it has failed, as far as the records go back."] : []
             return (state + restart + never).text
         }
         if showsEvidence {
@@ -59,7 +59,7 @@ struct WhyView {
         let isUnexplained =
             FailureKind.ends.contains(diagnosis.kind) && diagnosis.rank.value == failure.rank
         let line = diagnosis.line == failure.why ? [] : [quoted(diagnosis.line)]
-        return [head] + line + doubts(diagnosis) + (isUnexplained ? lastLines(of: failure) : [])
+        return [head] + line + caveats(diagnosis) + (isUnexplained ? lastLines(of: failure) : [])
     }
 
     /// The last log lines of the rank that failed, and where to find the rest of the log.
@@ -70,16 +70,16 @@ struct WhyView {
         return ["The last lines of that rank (all: glm-agent logs \(shard)):"] + lines.map(quoted)
     }
 
-    private func doubts(_ diagnosis: ClusterStatus.Diagnosis) -> [String] {
+    private func caveats(_ diagnosis: ClusterStatus.Diagnosis) -> [String] {
         let accuser = diagnosis.reportedByRank.map {
             "Rank \($0) reports this. The failed rank logged nothing that explains it."
         }
-        let names = diagnosis.rivals.map { "rank \($0)" }.joined(separator: " or ")
-        let doubt =
+        let names = diagnosis.tiedRanks.map { "rank \($0)" }.joined(separator: " or ")
+        let caveat =
             names.isEmpty
             ? nil
             : "\(names) may have failed first instead: the times are accurate only to ±\(diagnosis.marginMs) ms."
-        return [accuser, doubt].compactMap { $0 }
+        return [accuser, caveat].compactMap { $0 }
     }
 
     private var others: [String] {

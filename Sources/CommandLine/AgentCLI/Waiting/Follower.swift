@@ -24,13 +24,13 @@ enum Ending: Hashable {
 /// Follows a goal over several polls.
 struct Follower {
     /// How long a temporary obstacle may last. An agent restarts and a new leader is elected within seconds.
-    static let patience = Duration.seconds(15)
+    static let stallTimeout = Duration.seconds(15)
 
     private let began: Instant
     private let limit: Duration
     /// How long a result must stay the same, as the agent learns the consequences of an order step by step.
     private let settling: Duration
-    private let patience: Duration
+    private let stallTimeout: Duration
     private var progress = GoalState()
     /// Since when each group, rank or node is pending.
     private var firstSeen: [String: WallTime] = [:]
@@ -43,12 +43,12 @@ struct Follower {
 
     init(
         at now: Instant, limit: Duration, settling: Duration = .zero,
-        patience: Duration = Self.patience
+        stallTimeout: Duration = Self.stallTimeout
     ) {
         began = now
         self.limit = limit
         self.settling = settling
-        self.patience = patience
+        self.stallTimeout = stallTimeout
     }
 
     // MARK: - Polls
@@ -80,7 +80,7 @@ struct Follower {
         if let lastingSince, now - lastingSince >= settling {
             return .impossible(lasting.uniqued.joined(separator: "\n  "))
         }
-        if let stuckSince, now - stuckSince >= patience {
+        if let stuckSince, now - stuckSince >= stallTimeout {
             let texts = progress.pending.compactMap(\.obstacle?.text)
             return .impossible(texts.uniqued.joined(separator: "\n  "))
         }

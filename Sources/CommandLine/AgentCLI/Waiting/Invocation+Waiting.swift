@@ -46,11 +46,11 @@ extension Invocation {
     /// result. This throws if the agent does not answer for a while.
     func wait(
         for goal: any Goal, within limit: Duration, settling: Duration = .zero,
-        patience: Duration = Follower.patience, answer: OrderAnswer? = nil
+        stallTimeout: Duration = Follower.stallTimeout, answer: OrderAnswer? = nil
     ) throws -> ExitCode {
         var status: ClusterStatus?
         var lastHeard = currentInstant()
-        let ending = try follow(within: limit, settling: settling, patience: patience) {
+        let ending = try follow(within: limit, settling: settling, stallTimeout: stallTimeout) {
             do {
                 let seen = try control.status()
                 status = seen
@@ -59,7 +59,7 @@ extension Invocation {
                     ?? goal.progress(at: seen)
             } catch let error as CommandFailure {
                 // A restarted agent answers again within seconds.
-                guard error.mayPass, currentInstant() - lastHeard < Follower.patience else {
+                guard error.mayPass, currentInstant() - lastHeard < Follower.stallTimeout else {
                     throw error
                 }
                 return GoalState(pending: [Pending(subject: "the agent", state: "does not answer")])
@@ -83,10 +83,10 @@ extension Invocation {
     /// Polls until the wait ends, and shows what is pending.
     func follow(
         within limit: Duration, settling: Duration = .zero,
-        patience: Duration = Follower.patience, _ progress: () throws -> GoalState
+        stallTimeout: Duration = Follower.stallTimeout, _ progress: () throws -> GoalState
     ) throws -> Ending {
         var follower = Follower(
-            at: currentInstant(), limit: limit, settling: settling, patience: patience)
+            at: currentInstant(), limit: limit, settling: settling, stallTimeout: stallTimeout)
         let view = LiveView(console)
         let isShown = !isJSON
         var printDue = currentInstant()

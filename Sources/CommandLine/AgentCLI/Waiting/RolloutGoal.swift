@@ -14,7 +14,7 @@ struct RolloutGoal: Goal {
         let waiting = names.filter { name in !progress.pending.contains { $0.subject == name } }
         // The nodes are examined again and again, and a finding may still be that of the previous change.
         let gate = status.allGroups.filter { names.contains($0.name) }.flatMap(\.gate)
-        let obstacle = gate.first { $0.standing == .blocks }.map {
+        let obstacle = gate.first { $0.effect == .blocks }.map {
             Pending.Obstacle.passing(
                 "the change waits \(waits)\n  The groups serve as before. To go on: \($0.remedy.printable)"
             )

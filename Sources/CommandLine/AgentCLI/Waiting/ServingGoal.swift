@@ -36,7 +36,7 @@ struct ServingGoal: Goal {
         let isNew = ended.map { group.generation > $0 } ?? true
         switch group.state {
         case .ready where isNew: return nil
-        case .degraded where isNew && group.standing.serving == true: return nil
+        case .degraded where isNew && group.availability.serving == true: return nil
         case .stopped:
             return skipsStopped ? nil : .stopped(name, start: "glm-agent start \(name)")
         case .failed:
@@ -63,7 +63,7 @@ struct ServingGoal: Goal {
                 rank.progress.map { "\(rank.node): \($0.text)" }
             }.joined(separator: ", "),
             since: starting.compactMap(\.since).max(),
-            obstacle: group.standing.needsOperator
+            obstacle: group.availability.needsOperator
                 ? .lasting("\(name) waits \(why)\n  `glm-agent doctor` shows what to do.")
                 : missingNode(of: group, status))
     }

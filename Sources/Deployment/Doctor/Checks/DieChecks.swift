@@ -99,7 +99,7 @@ extension Checker {
     /// The processes that own a die, because they use more memory on it than a visitor.
     private func owners(in inventory: NodeInventory) -> Set<Int32> {
         let processes = (inventory.dies.value ?? []).flatMap(\.processes)
-        return Set(processes.filter { !$0.isVisitor }.map(\.processID))
+        return Set(processes.filter { !$0.isPeerContext }.map(\.processID))
     }
 
     /// The processes that use the die according to npu-smi or to the device files.
@@ -110,14 +110,14 @@ extension Checker {
         let owners = owners(in: inventory)
         let processes = die?.processes ?? []
         let listed = processes.filter { process in
-            !(process.isVisitor && owners.contains(process.processID))
+            !(process.isPeerContext && owners.contains(process.processID))
                 && !files.contains { $0.processID == process.processID }
         }
         // Every rank also opens dies of other ranks as a visitor. A visitor that owns no die is not a rank but a
         // leftover process.
-        let visitors = Set(processes.filter(\.isVisitor).map(\.processID))
+        let peerContexts = Set(processes.filter(\.isPeerContext).map(\.processID))
             .intersection(owners)
-        let holding = files.filter { !visitors.contains($0.processID) }
+        let holding = files.filter { !peerContexts.contains($0.processID) }
         var holders = holding.map {
             (id: $0.processID, text: "process \($0.processID) (\($0.name))")
         }

@@ -15,7 +15,7 @@ public struct PortMap: Hashable, Sendable {
     public let searched: [PortClaim]
 
     /// The ports of a rank in one generation of its group.
-    public init(profile: Profile, group: PlannedGroup, rank: NodeRank, generation: Generation) {
+    public init(profile: Profile, group: Assignment, rank: NodeRank, generation: Generation) {
         let address = group.ranks[rank.value].address
         guard group.role != .router else {
             searched = []
@@ -52,7 +52,7 @@ public struct PortMap: Hashable, Sendable {
 extension PortMap {
     /// All ports that a rank may use, whatever its generation. They include all its dist-init ports.
     public static func everyClaim(
-        of group: PlannedGroup, _ rank: NodeRank, _ profile: Profile
+        of group: Assignment, _ rank: NodeRank, _ profile: Profile
     ) -> [PortClaim] {
         if group.role == .router { return profile.routerClaims }
         return profile.groupShapes.first { $0.name == group.name }?
@@ -60,9 +60,9 @@ extension PortMap {
     }
 }
 
-extension PlannedGroup {
+extension Assignment {
     /// The group as that generation is launched. Successive generations use different dist-init ports.
-    public func launched(in generation: Generation, of profile: Profile) -> PlannedGroup {
+    public func launched(in generation: Generation, of profile: Profile) -> Assignment {
         guard let distInit, let role = profile.role(role) else { return self }
         let port = GroupShape.distInitPort(
             Int(distInit.port), turns: role.ports.turns, generation: generation.value)

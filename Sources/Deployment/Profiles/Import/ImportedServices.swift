@@ -48,7 +48,7 @@ extension Profile {
         }
     }
 
-    /// Replaces the addresses of the workers. The planner repeats the argument for every group.
+    /// Replaces the addresses of the workers. The scheduler repeats the argument for every group.
     private func workers(in argument: Argument, _ findings: ScriptFindings) -> Argument {
         let (prefill, decode) = ("{prefill_url}", "{decode_url}")
         switch argument.flag {

@@ -14,8 +14,8 @@ extension EndCause {
 extension EndReason {
     public var text: String {
         switch self {
-        case .rankFailed(let problem, let hindered, let absent):
-            ([problem.text] + (hindered.map { [$0.text] } ?? []) + absent.map(\.text))
+        case .rankFailed(let problem, let silentRank, let absent):
+            ([problem.text] + (silentRank.map { [$0.text] } ?? []) + absent.map(\.text))
                 .joined(separator: "; ")
         case .loadStalled(let place, _, let blocked?, let time):
             "\(place.text): \(blocked.text), and \(Self.stall(time))"

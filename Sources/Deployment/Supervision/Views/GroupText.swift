@@ -20,7 +20,7 @@ extension GroupReason {
         case .loading(let reason): reason.text
         case .stalled(let place, let progress):
             "no rank has made progress for a while; the group waits for \(place.text) (\(progress.text))"
-        case .rank(let problem, let hindered): problem.text + clause("; ", hindered?.text)
+        case .rank(let problem, let silentRank): problem.text + clause("; ", silentRank?.text)
         case .agentsAbsent(let nodes, let master):
             "the agent of \(list(nodes)) is out of reach" + clause("; rank 0 ", master?.text)
         case .nodeAbsent(let node, let wait): wait.text(for: node)

@@ -80,8 +80,8 @@ extension ClusterSettings {
 
     /// The agent.yaml of one node.
     func configuration(of node: TestNode, among nodes: [TestNode], in directory: String) -> String {
-        let founders = nodes.prefix(founderCount ?? nodes.count)
-        let listed = founders.contains(node) ? Array(founders) : nodes
+        let initialNodes = nodes.prefix(founderCount ?? nodes.count)
+        let listed = initialNodes.contains(node) ? Array(initialNodes) : nodes
         let list = listed.map { "  - {name: \($0.name), address: \($0.address)}\n" }.joined()
         let timing = Self.usualTiming.merging(timing) { $1 }.lines(indentation: "  ")
         let environment = Self.usualEnvironment.merging(environment) { $1 }

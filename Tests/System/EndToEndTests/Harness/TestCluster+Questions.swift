@@ -8,7 +8,7 @@ import Host
 import Testing
 
 /// The time limit for things that take seconds in a healthy cluster.
-let patience = Duration.seconds(25)
+let timeout = Duration.seconds(25)
 
 extension TestCluster {
     // MARK: - Status
@@ -52,7 +52,7 @@ extension TestCluster {
     /// asks the first one that has an agent.
     @discardableResult
     func wait(
-        for what: String, on node: TestNode? = nil, within limit: Duration = patience,
+        for what: String, on node: TestNode? = nil, within limit: Duration = timeout,
         until condition: (Status) throws -> Bool
     ) throws -> Status {
         let deadline = loop.now + limit
@@ -78,7 +78,7 @@ extension TestCluster {
 
     /// Waits until another condition holds.
     func wait(
-        for what: String, within limit: Duration = patience, until condition: () throws -> Bool
+        for what: String, within limit: Duration = timeout, until condition: () throws -> Bool
     ) throws {
         let deadline = loop.now + limit
         while try !condition() {

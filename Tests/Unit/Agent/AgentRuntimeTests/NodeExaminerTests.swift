@@ -67,8 +67,8 @@ import WireProtocol
     func `a process on the port of a shard that does not run is named`(
         stage: ShardOfPlan.Stage
     ) throws {
-        let stranger = try StreamListener(loop, on: endpoint) { $0.close() }
-        defer { stranger.close() }
+        let nonMember = try StreamListener(loop, on: endpoint) { $0.close() }
+        defer { nonMember.close() }
         let found = try ports(stage)
         #expect(found.map(\.state) == [.taken])
         let reason = found.first?.reason ?? ""
@@ -82,7 +82,7 @@ import WireProtocol
         // The examiner listens on the port of a planned shard until the shard is launched.
         #expect(try ports(.planned).map(\.state) == [.free])
         #expect(throws: UVError.self) { try StreamListener(loop, on: endpoint) { $0.close() } }
-        examiner.listeners.letGo(of: [endpoint])
+        examiner.listeners.release([endpoint])
         let launched = try StreamListener(loop, on: endpoint) { $0.close() }
         launched.close()
     }
@@ -100,8 +100,8 @@ import WireProtocol
         let hccl = SearchedPorts(range, by: "decode-0 HCCL")
         let planned = shard(searched: [hccl, hccl])
         let last = Endpoint(host: endpoint.host, port: 23003)
-        var strangers = [try StreamListener(loop, on: last) { $0.close() }]
-        defer { for stranger in strangers { stranger.close() } }
+        var nonMembers = [try StreamListener(loop, on: last) { $0.close() }]
+        defer { for nonMember in nonMembers { nonMember.close() } }
         let found = try allPorts(planned).filter { $0.searched != nil }
         #expect(found.map(\.state) == [.free, .free])
         #expect(found[0].endpoint.port == 23002 && found[0].searched == hccl)
@@ -113,10 +113,10 @@ import WireProtocol
             }
         }
         #expect(try allPorts(planned).filter { $0.searched != nil } == found, "and not another")
-        examiner.listeners.letGo()
+        examiner.listeners.release()
         for port: UInt16 in 23000...23002 {
             let endpoint = Endpoint(host: endpoint.host, port: port)
-            strangers.append(try StreamListener(loop, on: endpoint) { $0.close() })
+            nonMembers.append(try StreamListener(loop, on: endpoint) { $0.close() })
         }
         let taken = try allPorts(planned).filter { $0.searched == hccl }
         #expect(taken.map(\.state) == [.taken])

@@ -81,7 +81,7 @@ final class RememberingAgent: ControlSource {
     let httpPort: UInt16? = 7601
     var webhooks: [WebhookStatus] = []
 
-    static let group = PlannedGroup(
+    static let group = Assignment(
         name: GroupName("mixed-0"), role: .mixed, index: 0,
         ranks: [PlannedRank(node: NodeID("a"), address: "10.0.0.1")], distInit: nil,
         http: Endpoint(host: "10.0.0.1", port: 1), bootstrap: nil, store: nil)
@@ -99,7 +99,7 @@ final class RememberingAgent: ControlSource {
     /// Launches the group with this generation.
     func launch(generation: UInt64, on nodes: [String] = ["a"]) {
         let ranks = nodes.map { PlannedRank(node: NodeID($0), address: "10.0.0.1") }
-        let group = PlannedGroup(
+        let group = Assignment(
             name: Self.group.name, role: .mixed, index: 0, ranks: ranks, distInit: nil,
             http: Self.group.http, bootstrap: nil, store: nil)
         var record = GroupRecord(name: group.name)
@@ -154,11 +154,11 @@ final class RememberingAgent: ControlSource {
     }
 
     func diagnose(
-        _ visit: DoctorVisit, onProgress: @escaping (String) -> Void,
-        completion: @escaping (Diagnosis) -> Void
+        _ options: DoctorOptions, onProgress: @escaping (String) -> Void,
+        completion: @escaping (DoctorReport) -> Void
     ) {
         onProgress("1 of 2 nodes have answered")
-        completion(Diagnosis(of: ClusterExamination(nodes: [])))
+        completion(DoctorReport(of: ClusterExamination(nodes: [])))
     }
 }
 

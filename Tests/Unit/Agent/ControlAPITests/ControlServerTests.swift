@@ -223,7 +223,7 @@ import WireProtocol
             PlannedRank(node: NodeID(node), address: "10.0.0.1")
         }
         func plan(_ epoch: UInt64, _ nodes: [String], spares: [String]) -> Plan {
-            let group = PlannedGroup(
+            let group = Assignment(
                 name: GroupName("mixed-0"), role: .mixed, index: 0, ranks: nodes.map(rank),
                 distInit: nil, http: Endpoint(host: "10.0.0.1", port: 1), bootstrap: nil,
                 store: nil)

@@ -18,7 +18,7 @@ import Testing
 struct EnginesTests {}
 
 /// A generous limit for actions that take milliseconds.
-let patience = Duration.seconds(20)
+let timeout = Duration.seconds(20)
 
 /// The shards of one node, in their own directory, and the events that were reported.
 final class Workbench {
@@ -84,7 +84,7 @@ final class Workbench {
 
     // MARK: - Looking
 
-    func run(until condition: () -> Bool) -> Bool { loop.run(within: patience, until: condition) }
+    func run(until condition: () -> Bool) -> Bool { loop.run(within: timeout, until: condition) }
 
     /// The process number from the start event.
     var startedProcess: Int32? {

@@ -21,7 +21,7 @@ extension EnginesTests {
         private func watch(_ bench: Workbench, _ ear: Ear) -> LogWatch {
             LogWatch(
                 bench.loop, stateDirectory: bench.state,
-                onNews: { _, account in ear.accounts.append(account) },
+                onChange: { _, account in ear.accounts.append(account) },
                 onTrouble: { _, trouble in ear.troubles.append(trouble) })
         }
 
@@ -66,7 +66,7 @@ extension EnginesTests {
                 permissions: 0o600)
             _ = bench.loop.run(within: .seconds(2)) { !ear.accounts.isEmpty }
             #expect(ear.accounts.isEmpty, "nobody has asked")
-            watch.consult(bench.shard)
+            watch.readNow(bench.shard)
             #expect(bench.loop.run(within: .seconds(10)) { !ear.accounts.isEmpty })
             #expect(ear.accounts.last?.findings.map(\.kind) == ["EI0006"])
             watch.close()

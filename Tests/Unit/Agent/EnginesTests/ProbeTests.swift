@@ -33,7 +33,7 @@ extension EnginesTests {
             let probe = EngineProbe(try HTTPClient(loop), timeLimit: .milliseconds(300))
             var answer: ProbeResult?
             probe.probe(question, endpoint) { answer = $0 }
-            _ = loop.run(within: patience) { answer != nil }
+            _ = loop.run(within: timeout) { answer != nil }
             withExtendedLifetime(held) {}
             return (answer, request)
         }
@@ -78,7 +78,7 @@ extension EnginesTests {
             var answer: ProbeResult?
             let probe = EngineProbe(try HTTPClient(loop), timeLimit: .seconds(5))
             probe.probe(.readiness, endpoint) { answer = $0 }
-            #expect(loop.run(within: patience) { answer != nil })
+            #expect(loop.run(within: timeout) { answer != nil })
             #expect(answer == .refused)
         }
 

@@ -45,7 +45,7 @@ extension EventLoopTests {
                 loop, ChildSpecification(executable: "sleep", arguments: ["60"])
             ) { exit = $0 }
             try child.kill(SIGTERM)
-            #expect(loop.run(within: patience) { exit != nil })
+            #expect(loop.run(within: timeout) { exit != nil })
             #expect(exit == .signalled(SIGTERM))
             try child.kill(SIGTERM)
         }
@@ -65,10 +65,10 @@ extension EventLoopTests {
                 default: break
                 }
             }
-            #expect(loop.run(within: patience) { started })
+            #expect(loop.run(within: timeout) { started })
             #expect(getpgid(child.pid) == child.pid)
             try child.kill(SIGKILL, wholeGroup: true)
-            #expect(loop.run(within: patience) { ended && child.exit != nil })
+            #expect(loop.run(within: timeout) { ended && child.exit != nil })
             #expect(child.exit == .signalled(SIGKILL))
         }
 

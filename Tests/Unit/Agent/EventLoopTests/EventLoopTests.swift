@@ -9,7 +9,7 @@ import Testing
 struct EventLoopTests {}
 
 /// A generous limit for actions that take milliseconds.
-let patience = Duration.seconds(10)
+let timeout = Duration.seconds(10)
 
 /// Collects the values that callbacks receive.
 final class Recorder<Value> {

@@ -26,7 +26,7 @@ extension EventLoopTests {
                 listener = try StreamListener(loop, on: endpoint) { accepted.record($0) }
                 var opened = false
                 client = try StreamConnection.connect(
-                    loop, to: listener.address, from: localHost, within: patience
+                    loop, to: listener.address, from: localHost, within: timeout
                 ) { [weak self] event in
                     switch event {
                     case .opened: opened = true
@@ -36,7 +36,7 @@ extension EventLoopTests {
                     }
                 }
                 try #require(
-                    loop.run(within: patience) { opened && !accepted.values.isEmpty })
+                    loop.run(within: timeout) { opened && !accepted.values.isEmpty })
                 server = accepted.values.first
                 server?.allowsHalfClose = halfClose
                 server?.start { [weak self] event in
@@ -54,9 +54,9 @@ extension EventLoopTests {
         func `both sides of a connection can send and receive`(endpoint: Endpoint) throws {
             let pair = try Pair(on: endpoint)
             #expect(pair.client?.write(Array("ping".utf8)) == true)
-            #expect(pair.loop.run(within: patience) { pair.serverBytes == Array("ping".utf8) })
+            #expect(pair.loop.run(within: timeout) { pair.serverBytes == Array("ping".utf8) })
             #expect(pair.server?.write(pair.serverBytes) == true)
-            #expect(pair.loop.run(within: patience) { pair.clientBytes == Array("ping".utf8) })
+            #expect(pair.loop.run(within: timeout) { pair.clientBytes == Array("ping".utf8) })
         }
 
         @Test func `a connection can use a given local address`() throws {
@@ -78,7 +78,7 @@ extension EventLoopTests {
             #expect(!pair.loop.run(within: .milliseconds(20)) { !pair.serverBytes.isEmpty })
             pair.server?.resumeReading()
             let expected = taken * block.count
-            #expect(pair.loop.run(within: patience) { pair.serverBytes.count == expected })
+            #expect(pair.loop.run(within: timeout) { pair.serverBytes.count == expected })
             #expect(pair.client?.write(block) == true)
             #expect(pair.serverBytes.suffix(block.count) == block[...])
         }
@@ -87,13 +87,13 @@ extension EventLoopTests {
             let pair = try Pair()
             let large = [UInt8](repeating: 5, count: 6 << 20)
             #expect(pair.client?.write(large) == true)
-            #expect(pair.loop.run(within: patience) { pair.serverBytes.count == large.count })
+            #expect(pair.loop.run(within: timeout) { pair.serverBytes.count == large.count })
         }
 
         @Test func `the normal end of a stream and a reset are reported differently`() throws {
             let ended = try Pair()
             ended.client?.close()
-            #expect(ended.loop.run(within: patience) { ended.serverClosed != nil })
+            #expect(ended.loop.run(within: timeout) { ended.serverClosed != nil })
             #expect(ended.serverClosed == .endOfStream)
             #expect(ended.client?.closeReason == .local)
             #expect(ended.clientClosed == nil)
@@ -104,26 +104,26 @@ extension EventLoopTests {
             #expect(reset.client?.write([1]) == true)
             _ = reset.loop.run(within: .milliseconds(20)) { false }
             reset.server?.close()
-            #expect(reset.loop.run(within: patience) { reset.clientClosed != nil })
+            #expect(reset.loop.run(within: timeout) { reset.clientClosed != nil })
             #expect(reset.clientClosed == .reset)
         }
 
         @Test func `a connection is closed when its object is released`() throws {
             let pair = try Pair()
             pair.client = nil
-            #expect(pair.loop.run(within: patience) { pair.serverClosed == .endOfStream })
+            #expect(pair.loop.run(within: timeout) { pair.serverClosed == .endOfStream })
         }
 
         @Test func `after one side has finished sending, it can still receive the answer`() throws {
             let pair = try Pair(halfClose: true)
             #expect(pair.client?.write([1, 2, 3]) == true)
             pair.client?.finishWriting()
-            #expect(pair.loop.run(within: patience) { pair.serverFinished })
+            #expect(pair.loop.run(within: timeout) { pair.serverFinished })
             #expect(pair.serverBytes == [1, 2, 3])
             #expect(pair.server?.write([4]) == true)
-            pair.server?.closeWhenWritten(within: patience)
+            pair.server?.closeWhenWritten(within: timeout)
             pair.server = nil
-            #expect(pair.loop.run(within: patience) { pair.clientClosed != nil })
+            #expect(pair.loop.run(within: timeout) { pair.clientClosed != nil })
             #expect(pair.clientBytes == [4])
             #expect(pair.clientClosed == .endOfStream)
         }
@@ -136,7 +136,7 @@ extension EventLoopTests {
             weak let client = pair.client
             pair.client = nil
             #expect(client != nil)
-            #expect(pair.loop.run(within: patience) { client == nil })
+            #expect(pair.loop.run(within: timeout) { client == nil })
         }
 
         @Test func `a failed connection attempt is reported with its reason`() throws {
@@ -161,7 +161,7 @@ extension EventLoopTests {
                 if case .closed(let why) = event { reason = why }
             }
             #expect(reason == nil, "told before connect returned")
-            #expect(loop.run(within: patience) { reason != nil })
+            #expect(loop.run(within: timeout) { reason != nil })
             return withExtendedLifetime(connection) { reason }
         }
 
@@ -182,7 +182,7 @@ extension EventLoopTests {
                         if case .closed(let reason) = $0 { reasons.append(reason) }
                     })
             }
-            #expect(loop.run(within: patience) { !reasons.isEmpty })
+            #expect(loop.run(within: timeout) { !reasons.isEmpty })
             #expect(reasons.allSatisfy { $0 == .timedOut })
             connections = []
         }
@@ -225,14 +225,14 @@ extension EventLoopTests {
             #expect(stat(path, &status) == 0 && status.st_mode & 0o777 == 0o600)
             var received: [UInt8] = []
             var client: StreamConnection?
-            client = try StreamConnection.connect(loop, to: .unix(path), within: patience) {
+            client = try StreamConnection.connect(loop, to: .unix(path), within: timeout) {
                 switch $0 {
                 case .opened: _ = client?.write([1, 2, 3])
                 case .received(let bytes): received += bytes
                 default: break
                 }
             }
-            #expect(loop.run(within: patience) { received == [3, 2, 1] })
+            #expect(loop.run(within: timeout) { received == [3, 2, 1] })
             client = nil
             server = nil
             listener.close()
@@ -244,14 +244,14 @@ extension EventLoopTests {
             let loop = try Loop()
             var closed = 0
             let listener = try StreamListener(loop, on: loopback) { connection in
-                connection.closeWhenWritten(within: patience)
+                connection.closeWhenWritten(within: timeout)
             }
             for _ in 0..<2000 {
                 let target = closed + 1
                 let client = try StreamConnection.connect(
-                    loop, to: listener.address, within: patience
+                    loop, to: listener.address, within: timeout
                 ) { if case .closed = $0 { closed += 1 } }
-                #expect(loop.run(within: patience) { closed == target })
+                #expect(loop.run(within: timeout) { closed == target })
                 _ = client
             }
             loop.close()

@@ -136,7 +136,7 @@ extension EventLoopTests {
             let watcher = try SignalWatcher(loop, signal: SIGUSR2) { count += 1 }
             // With raise() the signal would go to the test's thread, which may have it blocked.
             kill(getpid(), SIGUSR2)
-            #expect(loop.run(within: patience) { count == 1 })
+            #expect(loop.run(within: timeout) { count == 1 })
             withExtendedLifetime(watcher) {}
         }
 
@@ -155,7 +155,7 @@ extension EventLoopTests {
                 if count == 2 { watcher.stop() }
             }
             write(ends[1], "abc", 3)
-            #expect(loop.run(within: patience) { count == 2 })
+            #expect(loop.run(within: timeout) { count == 2 })
             loop.run()
             #expect(count == 2)
         }

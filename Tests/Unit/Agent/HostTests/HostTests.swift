@@ -11,7 +11,7 @@ import Testing
 
 @Suite(.serialized, .timeLimit(.minutes(1)))
 struct HostTests {
-    private let patience = Duration.seconds(10)
+    private let queueTimeout = Duration.seconds(10)
 
     // MARK: - Processes
 
@@ -30,10 +30,10 @@ struct HostTests {
             processID: own.processID, startTicks: own.startTicks - 1, boot: own.boot)
         let otherBoot = ProcessIdentity(
             processID: own.processID, startTicks: own.startTicks, boot: "another")
-        for stranger in [earlier, otherBoot] {
-            #expect(!stranger.isAlive)
+        for nonMember in [earlier, otherBoot] {
+            #expect(!nonMember.isAlive)
             // This signal would end the test if it reached this process.
-            #expect(!stranger.send(signal: SIGKILL))
+            #expect(!nonMember.send(signal: SIGKILL))
         }
     }
 
@@ -71,7 +71,7 @@ struct HostTests {
         let identity = try #require(ProcessIdentity(of: child.pid))
         #expect(ProcessTable().descendants(of: getpid()).contains { $0.identity == identity })
         #expect(identity.send(signal: SIGTERM))
-        #expect(loop.run(within: patience) { exit != nil })
+        #expect(loop.run(within: queueTimeout) { exit != nil })
         #expect(exit == .signalled(SIGTERM))
         #expect(!identity.isAlive)
         #expect(!identity.send(signal: SIGTERM))

@@ -133,8 +133,8 @@ struct InventoryTests {
             "processes": "4711:4:58953:sglang 4712:4:131:sglang 4712:5:58810:sglang",
         ])
         let dies = try #require(found.dies.value)
-        #expect(dies[4].processes.filter { !$0.isVisitor }.map(\.processID) == [4711])
-        #expect(dies[4].processes.filter(\.isVisitor).map(\.processID) == [4712])
+        #expect(dies[4].processes.filter { !$0.isPeerContext }.map(\.processID) == [4711])
+        #expect(dies[4].processes.filter(\.isPeerContext).map(\.processID) == [4712])
         #expect(dies[4].isAtBaseline == false && dies[6].isAtBaseline == true)
         #expect(dies[4].processes.allSatisfy { $0.name.isEmpty })
         let holders = try #require(found.holders.value)
@@ -445,7 +445,7 @@ struct InventoryTests {
 extension NodeInventory {
     /// The processes that npu-smi lists, without visitors, and those that have a die's device file open.
     fileprivate var processesOnDies: [Int32] {
-        let listed = (dies.value ?? []).flatMap(\.processes).filter { !$0.isVisitor }
+        let listed = (dies.value ?? []).flatMap(\.processes).filter { !$0.isPeerContext }
         let holding = (holders.value ?? []).filter { !$0.dies.isEmpty }
         return Set(listed.map(\.processID) + holding.map(\.processID)).sorted()
     }

@@ -12,7 +12,7 @@ import Testing
 
 @Suite(.serialized, .timeLimit(.minutes(1)))
 struct VendorToolTests {
-    private let patience = Duration.seconds(30)
+    private let queueTimeout = Duration.seconds(30)
 
     private func tool(
         _ loop: Loop, _ node: PretendNode, limit: Duration = .seconds(20)
@@ -43,7 +43,7 @@ struct VendorToolTests {
             loop, root: HostRoot(node.directory), environment: node.environment)
         var pings: [Fact<FabricPing>] = []
         for die in 0..<4 { fabric.ping(from: DieID(die), to: "192.0.2.1") { pings.append($0) } }
-        _ = loop.run(within: patience) { pings.count == 4 }
+        _ = loop.run(within: queueTimeout) { pings.count == 4 }
         #expect(pings.map(\.value?.isSound) == [true, true, nil, true])
         #expect(pings.compactMap(\.gap?.complaint) == [.busy])
         #expect(node.calls.map { $0.split(separator: " ")[2] }.joined() == "011223")
@@ -63,7 +63,7 @@ struct VendorToolTests {
                 }
             }
         }
-        #expect(loop.run(within: patience) { answers == 12 })
+        #expect(loop.run(within: queueTimeout) { answers == 12 })
         #expect(node.calls.count == 12)
         #expect(node.violations.isEmpty)
     }
@@ -74,13 +74,13 @@ struct VendorToolTests {
         let tool = tool(loop, node)
         var answers: [String] = []
         for _ in 0..<3 { tool.ask(["info", "-l"]) { answers.append((try? $0.get()) ?? "") } }
-        #expect(loop.run(within: patience) { answers.count == 3 })
+        #expect(loop.run(within: queueTimeout) { answers.count == 3 })
         #expect(node.calls.count == 1)
         tool.ask(["info", "-l"], maxAge: .seconds(600)) { answers.append((try? $0.get()) ?? "") }
-        #expect(loop.run(within: patience) { answers.count == 4 })
+        #expect(loop.run(within: queueTimeout) { answers.count == 4 })
         #expect(node.calls.count == 1)
         tool.ask(["info", "-l"]) { answers.append((try? $0.get()) ?? "") }
-        #expect(loop.run(within: patience) { answers.count == 5 })
+        #expect(loop.run(within: queueTimeout) { answers.count == 5 })
         #expect(node.calls.count == 2)
         #expect(Set(answers).count == 1 && answers[0].contains("Total Count"))
     }
@@ -93,8 +93,9 @@ struct VendorToolTests {
         let tool = tool(loop, node)
         var told: [String] = []
         var late: [Gap] = []
-        func advice(_ card: Int, _ patience: Duration) {
-            tool.ask(["info", "-t", "ecc", "-i", "\(card)", "-c", "0"], patience: patience) {
+        func advice(_ card: Int, _ queueTimeout: Duration) {
+            tool.ask(["info", "-t", "ecc", "-i", "\(card)", "-c", "0"], queueTimeout: queueTimeout)
+            {
                 if case .failure(let gap) = $0 { late.append(gap) } else { told.append("ecc") }
             }
         }
@@ -102,7 +103,7 @@ struct VendorToolTests {
         advice(1, .milliseconds(50))
         tool.ask(["info"]) { _ in told.append("info") }
         tool.ask(["info", "-l"]) { _ in told.append("list") }
-        #expect(loop.run(within: patience) { told.count + late.count == 4 })
+        #expect(loop.run(within: queueTimeout) { told.count + late.count == 4 })
         #expect(told == ["info", "list", "ecc"])
         #expect(late.map(\.kind) == [.timedOut] && node.calls.count == 3)
     }
@@ -115,20 +116,20 @@ struct VendorToolTests {
         for arguments in [["info"], ["info", "-l"]] {
             tool.ask(arguments) { if case .failure(let gap) = $0 { gaps.append(gap) } }
         }
-        #expect(loop.run(within: patience) { gaps.count == 2 })
+        #expect(loop.run(within: queueTimeout) { gaps.count == 2 })
         #expect(gaps.allSatisfy { $0.kind == .timedOut && $0.subject == "npu-smi info" })
         #expect(node.calls == ["npu-smi info"])
         try node.set(["npu_smi": "ok"])
         // On a busy host a healthy call may also take longer than this short limit.
         var answer: String?
-        let deadline = loop.now + patience
+        let deadline = loop.now + queueTimeout
         while answer == nil, loop.now < deadline {
             var isTold = false
             tool.ask(["info", "-l"]) { result in
                 answer = try? result.get()
                 isTold = true
             }
-            #expect(loop.run(within: patience) { isTold })
+            #expect(loop.run(within: queueTimeout) { isTold })
         }
         #expect(answer?.contains("Total Count") == true)
         #expect(node.violations.isEmpty)
@@ -155,10 +156,10 @@ struct VendorToolTests {
         let node = try PretendNode()
         let loop = try Loop()
         #expect(mkfifo("\(node.directory)/run/lock/glm-agent.npu-smi", 0o666) == 0)
-        let tool = tool(loop, node, limit: patience)
+        let tool = tool(loop, node, limit: queueTimeout)
         var answer: Result<String, Gap>?
         tool.ask(["info"]) { answer = $0 }
-        #expect(loop.run(within: patience) { (try? answer?.get()) != nil })
+        #expect(loop.run(within: queueTimeout) { (try? answer?.get()) != nil })
     }
 
     @Test func `no npu-smi call starts while the call of a dead agent still hangs`() throws {
@@ -176,11 +177,11 @@ struct VendorToolTests {
         defer { try? holder.kill(SIGKILL) }
         var isLocked = false
         holder.pipes[1]?.start { if case .received = $0 { isLocked = true } }
-        #expect(loop.run(within: patience) { isLocked })
+        #expect(loop.run(within: queueTimeout) { isLocked })
         let tool = tool(loop, node, limit: .seconds(2))
         var answers: [Result<String, Gap>] = []
         tool.ask(["info"]) { answers.append($0) }
-        #expect(loop.run(within: patience) { answers.count == 1 })
+        #expect(loop.run(within: queueTimeout) { answers.count == 1 })
         guard case .failure(let gap) = answers.first else {
             Issue.record("npu-smi ran beside another")
             return
@@ -189,7 +190,7 @@ struct VendorToolTests {
         #expect(node.calls.isEmpty)
         try holder.kill(SIGKILL)
         tool.ask(["info", "-l"]) { answers.append($0) }
-        #expect(loop.run(within: patience) { answers.count == 2 })
+        #expect(loop.run(within: queueTimeout) { answers.count == 2 })
         #expect((try? answers[1].get()) != nil)
     }
 }

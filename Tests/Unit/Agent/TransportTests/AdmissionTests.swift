@@ -15,7 +15,7 @@ extension TransportTests {
                 let (a, b) = (pair[0], pair[1])
                 try a.start(loop, peers: [b])
                 try b.start(loop, peers: [a], cluster: cluster, secret: secret)
-                #expect(loop.run(within: patience) { a.failed.count >= 3 && b.failed.count >= 3 })
+                #expect(loop.run(within: timeout) { a.failed.count >= 3 && b.failed.count >= 3 })
                 #expect(a.opened.isEmpty && b.opened.isEmpty)
                 #expect(a.failed.allSatisfy { !$0.reason.isAgentGone })
                 #expect(a.lines.filter { $0.contains("rejected a connection") }.count == 1)
@@ -41,7 +41,7 @@ extension TransportTests {
                 listener?.close()
             }
             try a.start(loop, peers: [b])
-            #expect(loop.run(within: patience) { a.failed.count >= 3 })
+            #expect(loop.run(within: timeout) { a.failed.count >= 3 })
             #expect(a.failed.first?.reason.isAgentGone == false, "one has taken the connection")
             #expect(!a.lines.contains { $0.contains("secret") }, "\(a.lines)")
             #expect(a.transport?.refusing == [])
@@ -62,7 +62,7 @@ extension TransportTests {
                 var isClosed = false
                 var client: StreamConnection?
                 client = try StreamConnection.connect(
-                    loop, to: .tcp(a.endpoint), within: patience
+                    loop, to: .tcp(a.endpoint), within: timeout
                 ) { event in
                     switch event {
                     case .opened:
@@ -73,7 +73,7 @@ extension TransportTests {
                     case .peerFinished: break
                     }
                 }
-                #expect(loop.run(within: patience) { isClosed })
+                #expect(loop.run(within: timeout) { isClosed })
                 #expect(answer.isEmpty)
                 client = nil
             }
@@ -86,9 +86,9 @@ extension TransportTests {
             try a.start(loop, peers: []) { $0.handshakeLimit = .milliseconds(50) }
             var reason: StreamCloseReason?
             let client = try StreamConnection.connect(
-                loop, to: .tcp(a.endpoint), within: patience
+                loop, to: .tcp(a.endpoint), within: timeout
             ) { if case .closed(let why) = $0 { reason = why } }
-            #expect(loop.run(within: patience) { reason == .endOfStream })
+            #expect(loop.run(within: timeout) { reason == .endOfStream })
             withExtendedLifetime(client) {}
         }
 
@@ -104,14 +104,14 @@ extension TransportTests {
             var silent: [StreamConnection] = []
             for _ in 0..<20 {
                 silent.append(
-                    try StreamConnection.connect(loop, to: .tcp(a.endpoint), within: patience) {
+                    try StreamConnection.connect(loop, to: .tcp(a.endpoint), within: timeout) {
                         if case .closed = $0 { closed += 1 }
                     })
             }
-            #expect(loop.run(within: patience) { closed == 12 })
+            #expect(loop.run(within: timeout) { closed == 12 })
             try a.transport?.setPeers([b.node: b.endpoint])
             try b.start(loop, peers: [a])
-            #expect(loop.run(within: patience) { b.isConnected(to: a) })
+            #expect(loop.run(within: timeout) { b.isConnected(to: a) })
             silent = []
         }
 
@@ -125,7 +125,7 @@ extension TransportTests {
             try a.transport?.setPeers([:], accepting: [b.node: b.endpoint])
             var closed = 0
             let flood = try (0..<40).map { _ in
-                try StreamConnection.connect(loop, to: .tcp(a.endpoint), within: patience) {
+                try StreamConnection.connect(loop, to: .tcp(a.endpoint), within: timeout) {
                     if case .closed = $0 { closed += 1 }
                 }
             }
@@ -142,7 +142,7 @@ extension TransportTests {
             let impostor = try Agent(b.node, at: elsewhere.endpoint)
             try a.start(loop, peers: [b])
             try impostor.start(loop, peers: [a])
-            #expect(loop.run(within: patience) { impostor.failed.count >= 2 })
+            #expect(loop.run(within: timeout) { impostor.failed.count >= 2 })
             #expect(a.opened.isEmpty)
             #expect(a.lines.contains { $0.contains("connects from 127.0.0.3, but the node list") })
         }
@@ -155,7 +155,7 @@ extension TransportTests {
             try a.start(loop, peers: [b])
             try misnamed.start(loop, peers: [a])
             #expect(
-                loop.run(within: patience) { a.failed.count >= 2 && misnamed.failed.count >= 2 })
+                loop.run(within: timeout) { a.failed.count >= 2 && misnamed.failed.count >= 2 })
             #expect(a.opened.isEmpty && misnamed.opened.isEmpty)
             #expect(a.lines.contains { $0.contains("node x is not in the node list") })
             #expect(a.lines.contains { $0.contains("has the certificate of x, not of b") })

@@ -21,7 +21,7 @@ private final class Relay {
             // Connects from the caller's own host, because the target checks it.
             let host = connection.peerEndpoint?.host
             far = try? StreamConnection.connect(
-                loop, to: .tcp(target), from: host, within: patience
+                loop, to: .tcp(target), from: host, within: timeout
             ) { [weak self] event in
                 switch event {
                 case .opened: self?.startNear()
@@ -54,10 +54,10 @@ extension TransportTests {
             try b.start(loop, peers: [a]) {
                 $0.redial = Backoff(initial: .milliseconds(400), limit: .milliseconds(400))
             }
-            try #require(loop.run(within: patience) { b.failed.count == 1 })
+            try #require(loop.run(within: timeout) { b.failed.count == 1 })
             try a.start(loop, peers: [detour])
             try #require(
-                loop.run(within: patience) { a.isConnected(to: b) && b.isConnected(to: a) })
+                loop.run(within: timeout) { a.isConnected(to: b) && b.isConnected(to: a) })
             _ = loop.run(within: .milliseconds(50)) { false }
             return (a, b, relay)
         }
@@ -70,12 +70,12 @@ extension TransportTests {
             let (a, b, relay) = try relayedPair(loop)
             relay.closeFar()
             #expect(
-                loop.run(within: patience) { a.opened.count == 2 && b.opened.count == 2 })
+                loop.run(within: timeout) { a.opened.count == 2 && b.opened.count == 2 })
             #expect(a.closed.first?.reason == .lost(because: "the peer has seen the stream end"))
             #expect(
                 b.closed.first?.reason == .agentGone(because: "ended without a goodbye"))
             #expect(a.transport?.send([1], to: b.node) == true)
-            #expect(loop.run(within: patience) { b.frames.map(\.payload) == [[1]] })
+            #expect(loop.run(within: timeout) { b.frames.map(\.payload) == [[1]] })
         }
 
         @Test func `a reset soon after received data means that the agent is gone`() throws {
@@ -85,7 +85,7 @@ extension TransportTests {
             #expect(a.transport?.send([1], to: b.node) == true)
             _ = loop.run(within: .milliseconds(20)) { false }
             relay.closeNear()  // The close discards unread bytes, so the kernel sends a reset.
-            #expect(loop.run(within: patience) { !a.closed.isEmpty })
+            #expect(loop.run(within: timeout) { !a.closed.isEmpty })
             #expect(a.closed.first?.reason == .agentGone(because: "reset by the peer"))
         }
 
@@ -96,11 +96,11 @@ extension TransportTests {
             let before = try Files.list("/proc/self/fd").count
             for _ in 1...1000 {
                 let client = try StreamConnection.connect(
-                    loop, to: .tcp(a.endpoint), within: patience
+                    loop, to: .tcp(a.endpoint), within: timeout
                 ) { _ in }
                 _ = client.write([0x16, 0x03])
-                client.closeWhenWritten(within: patience)
-                #expect(loop.run(within: patience) { client.closeReason != nil })
+                client.closeWhenWritten(within: timeout)
+                #expect(loop.run(within: timeout) { client.closeReason != nil })
             }
             #expect(try Files.list("/proc/self/fd").count < before + 200)
             #expect(a.lines.count == 1)

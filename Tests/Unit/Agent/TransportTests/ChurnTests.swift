@@ -37,13 +37,13 @@ extension TransportTests {
             for round in 0..<count {
                 try comes.start(loop, peers: [stays])
                 try #require(
-                    loop.run(within: patience) {
+                    loop.run(within: timeout) {
                         comes.isConnected(to: stays) && stays.isConnected(to: comes)
                     }, "connection \(round) was not made")
                 comes.transport?.close()
                 comes.transport = nil
                 try #require(
-                    loop.run(within: patience) { !stays.isConnected(to: comes) },
+                    loop.run(within: timeout) { !stays.isConnected(to: comes) },
                     "the end of connection \(round) was not noticed")
                 for agent in [comes, stays] { agent.forget() }
             }

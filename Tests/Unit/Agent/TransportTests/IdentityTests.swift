@@ -15,7 +15,7 @@ extension TransportTests {
             let (a, b) = (pair[0], pair[1])
             try a.start(loop, peers: [b], secret: 1) { $0.credentials = b.credential }
             try b.start(loop, peers: [a], secret: 2) { $0.credentials = a.credential }
-            #expect(loop.run(within: patience) { a.isConnected(to: b) && b.isConnected(to: a) })
+            #expect(loop.run(within: timeout) { a.isConnected(to: b) && b.isConnected(to: a) })
             #expect(a.transport?.key(of: b.node) == b.identity.key)
         }
 
@@ -26,7 +26,7 @@ extension TransportTests {
             let thief = try Agent(b.node, at: b.endpoint)
             try a.start(loop, peers: [b]) { $0.credentials = b.credential }
             try thief.start(loop, peers: [a])
-            #expect(loop.run(within: patience) { a.failed.count >= 3 && thief.failed.count >= 3 })
+            #expect(loop.run(within: timeout) { a.failed.count >= 3 && thief.failed.count >= 3 })
             #expect(a.opened.isEmpty && thief.opened.isEmpty)
             for agent in [a, thief] {
                 #expect(agent.transport?.distrust.first?.contains("b has another key") == true)
@@ -41,7 +41,7 @@ extension TransportTests {
                 $0.credentials = b.credential.merging(c.credential) { first, _ in first }
             }
             try b.start(loop, peers: [a]) { $0.identity = c.identity }
-            #expect(loop.run(within: patience) { b.failed.count >= 3 })
+            #expect(loop.run(within: timeout) { b.failed.count >= 3 })
             #expect(a.opened.isEmpty)
         }
 
@@ -51,10 +51,10 @@ extension TransportTests {
             let (a, b) = (pair[0], pair[1])
             try a.start(loop, peers: [b])
             try b.start(loop, peers: [a])
-            #expect(loop.run(within: patience) { a.isConnected(to: b) })
+            #expect(loop.run(within: timeout) { a.isConnected(to: b) })
             a.transport?.setCredentials([b.node: Credential(key: b.identity.key, isRevoked: true)])
             #expect(!a.isConnected(to: b))
-            #expect(loop.run(within: patience) { b.transport?.distrust == ["b is revoked"] })
+            #expect(loop.run(within: timeout) { b.transport?.distrust == ["b is revoked"] })
         }
 
         private func context(_ name: String) throws -> TLSContext {

@@ -21,7 +21,7 @@ extension TransportTests {
         /// attempts create.
         private func settle(_ loop: Loop, _ a: Agent, _ b: Agent) throws {
             try #require(
-                loop.run(within: patience) { a.isConnected(to: b) && b.isConnected(to: a) })
+                loop.run(within: timeout) { a.isConnected(to: b) && b.isConnected(to: a) })
             _ = loop.run(within: .milliseconds(30)) { false }
         }
 
@@ -32,7 +32,7 @@ extension TransportTests {
             for (index, size) in sizes.enumerated() {
                 let payload = [UInt8](repeating: UInt8(index), count: size)
                 #expect(a.transport?.send(payload, to: b.node) == true)
-                #expect(loop.run(within: patience) { b.frames.count == index + 1 })
+                #expect(loop.run(within: timeout) { b.frames.count == index + 1 })
             }
             #expect(b.frames.map(\.payload.count) == sizes)
             #expect(b.frames.allSatisfy { $0.from == a.node })
@@ -45,7 +45,7 @@ extension TransportTests {
                 a.transport?.send([UInt8](repeating: 0, count: (4 << 20) + 1), to: b.node) == false)
             #expect(a.transport?.send([1], to: NodeID("nobody")) == false)
             #expect(a.transport?.send([1], to: b.node) == true)
-            #expect(loop.run(within: patience) { b.frames.count == 1 })
+            #expect(loop.run(within: timeout) { b.frames.count == 1 })
         }
 
         @Test(arguments: UInt64(0)..<30)
@@ -62,14 +62,14 @@ extension TransportTests {
                 ) { false }
             }
             let (a, b) = (pair[0], pair[1])
-            #expect(loop.run(within: patience) { a.isConnected(to: b) && b.isConnected(to: a) })
+            #expect(loop.run(within: timeout) { a.isConnected(to: b) && b.isConnected(to: a) })
             // Frames that are sent while one connection is being dropped also arrive.
             var sent = 0
             let traffic = loop.every(.milliseconds(1)) {
                 if sent < 30, a.transport?.send([UInt8(sent)], to: b.node) == true { sent += 1 }
             }
             #expect(
-                loop.run(within: patience) { b.frames.count == 30 },
+                loop.run(within: timeout) { b.frames.count == 30 },
                 "replay with seed \(seed): \(b.frames.count) of \(sent) frames came")
             traffic.cancel()
             _ = loop.run(within: .milliseconds(30)) { false }
@@ -106,7 +106,7 @@ extension TransportTests {
                 try agent.start(loop, peers: [peer])
             }
             #expect(
-                loop.run(within: patience) { pair.allSatisfy { $0.frames.count == count } },
+                loop.run(within: timeout) { pair.allSatisfy { $0.frames.count == count } },
                 "\(pair.map(\.frames.count)) of \(count) frames came")
             for agent in pair {
                 #expect(agent.transport?.local.supersededStreams == 1)
@@ -119,7 +119,7 @@ extension TransportTests {
             let mesh = try agents(5, on: loop)
             for agent in mesh { try agent.start(loop, peers: mesh.filter { $0 !== agent }) }
             #expect(
-                loop.run(within: patience) {
+                loop.run(within: timeout) {
                     mesh.allSatisfy { $0.transport?.connected.count == 4 }
                 })
             _ = loop.run(within: .milliseconds(50)) { false }
@@ -135,7 +135,7 @@ extension TransportTests {
             let loop = try Loop()
             let (a, b) = try connectedPair(loop)
             b.transport = nil
-            #expect(loop.run(within: patience) { !a.closed.isEmpty && !a.failed.isEmpty })
+            #expect(loop.run(within: timeout) { !a.closed.isEmpty && !a.failed.isEmpty })
             #expect(a.closed.first?.reason.isAgentGone == true)
             #expect(a.failed.first?.reason == .agentGone(because: "connection refused"))
             #expect(a.transport?.send([1], to: b.node) == false)
@@ -145,12 +145,12 @@ extension TransportTests {
             let loop = try Loop()
             let (a, b) = try connectedPair(loop)
             b.transport = nil
-            #expect(loop.run(within: patience) { a.failed.count >= 3 })
+            #expect(loop.run(within: timeout) { a.failed.count >= 3 })
             let again = try Agent(b.node, at: b.endpoint)
             try again.start(loop, peers: [a])
-            #expect(loop.run(within: patience) { again.isConnected(to: a) && a.opened.count == 2 })
+            #expect(loop.run(within: timeout) { again.isConnected(to: a) && a.opened.count == 2 })
             #expect(a.transport?.send([7], to: again.node) == true)
-            #expect(loop.run(within: patience) { again.frames.map(\.payload) == [[7]] })
+            #expect(loop.run(within: timeout) { again.frames.map(\.payload) == [[7]] })
         }
 
         @Test func `a new instance of an agent replaces the connection of the old one at once`()
@@ -163,7 +163,7 @@ extension TransportTests {
             let port = try agents(2, on: loop)[1].endpoint
             let again = try Agent(b.node, at: port)
             try again.start(loop, peers: [a])
-            #expect(loop.run(within: patience) { again.isConnected(to: a) && a.opened.count >= 2 })
+            #expect(loop.run(within: timeout) { again.isConnected(to: a) && a.opened.count >= 2 })
             #expect(a.closed.first?.reason == .agentGone(because: "the agent was restarted"))
             b.transport = nil
         }
@@ -176,7 +176,7 @@ extension TransportTests {
             // Nobody reads until this callback ends.
             while sent < 1000, a.transport?.send(payload, to: b.node) == true { sent += 1 }
             #expect(sent < 1000)
-            #expect(loop.run(within: patience) { b.frames.count == sent })
+            #expect(loop.run(within: timeout) { b.frames.count == sent })
             #expect(a.transport?.send(payload, to: b.node) == true)
         }
 
@@ -190,13 +190,13 @@ extension TransportTests {
             try b.start(loop, peers: [a]) { $0.frameLimitBytes = 1000 }
             try settle(loop, a, b)
             #expect(a.transport?.send([UInt8](repeating: 0, count: 1001), to: b.node) == true)
-            #expect(loop.run(within: patience) { !a.closed.isEmpty && !b.closed.isEmpty })
+            #expect(loop.run(within: timeout) { !a.closed.isEmpty && !b.closed.isEmpty })
             #expect(
                 b.closed.first?.reason == .lost(because: "a frame of 1001 bytes, over 1000"))
             // The sender learns that the peer's agent is still alive.
             #expect(a.closed.first?.reason == .lost(because: "closed by the peer"))
             #expect(b.frames.isEmpty)
-            #expect(loop.run(within: patience) { a.isConnected(to: b) && b.isConnected(to: a) })
+            #expect(loop.run(within: timeout) { a.isConnected(to: b) && b.isConnected(to: a) })
         }
 
         @Test func `the list of peers can change while the transport runs`() throws {
@@ -206,12 +206,12 @@ extension TransportTests {
             try a.start(loop, peers: [b])
             try b.start(loop, peers: [a])
             try c.start(loop, peers: [a, b])
-            #expect(loop.run(within: patience) { a.isConnected(to: b) && !c.failed.isEmpty })
+            #expect(loop.run(within: timeout) { a.isConnected(to: b) && !c.failed.isEmpty })
             #expect(!a.isConnected(to: c))
             try a.transport?.setPeers([c.node: c.endpoint])
             #expect(a.closed.first?.reason == .lost(because: "removed from the node list"))
-            #expect(loop.run(within: patience) { a.isConnected(to: c) && c.isConnected(to: a) })
-            #expect(loop.run(within: patience) { !b.closed.isEmpty })
+            #expect(loop.run(within: timeout) { a.isConnected(to: c) && c.isConnected(to: a) })
+            #expect(loop.run(within: timeout) { !b.closed.isEmpty })
             #expect(b.closed.first?.reason.isAgentGone == false)
             #expect(throws: PlainError.self) {
                 try a.transport?.setPeers([c.node: Endpoint(host: "c.example", port: 1)])

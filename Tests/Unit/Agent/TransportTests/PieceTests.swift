@@ -37,7 +37,7 @@ extension TransportTests {
         private static let hello = Hello(
             cluster: "glm-5.1", node: NodeID("node-ä"), target: NodeID("b"), instance: .max,
             stream: 2, endedStream: 3, machine: 4, startedAt: WallTime(millisecondsSinceEpoch: 5),
-            refusal: Hello.Refusal(isTwin: true, reason: "no"))
+            refusal: Hello.Refusal(isDuplicate: true, reason: "no"))
 
         @Test func `a hello is decoded, and additional fields of newer versions are ignored`()
             throws

@@ -10,7 +10,7 @@ import Transport
 @Suite(.serialized, .timeLimit(.minutes(2)))
 struct TransportTests {}
 
-let patience = Duration.seconds(10)
+let timeout = Duration.seconds(10)
 
 func key(_ byte: UInt8) throws -> ClusterKey {
     try ClusterKey([UInt8](repeating: byte, count: 32))

@@ -43,9 +43,9 @@ import Testing
             said(2, "child-failed", 310), said(2, "ended", 350), said(1, "peer-closed", 380),
         ])
         #expect(judged?.kind == "npu-memory" && judged?.rank == NodeRank(2) && judged?.die == 5)
-        #expect(judged?.rivals == [])
-        #expect(judged?.echoes.map(\.rank.value) == [1, 0])
-        #expect(judged?.echoes.map(\.milliseconds) == [80, 100])
+        #expect(judged?.tiedRanks == [])
+        #expect(judged?.otherFindings.map(\.rank.value) == [1, 0])
+        #expect(judged?.otherFindings.map(\.milliseconds) == [80, 100])
         #expect(
             judged?.summary == "rank 2 on node-3, die 5: out of memory on the NPU: npu-memory of 2")
     }
@@ -93,7 +93,7 @@ import Testing
         let judged = judge([
             said(0, "EI0006", 0, width: 999), said(3, "npu-memory", 500, width: 999),
         ])
-        #expect(judged?.rank == NodeRank(3) && judged?.rivals == [])
+        #expect(judged?.rank == NodeRank(3) && judged?.tiedRanks == [])
     }
 
     /// The kind and time in milliseconds of a finding on rank 0 and of one on rank 1, and the rank with the reason.
@@ -121,8 +121,8 @@ import Testing
     @Test func `if two causes cannot be ordered, the diagnosis names both`() throws {
         let judged = try #require(
             judge([said(1, "npu-memory", 0, width: 20), said(3, "npu-memory", 10, width: 20)]))
-        #expect(judged.rank == NodeRank(1) && judged.rivals == [NodeRank(3)])
-        #expect(judged.doubt.contains("rank 3") && judged.doubt.contains("±11 ms"))
+        #expect(judged.rank == NodeRank(1) && judged.tiedRanks == [NodeRank(3)])
+        #expect(judged.caveat.contains("rank 3") && judged.caveat.contains("±11 ms"))
     }
 
     @Test func `findings from long before the failure are ignored`() {
@@ -151,7 +151,7 @@ import Testing
 
     @Test func `the number of consequences in a diagnosis is limited`() {
         let many = (0..<400).map { said($0 % 4, $0 % 2 == 0 ? "peer-closed" : "EI0006", Int64($0)) }
-        #expect((judge(many)?.echoes.count ?? 99) <= FailureDiagnosis.echoLimit)
+        #expect((judge(many)?.otherFindings.count ?? 99) <= FailureDiagnosis.otherFindingLimit)
     }
 
     @Test func `extreme times do not crash the diagnosis`() {
@@ -161,6 +161,6 @@ import Testing
             finding: LogFinding(kind: "EI0006", line: "", time: wild), time: wild)
         let judged = judge([seen, said(1, "ended", 0), said(2, "peer-closed", 3)])
         #expect(judged != nil)
-        _ = judged?.doubt
+        _ = judged?.caveat
     }
 }

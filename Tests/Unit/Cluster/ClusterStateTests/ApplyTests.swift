@@ -43,8 +43,9 @@ import Testing
 
     private static let verdict = FailureDiagnosis(
         kind: "npu-memory", rank: NodeRank(1), node: NodeID("node-2"), worldRank: nil, die: 3,
-        line: "NPU out of memory", time: TimeSpan(earliest: 0, latest: 0), accuser: nil, rivals: [],
-        echoes: [])
+        line: "NPU out of memory", time: TimeSpan(earliest: 0, latest: 0), accuser: nil,
+        tiedRanks: [],
+        otherFindings: [])
 
     @Test func `a diagnosis is added to the last failure and recorded as an event`() {
         var state = Self.state(Self.launch(1), Self.end(1))
@@ -61,7 +62,7 @@ import Testing
     @Test func `an unknown generation that runs is adopted if its group is known, or ended`() {
         let group = Fixture.group("prefill-0")
         var state = Self.state()
-        let adopt = { (generation: UInt64, group: PlannedGroup?) in
+        let adopt = { (generation: UInt64, group: Assignment?) in
             Command(.adopt(Self.prefill, Generation(generation), group), at: Fixture.time)
         }
         #expect(state.apply(adopt(5, group)) == nil)
@@ -263,7 +264,7 @@ import Testing
         }
         let kinds = state.ledger.map(\.kind)
         #expect(kinds.prefix(3) == [.deployed, .planned, .launched])
-        #expect(kinds.count { $0 == .elected } == ReplicatedState.chatterLimit)
+        #expect(kinds.count { $0 == .elected } == ReplicatedState.frequentEventLimit)
         #expect(state.ledger.last { $0.kind == .elected }?.text == "node-2 leads in term 2000")
     }
 

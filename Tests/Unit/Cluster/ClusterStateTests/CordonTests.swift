@@ -89,7 +89,7 @@ import Testing
         ]
         state.take(.plan(Plan(epoch: Epoch(2), groups: groups, spares: [])))
         if let cordoned { state.take(.cordon(cordoned, .cordon)) }
-        let plan = state.planWithoutVoidMoves { _ in isThere }
+        let plan = state.planWithoutNeedlessMoves { _ in isThere }
         return plan?.groups[0].ranks.map(\.node.name) ?? []
     }
 

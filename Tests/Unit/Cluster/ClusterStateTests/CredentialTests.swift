@@ -13,7 +13,8 @@ import Testing
     private var state = ReplicatedState()
 
     init() {
-        state.take(.enrol([ConfiguredNode(node: NodeID("node-1"), address: "10.0.0.1"), node]))
+        state.take(
+            .initializeRoster([ConfiguredNode(node: NodeID("node-1"), address: "10.0.0.1"), node]))
     }
 
     private func token(lasting lifetime: Duration = .seconds(60)) -> JoinToken {
@@ -77,7 +78,7 @@ import Testing
         #expect(!"\(state.ledger) \(token)".contains(token.text.suffix(16)))
     }
 
-    private static let flawed: [Command.Action] = [
+    private static let invalid: [Command.Action] = [
         .plan(Fixture.plan(1, nodes: [])),
         .plan(Fixture.plan(1, nodes: ["node-1", "node-1"])),
         .plan(
@@ -86,8 +87,9 @@ import Testing
         .admit(ConfiguredNode(node: NodeID("node-9"), address: "--privileged")),
     ]
 
-    @Test(arguments: flawed)
-    mutating func `a flawed command changes nothing, and leaves an event`(action: Command.Action) {
+    @Test(arguments: invalid)
+    mutating func `an invalid command changes nothing, and leaves an event`(action: Command.Action)
+    {
         var expected = state
         #expect(refusal(action) != nil)
         #expect(state.ledger.last?.kind == .skipped)

@@ -31,12 +31,12 @@ enum Fixture {
 
     static let seed = Command.Action.seed(deployment("a"), from: NodeID("node-1"))
 
-    static func group(_ name: String, nodes: [String]? = nil) -> PlannedGroup {
+    static func group(_ name: String, nodes: [String]? = nil) -> Assignment {
         let usual = [
             "prefill-0": ["node-1", "node-2"], "decode-0": ["node-3"], "router": ["node-1"],
         ]
         let roles: [String: Role] = ["prefill-0": .prefill, "decode-0": .decode]
-        return PlannedGroup(
+        return Assignment(
             name: GroupName(name), role: roles[name] ?? .router, index: 0,
             ranks: (nodes ?? usual[name] ?? []).map {
                 PlannedRank(node: NodeID($0), address: "10.0.0.1")

@@ -129,7 +129,8 @@ import Testing
         end(1, at: 5000)
         let verdict = FailureDiagnosis(
             kind: "npu-memory", rank: NodeRank(1), node: NodeID("node-2"), worldRank: nil, die: 3,
-            line: "", time: TimeSpan(earliest: 0, latest: 0), accuser: nil, rivals: [], echoes: [])
+            line: "", time: TimeSpan(earliest: 0, latest: 0), accuser: nil, tiedRanks: [],
+            otherFindings: [])
         take(.amend(Self.prefill, Generation(1), verdict), at: 6000)
         #expect(state.restartLedger.last(of: Self.prefill)?.failure == "npu-memory")
         #expect(state.restartLedger.last(of: Self.prefill)?.die == 3)

@@ -12,7 +12,7 @@ import Testing
 
     private func begun() -> ReplicatedState {
         var state = ReplicatedState()
-        state.take(.enrol(nodes))
+        state.take(.initializeRoster(nodes))
         return state
     }
 
@@ -25,9 +25,9 @@ import Testing
         let state = begun()
         #expect(state.roster.nodes == nodes)
         #expect(state.roster.serial == 1)
-        #expect(refusal(state, .enrol(nodes)) != nil)
-        #expect(refusal(ReplicatedState(), .enrol([])) != nil)
-        #expect(refusal(ReplicatedState(), .enrol([nodes[0], nodes[0]])) != nil)
+        #expect(refusal(state, .initializeRoster(nodes)) != nil)
+        #expect(refusal(ReplicatedState(), .initializeRoster([])) != nil)
+        #expect(refusal(ReplicatedState(), .initializeRoster([nodes[0], nodes[0]])) != nil)
         #expect(refusal(ReplicatedState(), .admit(nodes[0])) != nil, "the files rule")
     }
 
@@ -38,33 +38,34 @@ import Testing
         #expect(state.roster.nodes == nodes + [new])
         #expect(state.roster.serial == 2)
         #expect(state.ledger.last?.kind == .added)
-        let twin = ConfiguredNode(node: NodeID("node-6"), address: "10.0.0.5")
-        #expect(refusal(state, .admit(twin)) == .conflict(new: twin, member: new))
+        let duplicate = ConfiguredNode(node: NodeID("node-6"), address: "10.0.0.5")
+        #expect(refusal(state, .admit(duplicate)) == .conflict(new: duplicate, member: new))
         #expect(refusal(state, .admit(new)) == .redundant)
     }
 
     @Test func `a removed node is remembered and can be added again`() {
         var state = begun()
         state.take(.joined(nodes.map(\.node)))
-        state.take(.dismiss(NodeID("node-2")))
+        state.take(.removeNode(NodeID("node-2")))
         #expect(!state.roster.contains(NodeID("node-2")))
         #expect(!state.present.contains(NodeID("node-2")))
         #expect(state.roster.departures.map(\.serial) == [2])
         #expect(state.roster.knownNode(NodeID("node-2")) == nodes[1])
-        #expect(refusal(state, .dismiss(NodeID("node-2"))) != nil)
+        #expect(refusal(state, .removeNode(NodeID("node-2"))) != nil)
         state.take(.admit(nodes[1]))
         #expect(state.roster.departures.isEmpty)
-        for node in ["node-1", "node-3", "node-4"] { state.take(.dismiss(NodeID(node))) }
-        #expect(refusal(state, .dismiss(NodeID("node-2"))) != nil, "the last stays")
+        for node in ["node-1", "node-3", "node-4"] { state.take(.removeNode(NodeID(node))) }
+        #expect(refusal(state, .removeNode(NodeID("node-2"))) != nil, "the last stays")
     }
 
     @Test func `a command without effect is distinguished from a wrong one`() {
         var state = begun()
-        state.take(.dismiss(NodeID("node-2")))
-        state.take(.seat(NodeID("node-3"), mayVote: false))
+        state.take(.removeNode(NodeID("node-2")))
+        state.take(.setVoter(NodeID("node-3"), mayVote: false))
         let repeated: [Command.Action] = [
-            .admit(nodes[0]), .dismiss(NodeID("node-2")), .seat(NodeID("node-1"), mayVote: true),
-            .seat(NodeID("node-3"), mayVote: false),
+            .admit(nodes[0]), .removeNode(NodeID("node-2")),
+            .setVoter(NodeID("node-1"), mayVote: true),
+            .setVoter(NodeID("node-3"), mayVote: false),
         ]
         for action in repeated {
             #expect(refusal(state, action) == .redundant)
@@ -73,8 +74,8 @@ import Testing
         let elsewhere = ConfiguredNode(node: NodeID("node-1"), address: "10.0.0.9")
         let inPod = ConfiguredNode(node: NodeID("node-1"), address: "10.0.0.1", superPod: "1")
         let wrong: [Command.Action] = [
-            .admit(elsewhere), .admit(inPod), .dismiss(NodeID("node-9")),
-            .seat(NodeID("node-2"), mayVote: true),
+            .admit(elsewhere), .admit(inPod), .removeNode(NodeID("node-9")),
+            .setVoter(NodeID("node-2"), mayVote: true),
         ]
         for action in wrong {
             #expect(![nil, .redundant].contains(refusal(state, action)))
@@ -87,7 +88,7 @@ import Testing
         for number in 10..<50 {
             let node = ConfiguredNode(node: NodeID("n\(number)"), address: "10.0.1.\(number)")
             state.take(.admit(node))
-            state.take(.dismiss(node.node))
+            state.take(.removeNode(node.node))
         }
         #expect(state.roster.departures.count == Roster.departureLimit)
         #expect(state.roster.departures.last?.node.node == NodeID("n49"))
@@ -96,11 +97,11 @@ import Testing
     @Test func `at least one node always remains a possible voter`() {
         var state = begun()
         for node in ["node-1", "node-2", "node-3"] {
-            state.take(.seat(NodeID(node), mayVote: false))
-            #expect(refusal(state, .seat(NodeID(node), mayVote: false)) != nil)
+            state.take(.setVoter(NodeID(node), mayVote: false))
+            #expect(refusal(state, .setVoter(NodeID(node), mayVote: false)) != nil)
         }
-        #expect(refusal(state, .seat(NodeID("node-4"), mayVote: false)) != nil)
-        state.take(.seat(NodeID("node-1"), mayVote: true))
+        #expect(refusal(state, .setVoter(NodeID("node-4"), mayVote: false)) != nil)
+        state.take(.setVoter(NodeID("node-1"), mayVote: true))
         #expect(state.ledger.suffix(2).map(\.kind) == [.demoted, .promoted])
     }
 
@@ -108,7 +109,7 @@ import Testing
         var state = begun()
         state.take(Fixture.seed)
         state.take(.plan(Fixture.plan(1)))
-        state.take(.dismiss(NodeID("node-2")))
+        state.take(.removeNode(NodeID("node-2")))
         let launch = Command.Action.launch(
             Fixture.group("prefill-0"), Generation(1))
         #expect(refusal(state, launch) == .notMember(NodeID("node-2")))

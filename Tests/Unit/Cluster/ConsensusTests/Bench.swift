@@ -61,10 +61,10 @@ struct Bench {
     /// Receives a message whose sender keeps its promises on the given disk.
     @discardableResult
     mutating func answer(
-        _ kind: RaftMessage.Kind, from sender: NodeID, on disk: DiskID, life: UInt64 = 1,
+        _ kind: RaftMessage.Kind, from sender: NodeID, on disk: DiskID, runID: UInt64 = 1,
         term: Term? = nil
     ) -> [RaftAction] {
-        let stamp = DiskStamp(disk: disk, life: life)
+        let stamp = DiskStamp(disk: disk, runID: runID)
         let message = RaftMessage(term: term ?? raft.term, kind, stamp: stamp)
         return step(.received(message, from: sender))
     }

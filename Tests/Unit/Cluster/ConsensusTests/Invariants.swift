@@ -168,7 +168,7 @@ struct Invariants {
             guard let host = disks[voter] else { return false }
             // This voter lost its disk later. That is allowed while enough other voters keep their
             // data.
-            if !raft.participants.remembers(voter, host.diskID) { return true }
+            if !raft.participants.isIntact(voter, host.diskID) { return true }
             let disk = host.disk
             return (disk.snapshot?.index ?? .zero) >= entry.index
                 || disk.entries.contains { $0.index == entry.index && $0.term == entry.term }

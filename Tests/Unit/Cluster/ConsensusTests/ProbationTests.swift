@@ -20,9 +20,9 @@ import Testing
 
     /// `a`'s log: an entry of term 1, and participants with the recorded disks of some voters.
     private func restored(
-        _ voters: [NodeID], remembering: [NodeID], vote: UInt64 = 1
+        _ voters: [NodeID], intact: [NodeID], vote: UInt64 = 1
     ) throws -> DurableState {
-        let disks = remembering.map { ($0, Self.disk(of: $0)) }
+        let disks = intact.map { ($0, Self.disk(of: $0)) }
         let participants = try #require(
             Participants(voters: voters, disks: Dictionary(uniqueKeysWithValues: disks)))
         let entries = [
@@ -34,11 +34,11 @@ import Testing
     }
 
     private func bench(
-        _ voters: [NodeID], remembering: [NodeID]? = nil, disk: DiskID? = nil
+        _ voters: [NodeID], intact: [NodeID]? = nil, disk: DiskID? = nil
     ) throws -> Bench {
         Bench(
             voters: voters,
-            restored: try restored(voters, remembering: remembering ?? voters),
+            restored: try restored(voters, intact: intact ?? voters),
             disk: disk ?? Self.disk(of: a))
     }
 
@@ -184,8 +184,8 @@ import Testing
         var bench = try leader([a, b, c])
         bench.answer(
             .appendReply(accepted: false, matched: .zero), from: b, on: Self.other)
-        let doubts = bench.wait(.milliseconds(200))
-        #expect(doubts.contains(.disk(b, .replaced)))
+        let distrusts = bench.wait(.milliseconds(200))
+        #expect(distrusts.contains(.disk(b, .replaced)))
         #expect(bench.raft.participants.disks?[b] == nil)
         #expect(bench.raft.onProbation == [b])
         // Its own copy does not count towards the majority that commits this entry.
@@ -214,11 +214,11 @@ import Testing
         let disks = [a: DiskID(1), b: DiskID(2)]
         let participants = try #require(Participants(voters: [a, b, c], disks: disks))
         let refused = participants.after(.trust([b: Self.other]))
-        #expect(refused == .failure(.remembersAlready(b)))
-        let doubted = try participants.after(.doubt([a, b])).get()
-        #expect(doubted.disks == [:], "and that is not the same as never recorded")
-        #expect(!doubted.remembers(c, Self.other))
-        #expect(try doubted.after(.remove(c)).get().disks == [:])
+        #expect(refused == .failure(.alreadyTrusted(b)))
+        let distrusted = try participants.after(.distrust([a, b])).get()
+        #expect(distrusted.disks == [:], "and that is not the same as never recorded")
+        #expect(!distrusted.isIntact(c, Self.other))
+        #expect(try distrusted.after(.remove(c)).get().disks == [:])
         #expect(try participants.after(.remove(a)).get().disks == [b: DiskID(2)])
     }
 
@@ -229,7 +229,7 @@ import Testing
         }
         bench.wait(.milliseconds(200))
         #expect(bench.raft.participants.disks?.count == 3)
-        #expect(bench.raft.role == .follower, "it does not lead without enough that remember")
+        #expect(bench.raft.role == .follower, "it does not lead without enough intact voters")
     }
 
     // MARK: - Older copies
@@ -239,23 +239,23 @@ import Testing
         var bench = try leader([a, b, c])
         bench.answer(
             .appendReply(accepted: false, matched: LogIndex(2)), from: b, on: Self.disk(of: b),
-            life: 2)
+            runID: 2)
         bench.step(.propose([1], ProposalID(1)))
-        bench.answer(Self.accepted(4), from: b, on: Self.disk(of: b), life: 2)
+        bench.answer(Self.accepted(4), from: b, on: Self.disk(of: b), runID: 2)
         #expect(bench.raft.commitIndex == LogIndex(3), "it does not count")
         #expect(bench.wait(.milliseconds(200)).contains(.disk(b, .rolledBack)))
         bench.answer(Self.accepted(5), from: c, on: Self.disk(of: c))
-        bench.answer(Self.accepted(5), from: b, on: Self.disk(of: b), life: 2)
+        bench.answer(Self.accepted(5), from: b, on: Self.disk(of: b), runID: 2)
         bench.wait(.milliseconds(200))
         #expect(bench.raft.onProbation.isEmpty, "the same disk may be trusted again")
     }
 
     @Test func `a restarted voter that still has all confirmed entries stays trusted`() throws {
         var bench = try leader([a, b, c])
-        bench.answer(Self.accepted(3), from: b, on: Self.disk(of: b), life: 2)
+        bench.answer(Self.accepted(3), from: b, on: Self.disk(of: b), runID: 2)
         bench.answer(
             .appendReply(accepted: false, matched: LogIndex(2)), from: b, on: Self.disk(of: b),
-            life: 2)
+            runID: 2)
         bench.wait(.milliseconds(200))
         #expect(bench.raft.onProbation.isEmpty, "a late refusal of the same life says nothing")
     }
@@ -296,7 +296,7 @@ import Testing
     }
 
     /// A leader of a, b and c. It was asked to remove c's vote and has committed the first step.
-    private func leaderThatDoubts() throws -> Bench {
+    private func leaderThatDistrusts() throws -> Bench {
         var bench = try leader([a, b, c])
         #expect(bench.step(.change(.demote(c), ProposalID(1))).refusals.isEmpty)
         confirm(&bench, from: b)
@@ -312,7 +312,7 @@ import Testing
     }
 
     @Test func `a voter that is about to leave is not trusted again in between`() throws {
-        var bench = try leaderThatDoubts()
+        var bench = try leaderThatDistrusts()
         bench.wait(.milliseconds(200))
         bench.answer(Self.accepted(4), from: c, on: Self.disk(of: c))
         bench.answer(Self.accepted(4), from: b, on: Self.disk(of: b))
@@ -336,7 +336,7 @@ import Testing
     }
 
     @Test func `a voter that stays after all is trusted again`() throws {
-        var bench = try leaderThatDoubts()
+        var bench = try leaderThatDistrusts()
         for _ in 0..<60 {
             bench.wait(.milliseconds(200))
             for voter in [b, c] {

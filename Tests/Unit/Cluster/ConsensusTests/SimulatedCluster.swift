@@ -45,7 +45,7 @@ struct SimulatedCluster {
         /// An older copy of the disk: its content at the loss before the last one.
         var copy = DurableState.empty
         var unflushed: [PersistRequest] = []
-        var life = 0
+        var runID = 0
         /// Speed of its clock in percent.
         var clockRate: Int64 = 100
         /// Nil where the test does not use disk identities.
@@ -56,7 +56,7 @@ struct SimulatedCluster {
 
     enum Event {
         case deliver(RaftMessage, from: NodeID, to: NodeID)
-        case flushed(NodeID, life: Int)
+        case flushed(NodeID, runID: Int)
         case crash, restart(NodeID), partition, heal, suspect(NodeID), falseSuspicion
         case propose, change, transfer, read, loseDisk
     }
@@ -209,7 +209,7 @@ struct SimulatedCluster {
             guard isolated.contains(sender) == isolated.contains(receiver) else { return }
             delivered += 1
             try step(receiver, .received(message, from: sender))
-        case .flushed(let node, let life): try flush(node, life: life)
+        case .flushed(let node, let runID): try flush(node, runID: runID)
         case .propose:
             proposals += 1
             let command = withUnsafeBytes(of: proposals.littleEndian) { Array($0) }
@@ -278,7 +278,7 @@ struct SimulatedCluster {
         for request in host.unflushed.prefix(survivors) { host.disk.apply(request) }
         host.unflushed = []
         host.raft = nil
-        host.life += 1
+        host.runID += 1
         host.applied = Digest()
         hosts[node] = host
     }
@@ -299,11 +299,11 @@ struct SimulatedCluster {
     private func mayForget(_ node: NodeID) -> Bool {
         let needed = (voters.count + 1) / 2
         let others = voters.filter { $0 != node }
-        let remembering = others.filter { voter in
+        let intact = others.filter { voter in
             let disk = hosts[voter]?.diskID
             return others.count { hosts[$0]?.disk.participants?.disks?[voter] == disk } >= needed
         }
-        return remembering.count >= needed
+        return intact.count >= needed
     }
 
     mutating func boot(_ node: NodeID) {
@@ -316,8 +316,8 @@ struct SimulatedCluster {
             restored: host.disk, disk: host.diskID, seed: generator.next(), at: now)
     }
 
-    private mutating func flush(_ node: NodeID, life: Int) throws {
-        guard let host = hosts[node], host.life == life, let request = host.unflushed.first
+    private mutating func flush(_ node: NodeID, runID: Int) throws {
+        guard let host = hosts[node], host.runID == runID, let request = host.unflushed.first
         else { return }
         hosts[node]?.unflushed.removeFirst()
         hosts[node]?.disk.apply(request)
@@ -346,7 +346,7 @@ struct SimulatedCluster {
             if request.entries.contains(where: { $0.isParticipants }) { changes += 1 }
             host.unflushed.append(request)
             hosts[node] = host
-            schedule(.flushed(node, life: host.life), after: flushDelay())
+            schedule(.flushed(node, runID: host.runID), after: flushDelay())
         case .commit(let entry):
             host.applied.apply(entry)
             hosts[node] = host
@@ -369,7 +369,7 @@ struct SimulatedCluster {
         case .rejected(let reason, let sender):
             throw InvariantViolation(
                 description: "\(node) rejects what \(sender) honestly said: \(reason)")
-        case .proposed, .refused, .roleChanged, .unreadable, .disk, .wentOn: break
+        case .proposed, .refused, .roleChanged, .unreadable, .disk, .resumed: break
         }
     }
 

@@ -69,7 +69,7 @@ import Testing
         var swim = Swim(
             local: names[0], incarnation: Incarnation(9), peers: names, seed: 1, at: .zero)
         var actions: [SwimAction] = []
-        func hear(_ state: MemberState, _ incarnation: UInt64, _ metadata: MemberMetadata) {
+        func receive(_ state: MemberState, _ incarnation: UInt64, _ metadata: MemberMetadata) {
             let update = MemberUpdate(
                 node: names[1], state: state, incarnation: Incarnation(incarnation),
                 source: names[2], metadata: metadata)
@@ -77,11 +77,11 @@ import Testing
                 .received(SwimMessage(.gossip, updates: [update]), from: names[2]), at: .zero,
                 into: &actions)
         }
-        hear(.alive, 5, try word(5))
-        hear(.suspect, 7, try word(7))
+        receive(.alive, 5, try word(5))
+        receive(.suspect, 7, try word(7))
         #expect(swim.members[1].metadata == (try word(7)))
-        hear(.alive, 6, try word(6))
-        hear(.alive, 7, try word(8))
+        receive(.alive, 6, try word(6))
+        receive(.alive, 7, try word(8))
         #expect(swim.members[1].metadata == (try word(7)))
     }
 

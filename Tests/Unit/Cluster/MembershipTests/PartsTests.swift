@@ -53,21 +53,21 @@ import Testing
         #expect(health.score == 0)
     }
 
-    private func news(_ name: String, _ state: MemberState = .alive) -> MemberUpdate {
+    private func update(_ name: String, _ state: MemberState = .alive) -> MemberUpdate {
         MemberUpdate(
             node: NodeID(name), state: state, incarnation: Incarnation(1), source: NodeID(name))
     }
 
     @Test func `gossip prefers updates that were sent least, and newer ones replace older ones`() {
         var queue = GossipQueue()
-        queue.enqueue(news("a"))
-        queue.enqueue(news("b"))
+        queue.enqueue(update("a"))
+        queue.enqueue(update("b"))
         var carried = [queue.take(1, retransmitLimit: 2), queue.take(1, retransmitLimit: 2)]
-        #expect(carried == [[news("a")], [news("b")]])
-        queue.enqueue(news("a", .dead))
+        #expect(carried == [[update("a")], [update("b")]])
+        queue.enqueue(update("a", .dead))
         #expect(queue.count == 2)
         carried = [queue.take(1, retransmitLimit: 2), queue.take(9, retransmitLimit: 2)]
-        #expect(carried == [[news("a", .dead)], [news("b"), news("a", .dead)]])
+        #expect(carried == [[update("a", .dead)], [update("b"), update("a", .dead)]])
         #expect(queue.isEmpty)
     }
 }

@@ -7,7 +7,7 @@ import Testing
     static let seeds: [UInt64] = [11, 12, 13, 14, 15]
 
     enum Heal: CaseIterable {
-        case newStreams, oldStreams, oldStreamsWithStaleNews
+        case newStreams, oldStreams, oldStreamsWithStaleUpdates
     }
 
     @Test(arguments: [(1, 4), (1, 6), (2, 4), (4, 16), (8, 16)], Heal.allCases)
@@ -22,7 +22,7 @@ import Testing
             let left = Array(0..<minority)
             let right = Array(minority..<nodeCount)
             network.partition(
-                0..<minority, heal == .oldStreamsWithStaleNews ? .holds : .drops)
+                0..<minority, heal == .oldStreamsWithStaleUpdates ? .holds : .drops)
             network.run(for: outage)
             let healed = network.now
             network.heal(newStreams: heal == .newStreams)

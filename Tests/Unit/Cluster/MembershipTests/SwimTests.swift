@@ -28,7 +28,8 @@ private struct Bench {
         swim.step(input, at: now, into: &actions)
     }
 
-    mutating func hear(_ kind: SwimMessage.Kind, _ updates: [MemberUpdate] = [], from node: Int) {
+    mutating func receive(_ kind: SwimMessage.Kind, _ updates: [MemberUpdate] = [], from node: Int)
+    {
         take(.received(SwimMessage(kind, updates: updates), from: names[node]))
     }
 
@@ -114,12 +115,12 @@ private struct Bench {
         state: MemberState
     ) {
         var bench = Bench(nodeCount: 4)
-        bench.hear(.gossip, [bench.update(0, state, by: 2)], from: 1)
+        bench.receive(.gossip, [bench.update(0, state, by: 2)], from: 1)
         let refutation = bench.update(0, .alive, by: 0, incarnation: Incarnation(101))
         for node in 1...3 {
             #expect(bench.messages(to: node).contains { $0.updates.contains(refutation) })
         }
-        bench.hear(.gossip, [bench.update(0, state, by: 2)], from: 1)
+        bench.receive(.gossip, [bench.update(0, state, by: 2)], from: 1)
         #expect(bench.swim.members[0].incarnation == Incarnation(101), "refuted only once")
     }
 
@@ -127,18 +128,18 @@ private struct Bench {
         var bench = Bench(nodeCount: 3)
         let top = Incarnation(.max)
         for state in MemberState.allCases {
-            bench.hear(.gossip, [bench.update(0, state, by: 1, incarnation: top)], from: 1)
+            bench.receive(.gossip, [bench.update(0, state, by: 1, incarnation: top)], from: 1)
         }
         #expect(bench.swim.members[0].incarnation == Bench.born)
-        let stranger = NodeID("stranger")
-        let word = MemberUpdate(node: stranger, state: .dead, incarnation: top, source: stranger)
-        bench.hear(.gossip, [word], from: 1)
-        bench.take(.received(SwimMessage(.ping(ProbeSequence(1))), from: stranger))
-        bench.take(.agentGone(stranger))
-        bench.take(.streamOpened(stranger))
-        bench.take(.streamLost(stranger))
-        bench.hear(.acknowledge(ProbeSequence(999), subject: stranger), from: 1)
-        bench.hear(.negativeAcknowledge(ProbeSequence(999)), from: 1)
+        let nonMember = NodeID("unknown")
+        let word = MemberUpdate(node: nonMember, state: .dead, incarnation: top, source: nonMember)
+        bench.receive(.gossip, [word], from: 1)
+        bench.take(.received(SwimMessage(.ping(ProbeSequence(1))), from: nonMember))
+        bench.take(.agentGone(nonMember))
+        bench.take(.streamOpened(nonMember))
+        bench.take(.streamLost(nonMember))
+        bench.receive(.acknowledge(ProbeSequence(999), subject: nonMember), from: 1)
+        bench.receive(.negativeAcknowledge(ProbeSequence(999)), from: 1)
         #expect(bench.actions.isEmpty)
         #expect(bench.swim.members.count == 3)
     }
@@ -148,7 +149,7 @@ private struct Bench {
         bench.tick(until: { !$0.pings(to: 1).isEmpty })
         let sequence = try #require(bench.pings(to: 1).first)
         bench.now = bench.now + .milliseconds(299)
-        bench.hear(.acknowledge(sequence, subject: bench.names[1]), from: 1)
+        bench.receive(.acknowledge(sequence, subject: bench.names[1]), from: 1)
         bench.now = bench.now + .milliseconds(200)
         bench.take(.tick)
         #expect(bench.state(1) == .alive)
@@ -159,7 +160,7 @@ private struct Bench {
         bench.tick(until: { !$0.pings(to: 1).isEmpty })
         let sequence = try #require(bench.pings(to: 1).first)
         bench.tick(until: { $0.state(1) == .suspect })
-        bench.hear(.acknowledge(sequence, subject: bench.names[1]), from: 1)
+        bench.receive(.acknowledge(sequence, subject: bench.names[1]), from: 1)
         #expect(bench.state(1) == .suspect)
         bench.tick(until: { $0.state(1) == .dead })
     }
@@ -171,19 +172,19 @@ private struct Bench {
         let ping = try #require(bench.messages(to: 1).first)
         #expect(ping.updates.first == bench.update(1, .suspect, by: 0), "it is told first")
         let sequence = try #require(bench.pings(to: 1).first)
-        bench.hear(.acknowledge(sequence, subject: bench.names[1]), from: 1)
+        bench.receive(.acknowledge(sequence, subject: bench.names[1]), from: 1)
         #expect(bench.state(1) == .alive)
     }
 
     @Test func `a reported death is accepted only if the member does not answer a probe`() throws {
         for answers in [true, false] {
             var bench = Bench(nodeCount: 4)
-            bench.hear(.gossip, [bench.update(2, .dead, by: 3)], from: 3)
+            bench.receive(.gossip, [bench.update(2, .dead, by: 3)], from: 3)
             #expect(bench.state(2) == .alive)
             let sequence = try #require(bench.pings(to: 2).first)
             #expect(bench.messages(to: 2).first?.updates.first == bench.update(2, .dead, by: 3))
             if answers {
-                bench.hear(.acknowledge(sequence, subject: bench.names[2]), from: 1)
+                bench.receive(.acknowledge(sequence, subject: bench.names[2]), from: 1)
             }
             bench.now = bench.now + .milliseconds(200)
             bench.take(.tick)
@@ -209,10 +210,10 @@ private struct Bench {
         let asked = ProbeSequence(4711)
         for answers in [true, false] {
             var bench = Bench(nodeCount: 3)
-            bench.hear(.pingRequest(asked, target: bench.names[2]), from: 1)
+            bench.receive(.pingRequest(asked, target: bench.names[2]), from: 1)
             let sequence = try #require(bench.pings(to: 2).first)
             if answers {
-                bench.hear(.acknowledge(sequence, subject: bench.names[2]), from: 2)
+                bench.receive(.acknowledge(sequence, subject: bench.names[2]), from: 2)
             } else {
                 bench.now = bench.now + .milliseconds(150)
                 bench.take(.tick)
@@ -236,7 +237,7 @@ private struct Bench {
             bench.update(1, .alive, by: 1, incarnation: Incarnation(101)),
             bench.update(2, .alive, by: 2), bench.update(3, .alive, by: 3),
         ]
-        bench.hear(.pullReply, reply, from: 1)
+        bench.receive(.pullReply, reply, from: 1)
         #expect((1...3).allSatisfy { bench.state($0) == .alive })
         #expect(bench.actions.contains(.isolated(false)))
     }
@@ -255,9 +256,9 @@ private struct Bench {
         bench.take(.leave)
         #expect(bench.state(0) == .left)
         bench.tick(until: { $0.swim.nextDeadline == nil })
-        bench.hear(.gossip, [bench.update(0, .dead, by: 2)], from: 1)
+        bench.receive(.gossip, [bench.update(0, .dead, by: 2)], from: 1)
         #expect(bench.actions.isEmpty)
-        bench.hear(.ping(ProbeSequence(3)), from: 1)
+        bench.receive(.ping(ProbeSequence(3)), from: 1)
         #expect(
             bench.messages(to: 1).map(\.kind)
                 == [.acknowledge(ProbeSequence(3), subject: bench.names[0])])
@@ -305,7 +306,7 @@ private struct Bench {
             bench.tick()
             asked.formUnion((1...15).filter { !bench.pings(to: $0).isEmpty })
             suspects = (1...15).filter { bench.state($0) == .suspect }
-            for node in 1...15 { bench.hear(.gossip, from: node) }
+            for node in 1...15 { bench.receive(.gossip, from: node) }
         }
         #expect(!suspects.isEmpty)
         #expect(asked.count == 15)
@@ -314,7 +315,7 @@ private struct Bench {
     @Test func `a message after a long silence does not mean that this node was late`() {
         var bench = Bench(nodeCount: 4)
         while bench.now < .zero + .seconds(8) { bench.tickAnswering() }
-        bench.hear(.gossip, [bench.update(2, .suspect, by: 3)], from: 3)
+        bench.receive(.gossip, [bench.update(2, .suspect, by: 3)], from: 3)
         bench.take(.tick)
         #expect(!bench.actions.contains { if case .late = $0 { true } else { false } })
     }

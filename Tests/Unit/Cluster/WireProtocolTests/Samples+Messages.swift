@@ -12,7 +12,8 @@ extension Sample {
         ("swim", swim), ("raft", raft), ("report", report + notes), ("view", view),
         ("request", request),
         ("answer", answer), ("command", command), ("state", state), ("findings", findings),
-        ("inventory", inventory), ("roster", roster), ("memory", memory), ("reports", reports),
+        ("inventory", inventory), ("roster", roster), ("log-summary", logSummary),
+        ("reports", reports),
         ("reasons", reasons),
     ]
 
@@ -140,24 +141,24 @@ extension Sample {
     /// Messages with the IDs of disks.
     private static let disksRaft: [Sample] = [
         Sample(
-            "pre-vote granted by a node that remembers a cluster",
+            "pre-vote granted by a node with a cluster number",
             .raft(
                 RaftMessage(
                     term: Term(8), .preVoteReply(granted: true),
-                    stamp: DiskStamp(disk: DiskID(1), life: 2),
+                    stamp: DiskStamp(disk: DiskID(1), runID: 2),
                     cluster: ClusterNumber(.max)))),
         Sample(
             "vote granted on a disk",
             .raft(
                 RaftMessage(
                     term: Term(8), .voteReply(granted: true),
-                    stamp: DiskStamp(disk: DiskID(.max), life: 0)))),
+                    stamp: DiskStamp(disk: DiskID(.max), runID: 0)))),
         Sample(
             "append accepted on a disk",
             .raft(
                 RaftMessage(
                     term: Term(8), .appendReply(accepted: true, matched: LogIndex(42)),
-                    stamp: DiskStamp(disk: DiskID(1), life: .max)))),
+                    stamp: DiskStamp(disk: DiskID(1), runID: .max)))),
         raft(
             "append of the disks of voters, and of none", term: 8,
             .append(

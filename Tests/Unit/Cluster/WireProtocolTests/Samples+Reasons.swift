@@ -75,7 +75,7 @@ private let endReasons: [(EndReason, String)] = [
     ),
     (
         .rankFailed(
-            RankProblem(second, .loading, stopped.map(ShardReason.blocked)), hindered: silence),
+            RankProblem(second, .loading, stopped.map(ShardReason.blocked)), silentRank: silence),
         "rank 1 on n2: the main process (process 77) is stopped (state T); \(silenceText)"
     ),
     (
@@ -249,7 +249,7 @@ private let groupReasons: [(GroupReason, String)] = [
         "no rank has made progress for a while; the group waits for rank 1 on n2 (no progress reported)"
     ),
     (.rank(RankProblem(second, .waiting, .portInUse("held"))), "rank 1 on n2 waits: held"),
-    (.rank(crash, hindered: silence), "\(crashText); \(silenceText)"),
+    (.rank(crash, silentRank: silence), "\(crashText); \(silenceText)"),
     (
         .agentsAbsent([node], master: silence.reason),
         "the agent of n2 is out of reach; rank 0 has not answered for 60 s: timed out"

@@ -17,17 +17,18 @@ extension Sample {
     }()
 
     private static let withKeys = {
-        var news = RosterNews(serial: 2, nodes: [first], fences: [])
-        news.credentials = [
+        var update = RosterUpdate(serial: 2, nodes: [first], fences: [])
+        update.credentials = [
             first.node: Credential(key: key), second.node: Credential(isRevoked: true),
         ]
-        return news
+        return update
     }()
 
     private static let withToken = {
         var state = ReplicatedState()
         let actions: [Command.Action] = [
-            .enrol([first]), .invite(first, token), .identify([KeyedNode(first.node, key: key)]),
+            .initializeRoster([first]), .invite(first, token),
+            .identify([KeyedNode(first.node, key: key)]),
             .admit(ConfiguredNode(node: NodeID("node-3"), address: "10.0.0.3")),
             .revoke(NodeID("node-3")), .admit(second),
         ]
@@ -35,17 +36,17 @@ extension Sample {
         return state
     }()
 
-    static let memory: [Sample] = [
+    static let logSummary: [Sample] = [
         Sample(
-            "memory of a cluster",
-            .memory(
-                Memory(
+            "log summary with a cluster",
+            .logSummary(
+                LogSummary(
                     cluster: ClusterNumber(.max), lastTerm: Term(7), lastIndex: LogIndex(largest),
                     disk: DiskID(1), voterCount: 5, leader: NodeID("node-1")))),
         Sample(
-            "memory of nothing",
-            .memory(
-                Memory(
+            "log summary without a cluster",
+            .logSummary(
+                LogSummary(
                     cluster: nil, lastTerm: .zero, lastIndex: .zero, disk: DiskID(.max),
                     voterCount: 3, leader: nil))),
     ]
@@ -53,14 +54,14 @@ extension Sample {
     static let roster: [Sample] = [
         Sample(
             "roster that is not agreed on",
-            .roster(RosterNews(serial: 0, nodes: [], fences: []))),
+            .roster(RosterUpdate(serial: 0, nodes: [], fences: []))),
         Sample(
             "roster of two nodes",
-            .roster(RosterNews(serial: largest, nodes: [first, second], fences: []))),
+            .roster(RosterUpdate(serial: largest, nodes: [first, second], fences: []))),
         Sample(
             "roster for a node that was removed",
             .roster(
-                RosterNews(
+                RosterUpdate(
                     serial: 3, nodes: [first],
                     fences: [
                         .init(group: GroupName("prefill-0"), generation: Generation(largest)),
@@ -78,16 +79,16 @@ extension Sample {
         Sample("request to demote a node", .request(RequestID(1), .members(.demote(first.node)))),
         Sample("request to lead", .request(RequestID(1), .members(.lead(first.node)))),
         Sample("answer: unsafe", .answer(RequestID(2), .refused(.state(.lastNode(first.node))))),
-        Sample("enrol two nodes", .enrol([first, second])),
-        Sample("enrol nobody", .enrol([])),
+        Sample("a first roster of two nodes", .initializeRoster([first, second])),
+        Sample("an empty first roster", .initializeRoster([])),
         Sample("admit a node", .admit(second)),
-        Sample("dismiss a node", .dismiss(first.node)),
-        Sample("let a node vote", .seat(first.node, mayVote: true)),
-        Sample("let a node learn only", .seat(first.node, mayVote: false)),
+        Sample("remove a node", .removeNode(first.node)),
+        Sample("let a node vote", .setVoter(first.node, mayVote: true)),
+        Sample("let a node learn only", .setVoter(first.node, mayVote: false)),
         Sample("recover alone", .recoverAlone(first)),
         Sample("state with a roster", withRoster),
         Sample("roster with keys", .roster(withKeys)),
-        Sample("shut a node out", .shutOut(first.node)),
+        Sample("shut a node out", .revoke(first.node)),
         Sample(
             "request to invite a node", .request(RequestID(1), .members(.invite(second, token)))),
         Sample("request to revoke a node", .request(RequestID(1), .members(.revoke(first.node)))),

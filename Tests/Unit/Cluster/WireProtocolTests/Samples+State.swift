@@ -55,7 +55,7 @@ extension Sample {
         return policy
     }
 
-    private static let prefill = PlannedGroup(
+    private static let prefill = Assignment(
         name: GroupName("prefill-0"), role: .prefill, index: 0,
         ranks: [
             PlannedRank(node: NodeID("node-1"), address: "10.0.0.1"),
@@ -64,16 +64,16 @@ extension Sample {
         distInit: endpoint("10.0.0.1", 5000), http: endpoint("10.0.0.1", 8000),
         bootstrap: endpoint("10.0.0.1", 8998), store: endpoint("10.0.0.1", 24670))
 
-    private static let decode = PlannedGroup(
+    private static let decode = Assignment(
         name: GroupName("decode-0"), role: .decode, index: 0,
         ranks: [PlannedRank(node: NodeID("node-3"), address: "fd00::3")], distInit: nil,
         http: endpoint("fd00::3", 65535), bootstrap: nil, store: nil)
 
-    private static let mixed = PlannedGroup(
+    private static let mixed = Assignment(
         name: GroupName("mixed-0"), role: .mixed, index: largestCount, ranks: [], distInit: nil,
         http: endpoint("", 0), bootstrap: nil, store: nil)
 
-    private static let router = PlannedGroup(
+    private static let router = Assignment(
         name: GroupName("router"), role: .router, index: 0,
         ranks: [PlannedRank(node: NodeID("node-1"), address: "10.0.0.1")], distInit: nil,
         http: endpoint("0.0.0.0", 6688), bootstrap: nil, store: nil,
@@ -98,8 +98,8 @@ extension Sample {
         kind: "npu-memory", rank: NodeRank(1), node: NodeID("node-2"), worldRank: 19, die: 3,
         line: "RuntimeError: NPU out of memory 显存不足",
         time: TimeSpan(earliest: 1_795_547_128_119_000, latest: 1_795_547_128_119_999),
-        accuser: nil, rivals: [NodeRank(0)],
-        echoes: [
+        accuser: nil, tiedRanks: [NodeRank(0)],
+        otherFindings: [
             .init(
                 rank: .master, node: NodeID("node-1"), kind: "peer-closed",
                 line: "Connection closed by peer", milliseconds: 250),
@@ -188,7 +188,7 @@ extension Sample {
                 FailureDiagnosis(
                     kind: "of-tomorrow", rank: .master, node: NodeID("节点-2"), worldRank: nil,
                     die: nil, line: "", time: TimeSpan(earliest: .min, latest: .max),
-                    accuser: NodeRank(1), rivals: [], echoes: []))),
+                    accuser: NodeRank(1), tiedRanks: [], otherFindings: []))),
         Sample("cordon", .cordon(NodeID("node-2"), .cordon)),
         Sample("drain", .cordon(NodeID("节点-2"), .drain)),
         Sample("drain by force", .cordon(NodeID("node-2"), .force)),
@@ -209,7 +209,7 @@ extension Sample {
     ]
 
     private static func record(
-        _ group: PlannedGroup, _ phase: GroupPhase, generation: UInt64 = 3
+        _ group: Assignment, _ phase: GroupPhase, generation: UInt64 = 3
     ) -> GroupRecord {
         var record = GroupRecord(name: group.name)
         record.generation = Generation(generation)
@@ -253,7 +253,7 @@ extension Sample {
         let (node, group) = (NodeID("node-2"), decode.name)
         let contents: [LedgerEvent.Content] = [
             .deployed(revision: 2, profile: "glm-5.1-mixed", atOnce: false),
-            .hastened(profile: "glm-5.1-mixed"),
+            .rolloutAtOnce(profile: "glm-5.1-mixed"),
             .planned(Epoch(4), [.init(group: group, nodes: [node])]),
             .launched(group, generation, after: .stopped), .adopted(group, generation, runs: true),
             .ended(group, generation, failure, isTerminal: false),
@@ -263,7 +263,7 @@ extension Sample {
             .settled(group, generation), .wanted(nil, false), .restarted(group),
             .elected(node, term: 7, unasked: []), .joined([node]), .lost([node]),
             .cordoned(node, .drain), .added(ConfiguredNode(node: node, address: "10.0.0.2")),
-            .removed(node), .seated(node, mayVote: true), .recovered(node),
+            .removed(node), .voterSet(node, mayVote: true), .recovered(node),
             .invited(node, expires: time), .identified(KeyedNode(node, key: NodeKey("ab"))),
             .revoked(node), .ordered(.lead(node)), .ordered(.external("the upgrade to 1.2")),
         ]
@@ -363,7 +363,7 @@ extension Sample {
                 ], leader: NodeID("node-2")))
     }()
 
-    private static let store = PlannedGroup(
+    private static let store = Assignment(
         name: GroupName("store"), role: .store, index: 0, ranks: [prefill.ranks[0]],
         distInit: nil, http: Endpoint(host: "10.0.0.1", port: 24670), bootstrap: nil,
         store: Endpoint(host: "10.0.0.1", port: 24670))

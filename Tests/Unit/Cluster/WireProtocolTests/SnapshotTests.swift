@@ -35,7 +35,7 @@ import WireProtocol
         about state: ReplicatedState, using generator: inout SeededGenerator
     ) -> Command.Action {
         let number = Int.random(in: 0..<5, using: &generator)
-        let group = PlannedGroup(
+        let group = Assignment(
             name: GroupName("decode-\(number)"), role: .decode, index: number,
             ranks: [PlannedRank(node: NodeID("node-\(number)"), address: "10.0.0.\(number)")],
             distInit: nil, http: Endpoint(host: "10.0.0.\(number)", port: 8000), bootstrap: nil,

@@ -22,7 +22,7 @@ import Testing
     func `the running requests are counted once, and an unknown number is named as such`(
         requests: [String: [Int64?]], text: String
     ) {
-        #expect(Stakes(requests: requests, load: .seconds(900)).text.hasPrefix("\(text). "))
+        #expect(Impact(requests: requests, load: .seconds(900)).text.hasPrefix("\(text). "))
     }
 
     @Test func `the last loading time is that of the slowest group`() {
@@ -36,8 +36,8 @@ import Testing
                 time: WallTime(millisecondsSinceEpoch: 1_795_547_100_000 + Int64(second) * 1000),
                 kind: kind, node: nil, group: GroupName(group), generation: nil, text: "")
         }
-        #expect(Stakes.lastLoad(events) == .seconds(600))
-        #expect(Stakes.lastLoad([]) == nil)
+        #expect(Impact.lastLoad(events) == .seconds(600))
+        #expect(Impact.lastLoad([]) == nil)
     }
 
     @Test func `a question fits the terminal and breaks lines only between words`() throws {

@@ -18,7 +18,7 @@ struct ControlClientTests {
         defer { agent.close() }
         var client = ControlClient(socket: agent.path)
         client.timeout = .milliseconds(600)
-        client.patience = .milliseconds(100)
+        client.noticeDelay = .milliseconds(100)
         var waits: [String] = []
         client.onWaiting = { waits.append($0) }
         let asked = try #require(throws: CommandFailure.self) {

@@ -34,7 +34,7 @@ struct DoctorCommandTests {
                 "evidence": .string(evidence), "remedy": "set it",
             ]
         }
-        let diagnosis: JSONValue = [
+        let doctorReport: JSONValue = [
             "findings": [
                 finding("node-1", "vm.swappiness is 60"), finding("node-2", "governor"),
                 finding("node-2", "vm.swappiness is 60"),
@@ -43,7 +43,7 @@ struct DoctorCommandTests {
             ],
             "failed_groups": ["decode-0"], "unexamined": [],
         ]
-        let text = DoctorView(diagnosis: try Diagnosis(json: diagnosis)).text
+        let text = DoctorView(doctorReport: try DoctorReport(json: doctorReport)).text
         #expect(
             text.hasPrefix(
                 """
@@ -72,14 +72,14 @@ struct DoctorCommandTests {
                 "evidence": "npu-smi is not installed", "remedy": "install it",
             ]
         }
-        let diagnosis: JSONValue = [
+        let doctorReport: JSONValue = [
             "failed_groups": [], "unexamined": [],
             "findings": [
                 finding(1, "node-1"), finding(1, "node-2"), finding(5, "node-1"),
                 finding(8, "node-1"), finding(8, "node-2"),
             ],
         ]
-        let text = DoctorView(diagnosis: try Diagnosis(json: diagnosis)).text
+        let text = DoctorView(doctorReport: try DoctorReport(json: doctorReport)).text
         #expect(
             text.hasPrefix(
                 """

@@ -47,9 +47,9 @@ import Testing
             generation: nil, text: hostile)
         #expect(EventView().text(of: event).hasSuffix(tamed))
         #expect(text(of: why(.failed, saying: hostile)).contains(": \(tamed)\n"))
-        var diagnosis = Diagnosis()
+        var diagnosis = DoctorReport()
         diagnosis.report(.holders, .error, nil, hostile)
-        #expect(DoctorView(diagnosis: diagnosis).text.contains(tamed))
+        #expect(DoctorView(doctorReport: diagnosis).text.contains(tamed))
     }
 
     private func text(of answer: WhyAnswer) -> String {

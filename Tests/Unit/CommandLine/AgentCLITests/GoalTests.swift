@@ -74,7 +74,7 @@ import Testing
         let waits = "for n1: port 8000 is held by nginx"
         #expect(pending(ServingGoal(), status(state: .waiting, why: waits)) == ["decode-0"])
         var stuck = status(state: .waiting, why: waits)
-        stuck.groups[0].standing.needsOperator = true
+        stuck.groups[0].availability.needsOperator = true
         #expect(pending(ServingGoal(), stuck) == ["decode-0!"])
     }
 
@@ -162,7 +162,7 @@ import Testing
         }
         var group = status.groups[1]
         (group.state, group.why, group.generation) = (state, why, generation)
-        group.standing.serving = state == .ready
+        group.availability.serving = state == .ready
         group.ranks = [
             .init(
                 rank: 0, node: holder, state: .init(rawValue: state.rawValue) ?? .absent, pid: pid,

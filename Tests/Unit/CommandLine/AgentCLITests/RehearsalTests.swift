@@ -83,14 +83,14 @@ import YAML
     }
 
     @Test func `a rehearsal ends if an agent is killed three times in ten seconds`() {
-        func mayGoOn(_ seconds: [Int]) -> [Bool] {
+        func mayRestart(_ seconds: [Int]) -> [Bool] {
             var kills = AgentKills()
-            return seconds.map { kills.mayGoOn(after: "a", at: Instant.zero + .seconds($0)) }
+            return seconds.map { kills.mayRestart(after: "a", at: Instant.zero + .seconds($0)) }
         }
-        #expect(mayGoOn([0, 4, 9]) == [true, true, false])
-        #expect(mayGoOn([0, 9, 18, 27]) == [true, true, true, true])
+        #expect(mayRestart([0, 4, 9]) == [true, true, false])
+        #expect(mayRestart([0, 9, 18, 27]) == [true, true, true, true])
         var kills = AgentKills()
-        let others = ["a", "b", "c"].map { kills.mayGoOn(after: $0, at: .zero) }
+        let others = ["a", "b", "c"].map { kills.mayRestart(after: $0, at: .zero) }
         #expect(others == [true, true, true], "each is counted by itself")
     }
 

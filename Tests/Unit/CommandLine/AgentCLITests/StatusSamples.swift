@@ -21,15 +21,15 @@ enum StatusSamples {
         ("recovered", recovered), ("stopped", stopped), ("gated", gated), ("unwatched", unwatched),
     ]
 
-    private static let serves = ClusterStatus.Standing(serving: true, ageSeconds: 0.2)
-    private static let down = ClusterStatus.Standing(serving: false, ageSeconds: 0.2)
-    private static let unknown = ClusterStatus.Standing(ageSeconds: 42.25, isStale: true)
+    private static let serves = ClusterStatus.Availability(serving: true, ageSeconds: 0.2)
+    private static let down = ClusterStatus.Availability(serving: false, ageSeconds: 0.2)
+    private static let unknown = ClusterStatus.Availability(ageSeconds: 42.25, isStale: true)
 
     static let ready: ClusterStatus = {
         var status = idle
         status.serving = true
-        for index in status.groups.indices { status.groups[index].standing = serves }
-        status.routers[0].standing = serves
+        for index in status.groups.indices { status.groups[index].availability = serves }
+        status.routers[0].availability = serves
         return status
     }()
 
@@ -47,8 +47,8 @@ enum StatusSamples {
         group.generation = 3
         group.restarts = 2
         group.why = "failure 2 of 5: rank 1 on node-2 ended: exit code 1"
-        group.standing = down
-        group.standing.nextLaunch = WallTime(millisecondsSinceEpoch: 1_795_547_197_000)
+        group.availability = down
+        group.availability.nextLaunch = WallTime(millisecondsSinceEpoch: 1_795_547_197_000)
         group.lastFailure = failure
         group.ranks[0].state = .stopped
         group.ranks[0].pid = nil
@@ -75,8 +75,8 @@ enum StatusSamples {
                 kind: kind, rank: NodeRank(1), node: NodeID("node-2"), worldRank: 19, die: 3,
                 line: line,
                 time: TimeSpan(earliest: 1_795_547_128_119_000, latest: 1_795_547_128_119_999),
-                accuser: nil, rivals: [],
-                echoes: [
+                accuser: nil, tiedRanks: [],
+                otherFindings: [
                     .init(
                         rank: .master, node: NodeID("node-1"), kind: "peer-closed", line: others,
                         milliseconds: 250)
@@ -109,7 +109,7 @@ enum StatusSamples {
         }
         status.groups[0] = group
         status.ready = false
-        status.groups[0].standing = down
+        status.groups[0].availability = down
         status.serving = false
         status.reasons = ["prefill-0 is waiting: \(group.why); no prefill group serves"]
         status.notes = ["accepted by launch_gate: die 7 health is Alarm (node-1)"]
@@ -162,7 +162,7 @@ enum StatusSamples {
             status.groups[1].ranks[rank].since = nil
         }
         status.ready = false
-        status.groups[1].standing = down
+        status.groups[1].availability = down
         status.serving = false
         status.reasons = ["decode-0 is stopped by the operator; no decode group serves"]
         return status
@@ -185,14 +185,14 @@ enum StatusSamples {
         status.reasons = ["no quorum: \(status.quorum.why ?? ""); what runs goes on"]
         status.serving = nil
         for index in status.groups.indices {
-            status.groups[index].standing = unknown
+            status.groups[index].availability = unknown
             status.groups[index].why = "it answered 42 s ago, not checked now"
             let node = status.groups[index].ranks[0].node
             status.groups[index].ranks[0] = .init(
                 rank: 0, node: node, state: .unwatched, pid: nil, restarts: 0, since: nil,
                 why: "the agent of \(node) is out of reach")
         }
-        status.routers[0].standing = unknown
+        status.routers[0].availability = unknown
         status.routers[0].pid = nil
         status.routers[0].since = nil
         return status

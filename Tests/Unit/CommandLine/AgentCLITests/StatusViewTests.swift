@@ -81,7 +81,7 @@ import Testing
     func `a group that nobody observes is shown as unwatched`(state: GroupCondition) {
         var group = StatusSamples.ready.groups[0]
         group.state = state
-        group.standing = ClusterStatus.Standing(isStale: true)
+        group.availability = ClusterStatus.Availability(isStale: true)
         #expect(Table.Cell.state(of: group).text == "unwatched")
     }
 

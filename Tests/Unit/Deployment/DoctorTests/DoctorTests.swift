@@ -252,22 +252,22 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
             let json = told.found.json.setting(["untuned"], to: [])
             return ExaminedNode(told.node, .examined(try NodeExamination(json: json)))
         }
-        #expect(Diagnosis(of: ClusterExamination(nodes: nodes)).worst(of: .settings) == .ok)
+        #expect(DoctorReport(of: ClusterExamination(nodes: nodes)).worst(of: .settings) == .ok)
     }
 
     @Test func `on a healthy cluster every check reports no fault`() throws {
-        let diagnosis = Diagnosis(of: try Healthy.cluster())
+        let doctorReport = DoctorReport(of: try Healthy.cluster())
         for check in Check.allCases {
-            #expect(diagnosis.worst(of: check) == .ok, "\(check): \(diagnosis.findings)")
+            #expect(doctorReport.worst(of: check) == .ok, "\(check): \(doctorReport.findings)")
         }
-        #expect(diagnosis.findings.map(\.check) == Check.allCases)
+        #expect(doctorReport.findings.map(\.check) == Check.allCases)
     }
 
     @Test(arguments: NodeFault.all)
     func `a single fault is found on its node and its dies`(fault: NodeFault) throws {
         let cluster = try Healthy.cluster(fault.path, fault.value)
-        let diagnosis = Diagnosis(of: cluster)
-        let found = diagnosis.findings.filter { $0.check == fault.check }
+        let doctorReport = DoctorReport(of: cluster)
+        let found = doctorReport.findings.filter { $0.check == fault.check }
         #expect(
             found.contains {
                 $0.severity == fault.severity && $0.node == NodeID("node-3")
@@ -277,9 +277,9 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         #expect(!found.contains { $0.severity == .ok })
         // The healthy nodes are not reported.
         #expect(
-            !diagnosis.findings.contains { finding in
+            !doctorReport.findings.contains { finding in
                 finding.severity > .info && (finding.node.map { $0 != NodeID("node-3") } ?? false)
-            }, "\(diagnosis.findings)")
+            }, "\(doctorReport.findings)")
         // Every warning and error has a remedy. Other findings have none.
         #expect(!found.contains { $0.severity >= .warning && $0.remedy.isEmpty }, "\(found)")
         #expect(fault.severity > .info || found.allSatisfy(\.remedy.isEmpty), "\(found)")
@@ -296,7 +296,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
             return ExaminedNode(
                 NodeID("node-\(number)"), .examined(try NodeExamination(json: json)))
         }
-        let found = Diagnosis(of: ClusterExamination(nodes: nodes)).findings
+        let found = DoctorReport(of: ClusterExamination(nodes: nodes)).findings
             .filter { $0.evidence.contains("the same server index") }
         #expect(found.map(\.node) == [NodeID("node-1"), NodeID("node-2")])
     }
@@ -304,14 +304,14 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
     @Test func `a die on the bus without a device file is no fault of the hardware`() throws {
         let cluster = try Healthy.cluster(
             "inventory.pci_functions", [["device": "d803", "count": 17]])
-        let found = Diagnosis(of: cluster).findings.first { $0.check == .dies }
+        let found = DoctorReport(of: cluster).findings.first { $0.check == .dies }
         #expect(found?.remedy.hasPrefix("in a container") == true)
     }
 
     @Test func `a failed connection between two nodes names both`() throws {
         let cluster = ClusterExamination(
             nodes: try Healthy.cluster().nodes, dials: [Healthy.dial("timed out")])
-        let found = Diagnosis(of: cluster).findings.filter { $0.check == .reachability }
+        let found = DoctorReport(of: cluster).findings.filter { $0.check == .reachability }
         #expect(found.map(\.severity) == [.error])
         #expect(found[0].evidence == "cannot reach 10.20.0.2:8000 of node-2: timed out")
         #expect(found[0].node == NodeID("node-1"))
@@ -328,7 +328,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         let dial = Dial(
             from: NodeID("node-1"), to: NodeID("node-3"),
             endpoint: Endpoint(host: "10.20.0.3", port: 60031), failure: "timed out")
-        let found = Diagnosis(of: ClusterExamination(nodes: nodes, dials: [dial])).findings
+        let found = DoctorReport(of: ClusterExamination(nodes: nodes, dials: [dial])).findings
             .filter { $0.check == .reachability }
         #expect(
             found.map(\.evidence) == [
@@ -343,13 +343,13 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         let cluster = ClusterExamination(
             nodes: try Healthy.cluster().nodes,
             pings: [Healthy.ping(.known(false), "0 of 3"), Healthy.ping(.unknown(gap), "")])
-        let found = Diagnosis(of: cluster).findings.filter { $0.check == .fabric }
+        let found = DoctorReport(of: cluster).findings.filter { $0.check == .fabric }
         #expect(found.map(\.severity) == [.error, .unknown])
         #expect(found.allSatisfy { $0.dies == [DieID(4)] && $0.node == NodeID("node-1") })
     }
 
     @Test func `a wrong clock is reported with its difference`() throws {
-        let found = Diagnosis(of: try Healthy.cluster(clockAhead: .seconds(-7))).findings
+        let found = DoctorReport(of: try Healthy.cluster(clockAhead: .seconds(-7))).findings
             .filter { $0.check == .clock }
         #expect(found.map(\.severity) == [.warning] && found[0].node == NodeID("node-3"))
         #expect(found[0].evidence == "its clock is 7 s behind the others")
@@ -358,11 +358,11 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
     @Test func `a node that does not answer is reported`() throws {
         let nodes = try Healthy.cluster().nodes
         let silent = ExaminedNode(NodeID("node-4"), .silent("did not answer in time"))
-        let diagnosis = Diagnosis(
+        let doctorReport = DoctorReport(
             of: ClusterExamination(nodes: nodes + [silent], dials: [Healthy.dial()]))
-        let found = diagnosis.findings.filter { $0.check == .answers }
-        #expect(found.map(\.node) == [NodeID("node-4")] && diagnosis.worst == .error)
-        let none = Diagnosis(of: ClusterExamination(nodes: [silent]))
+        let found = doctorReport.findings.filter { $0.check == .answers }
+        #expect(found.map(\.node) == [NodeID("node-4")] && doctorReport.worst == .error)
+        let none = DoctorReport(of: ClusterExamination(nodes: [silent]))
         #expect(!none.findings.contains { $0.severity == .ok }, "nothing is well unseen")
     }
 
@@ -370,7 +370,9 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         let silent = ExaminedNode(NodeID("node-1"), .silent("connection refused"))
         let others = Array(try Healthy.cluster().nodes.suffix(2))
         func store(_ nodes: [ExaminedNode]) -> [Finding] {
-            Diagnosis(of: ClusterExamination(nodes: nodes)).findings.filter { $0.check == .store }
+            DoctorReport(of: ClusterExamination(nodes: nodes)).findings.filter {
+                $0.check == .store
+            }
         }
         let unknown = store([silent] + others)
         #expect(unknown.map(\.severity) == [.unknown])
@@ -399,7 +401,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
                 .setting(packages, to: [["name": "torch", "version": "1.0"]])
             return ExaminedNode(told.node, .examined(try NodeExamination(json: json)))
         }
-        let found = Diagnosis(of: ClusterExamination(nodes: nodes)).findings.filter {
+        let found = DoctorReport(of: ClusterExamination(nodes: nodes)).findings.filter {
             $0.check == .versions && $0.evidence.contains("found on any node")
         }
         let ofSGLang = found.filter { $0.evidence.contains("sglang") }
@@ -413,7 +415,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         let nodes = ["node-1", "node-2"].map { name in
             ExaminedNode(NodeID(name), .silent("its agent was stopped"))
         }
-        let found = Diagnosis(of: ClusterExamination(nodes: nodes)).findings.filter {
+        let found = DoctorReport(of: ClusterExamination(nodes: nodes)).findings.filter {
             $0.check == .answers
         }
         #expect(found.map(\.evidence) == ["its agent was stopped", "its agent was stopped"])
@@ -427,7 +429,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
 
     @Test func `if no majority has the same version, all nodes are named`() throws {
         let other = try Healthy.cluster("inventory.software.driver", "24.1").nodes.suffix(2)
-        let found = Diagnosis(of: ClusterExamination(nodes: Array(other))).findings
+        let found = DoctorReport(of: ClusterExamination(nodes: Array(other))).findings
             .filter { $0.check == .versions && $0.severity == .error }
         #expect(found.map(\.node?.name) == ["node-2", "node-3"])
         #expect(found[0].evidence == "driver: 25.5.2 on node-2, 24.1 on node-3")
@@ -446,12 +448,12 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
     }
 
     private func worst(of check: Check, _ node: JSONValue) throws -> Severity {
-        try diagnosis(node).worst(of: check)
+        try doctorReport(node).worst(of: check)
     }
 
-    private func diagnosis(_ node: JSONValue) throws -> Diagnosis {
+    private func doctorReport(_ node: JSONValue) throws -> DoctorReport {
         let examined = ExaminedNode(NodeID("node-1"), .examined(try NodeExamination(json: node)))
-        return Diagnosis(of: ClusterExamination(nodes: [examined]))
+        return DoctorReport(of: ClusterExamination(nodes: [examined]))
     }
 
     @Test func `ports are checked only where the plan uses them`() throws {
@@ -509,7 +511,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
             .setting(holders, to: [holder(4711, ["davinci15"])])
         #expect(try self.dies(heldOn: fewer) == [15])
         let manager = blind.setting(holders, to: [holder(4712, ["hisi_hdc"])])
-        let found = try diagnosis(manager).findings.filter { $0.check == .holders }
+        let found = try doctorReport(manager).findings.filter { $0.check == .holders }
         #expect(
             found.contains {
                 $0.severity == .warning && !$0.remedy.isEmpty
@@ -528,15 +530,16 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         let blind = try Healthy.node(1).json.setting(
             "inventory.dies".split(separator: ".")[...], to: gap)
         #expect(try worst(of: .dies, blind) == severity)
-        #expect(try diagnosis(blind).unexamined == (severity == .error ? [] : [NodeID("node-1")]))
+        #expect(
+            try doctorReport(blind).unexamined == (severity == .error ? [] : [NodeID("node-1")]))
         let bare = blind.setting("inventory.device_files".split(separator: ".")[...], to: [])
         #expect(try worst(of: .dies, bare) == .warning, "the bus still shows the dies")
-        #expect(try diagnosis(bare).unexamined.isEmpty)
-        #expect(try diagnosis(Healthy.node(1).json).unexamined.isEmpty)
+        #expect(try doctorReport(bare).unexamined.isEmpty)
+        #expect(try doctorReport(Healthy.node(1).json).unexamined.isEmpty)
     }
 
     private func dies(heldOn node: JSONValue) throws -> [Int] {
-        try diagnosis(node).findings
+        try doctorReport(node).findings
             .filter { $0.check == .holders && $0.severity == .error }.flatMap(\.dies).map(\.value)
     }
 

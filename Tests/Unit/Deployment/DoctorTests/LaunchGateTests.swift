@@ -7,50 +7,50 @@ import Testing
 @testable import Doctor
 
 @Suite struct LaunchGateTests {
-    private func diagnosis(_ path: String, _ value: JSONValue) throws -> Diagnosis {
-        Diagnosis(of: try Healthy.cluster(path, value))
+    private func doctorReport(_ path: String, _ value: JSONValue) throws -> DoctorReport {
+        DoctorReport(of: try Healthy.cluster(path, value))
     }
 
-    private func alarms() throws -> Diagnosis {
+    private func alarms() throws -> DoctorReport {
         let node = [5, 6].reduce(try Healthy.node(1).json) { json, die in
             json.setting(["inventory", "dies", "\(die)", "health"], to: "Alarm")
         }
         let examined = ExaminedNode(NodeID("node-1"), .examined(try NodeExamination(json: node)))
-        return Diagnosis(of: ClusterExamination(nodes: [examined]))
+        return DoctorReport(of: ClusterExamination(nodes: [examined]))
     }
 
     @Test func `an error prevents the launch and is reported with node, die, evidence and remedy`()
         throws
     {
-        let gate = try diagnosis("inventory.dies.5.health", "Alarm").gate()
-        #expect(gate.map(\.standing) == [.blocks])
+        let gate = try doctorReport("inventory.dies.5.health", "Alarm").gate()
+        #expect(gate.map(\.effect) == [.blocks])
         #expect(gate[0].node == NodeID("node-3") && gate[0].dies == [DieID(5)])
         #expect(gate[0].check == .dies && gate[0].text == "die 5 health is Alarm")
         #expect(!gate[0].remedy.isEmpty)
     }
 
     @Test func `a warning does not prevent the launch`() throws {
-        #expect(try diagnosis("inventory.kernel.parameters.1.value", "60").gate().isEmpty)
-        #expect(try diagnosis("inventory.dies.5.health", "Warning").gate().isEmpty)
+        #expect(try doctorReport("inventory.kernel.parameters.1.value", "60").gate().isEmpty)
+        #expect(try doctorReport("inventory.dies.5.health", "Warning").gate().isEmpty)
     }
 
     @Test func `an unknown result does not prevent the launch but is reported`() throws {
-        let gate = try diagnosis("inventory.dies", NodeFault.forbidden).gate()
-        #expect(!gate.isEmpty && gate.allSatisfy { $0.standing == .unknown })
+        let gate = try doctorReport("inventory.dies", NodeFault.forbidden).gate()
+        #expect(!gate.isEmpty && gate.allSatisfy { $0.effect == .unknown })
     }
 
     @Test func `an npu-smi that the driver refuses prevents the launch unless that is accepted`()
         throws
     {
-        let blind = try diagnosis("inventory.dies", NodeFault.refused)
-        let blocking = blind.gate().filter { $0.standing == .blocks }
+        let blind = try doctorReport("inventory.dies", NodeFault.refused)
+        let blocking = blind.gate().filter { $0.effect == .blocks }
         #expect(Set(blocking.map(\.check)) == [.holders, .dies])
         let accepted = [AcceptedFinding(check: .holders), AcceptedFinding(check: .dies)]
-        #expect(!blind.gate(accepting: accepted).contains { $0.standing == .blocks })
+        #expect(!blind.gate(accepting: accepted).contains { $0.effect == .blocks })
     }
 
     @Test func `a wrong clock does not prevent the launch`() throws {
-        let clock = Diagnosis(of: try Healthy.cluster(clockAhead: .seconds(4000)))
+        let clock = DoctorReport(of: try Healthy.cluster(clockAhead: .seconds(4000)))
         #expect(clock.worst(of: .clock) == .warning && clock.gate().isEmpty)
     }
 
@@ -65,16 +65,16 @@ import Testing
         accepted: AcceptedFinding, dies: [Int]
     ) throws {
         let gate = try alarms().gate(accepting: [accepted])
-        let spared = gate.filter { $0.standing == .accepted }.flatMap(\.dies).map(\.value)
-        let blocking = gate.filter { $0.standing == .blocks }.flatMap(\.dies).map(\.value)
+        let spared = gate.filter { $0.effect == .accepted }.flatMap(\.dies).map(\.value)
+        let blocking = gate.filter { $0.effect == .blocks }.flatMap(\.dies).map(\.value)
         #expect(spared == dies && (spared + blocking).sorted() == [5, 6])
     }
 
     @Test func `a missing transfer store is no error when only one group is examined`() throws {
         let nodes = try Healthy.cluster().nodes.suffix(2)
-        let whole = Diagnosis(of: ClusterExamination(nodes: Array(nodes)))
+        let whole = DoctorReport(of: ClusterExamination(nodes: Array(nodes)))
         #expect(whole.worst(of: .store) == .error)
-        let group = Diagnosis(of: ClusterExamination(nodes: Array(nodes), isOneGroup: true))
+        let group = DoctorReport(of: ClusterExamination(nodes: Array(nodes), isOneGroup: true))
         #expect(group.worst(of: .store) == .ok)
     }
 
@@ -85,19 +85,19 @@ import Testing
             let cluster = ClusterExamination(
                 nodes: try Healthy.cluster().nodes,
                 preflights: [NodeFact(NodeID("node-2"), commands)])
-            return Diagnosis(of: cluster).gate().filter { $0.check == .versions }
+            return DoctorReport(of: cluster).gate().filter { $0.check == .versions }
         }
         let gap = Gap(.timedOut, "python3", "gave no answer")
         #expect(try gate(.known([ReadCommand("decode-0/0", .known(nil))])).isEmpty)
         let refused = try gate(
             .known([ReadCommand("decode-0/0", .known("error: unrecognized arguments: --x"))]))
-        #expect(refused.map(\.standing) == [.blocks] && refused[0].check == .versions)
+        #expect(refused.map(\.effect) == [.blocks] && refused[0].check == .versions)
         #expect(refused[0].node == NodeID("node-2") && !refused[0].remedy.isEmpty)
         #expect(
             refused[0].evidence
                 == "SGLang rejects the command of decode-0/0: error: unrecognized arguments: --x")
         let silent = try gate(.known([ReadCommand("decode-0/0", .unknown(gap))]))
-        #expect(try silent.map(\.standing) == [.unknown] && gate(.unknown(gap)).count == 1)
+        #expect(try silent.map(\.effect) == [.unknown] && gate(.unknown(gap)).count == 1)
         for command in [
             ReadCommand("a", .known("no")), ReadCommand("a", .known(nil)),
             ReadCommand("a", .unknown(gap)),

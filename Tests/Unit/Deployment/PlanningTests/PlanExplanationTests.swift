@@ -32,7 +32,7 @@ import Testing
         throws
     {
         let later = try plan(profile, nodes(4), after: plan(profile, nodes(4)))
-        #expect(reasons(later, after: nil, on: nodes(4)) == Array(repeating: .forgotten, count: 5))
+        #expect(reasons(later, after: nil, on: nodes(4)) == Array(repeating: .unknown, count: 5))
     }
 
     @Test func `the explanation names a removed node as the reason for a moved rank`() throws {
@@ -68,7 +68,7 @@ import Testing
         let group = try plan(profile, nodes(4)).groups[0]
         func made(_ epoch: UInt64, _ names: [String: String]) -> Plan {
             let groups = names.keys.sorted().map { name in
-                PlannedGroup(
+                Assignment(
                     name: GroupName(name), role: .prefill, index: 0,
                     ranks: [PlannedRank(node: NodeID(names[name] ?? ""), address: "10.0.0.1")],
                     distInit: nil, http: group.http, bootstrap: nil, store: nil)

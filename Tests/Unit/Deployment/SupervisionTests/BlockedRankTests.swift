@@ -29,18 +29,18 @@ import Testing
         #expect(
             end?.reason
                 == .rankFailed(
-                    Self.blockage, hindered: RankProblem(rankPlace(0), .unresponsive, .silence)))
+                    Self.blockage, silentRank: RankProblem(rankPlace(0), .unresponsive, .silence)))
         #expect(end?.logTail == ["last"])
     }
 
     @Test func `a stopped process is reported as soon as rank 0 does not answer, but not earlier`()
     {
         var group = group(.ready, Self.stopped)
-        let doubted = group.decide()
-        #expect(doubted.condition == .degraded && !doubted.serves)
+        let suspected = group.decide()
+        #expect(suspected.condition == .degraded && !suspected.serves)
         #expect(
-            doubted.reason
-                == .rank(Self.blockage, hindered: RankProblem(rankPlace(0), .ready, .silence)))
+            suspected.reason
+                == .rank(Self.blockage, silentRank: RankProblem(rankPlace(0), .ready, .silence)))
         group.view.ranks[0] = GroupDriver.rank(0, .ready)
         #expect(group.decide().condition == .ready)
     }
@@ -59,7 +59,7 @@ import Testing
         #expect(
             end?.reason
                 == .rankFailed(
-                    blockage, hindered: RankProblem(rankPlace(0), .unresponsive, .silence)))
+                    blockage, silentRank: RankProblem(rankPlace(0), .unresponsive, .silence)))
     }
 
     @Test func `if loading makes no progress, the rank with a stopped process is the cause`() {

@@ -35,7 +35,7 @@ import Testing
             result.violation == nil,
             "\(result.violation ?? "") \(scenario.replayCommand) --hours 1")
         #expect(lived.count == 10 && result.simulated > .seconds(1200))
-        let lives = simulation.hosts.map(\.life)
+        let lives = simulation.hosts.map(\.runID)
         for index in scenario.survivors { #expect(lives[index] == 1) }
         #expect(lives.max() ?? 0 > 10)
         #expect(result.counters["collections and texts watched"] ?? 0 > 100)

@@ -1,5 +1,5 @@
 // After the cluster has converged, several nodes lose their disks at once: some of them, the majority or all. Meanwhile
-// engines serve, and operators have given orders. Everything that a reachable node still remembers must stay valid, and
+// engines serve, and operators have given orders. Everything that a reachable node has in its log must stay valid, and
 // no serving engine may end because of the lost disks.
 
 import Base
@@ -10,7 +10,7 @@ import Planning
 import WireProtocol
 
 /// What must survive the loss of disks.
-struct MemoryWatch {
+struct DiskLossWatch {
     /// The nodes of the cluster when the disks were lost, by index.
     let members: [Int]
     /// The engines that served when the disks were lost, and their hosts.
@@ -18,10 +18,10 @@ struct MemoryWatch {
     let orders: Orders
     /// The cluster whose data is lost.
     let cluster: ClusterNumber?
-    /// Whether a new cluster was formed, because no reachable node remembered the former one.
-    var hasBegunAnew = false
+    /// Whether a new cluster was formed, because no reachable node had the log of the former one.
+    var hasFormedNewCluster = false
     /// Whether a node with data then returned and replaced the new cluster.
-    var beginningGaveWay = false
+    var newClusterYielded = false
 
     /// The orders of operators.
     struct Orders: Equatable {
@@ -41,18 +41,18 @@ struct MemoryWatch {
 
 extension ClusterSimulation {
     /// Once two connected agents have run this long, each has asked the other for its Raft state.
-    private static let acquaintance = Duration.seconds(1)
+    private static let exchangeTime = Duration.seconds(1)
 
     /// Some nodes lose their disks, then all agents start again. Checks until the cluster has converged again.
-    mutating func loseMemories() {
+    mutating func loseManyDisks() {
         guard invariants.violation == nil, areFilesComplete else { return }
         areRepairsDone = true
         var chance = SeededGenerator(seed: configuration.seed ^ 0xF0_26E7)
         giveOrder(using: &chance)
         guard let state = newestMachine?.state else { return }
         let members = memberIndices
-        memoryWatch = MemoryWatch(
-            members: members, serving: servingEngines(state), orders: MemoryWatch.Orders(state),
+        diskLossWatch = DiskLossWatch(
+            members: members, serving: servingEngines(state), orders: DiskLossWatch.Orders(state),
             cluster: newestMachine?.consensus.participants.cluster)
         let lossRate: Double = chance.pick([0.3, 0.6, 1])
         let lateRate: Double = chance.pick([0, 0, 0.3])
@@ -121,59 +121,59 @@ extension ClusterSimulation {
     /// Called when a node becomes the leader. A node that forms a new cluster must first have asked all reachable
     /// nodes.
     mutating func checkBeginning(_ index: Int, _ machine: NodeMachine) {
-        if goesOnAfterBeginning(machine) {
-            memoryWatch?.hasBegunAnew = false
-            memoryWatch?.beginningGaveWay = true
+        if resumesFormerCluster(machine) {
+            diskLossWatch?.hasFormedNewCluster = false
+            diskLossWatch?.newClusterYielded = true
             invariants.startOver()
         }
-        guard memoryWatch?.hasBegunAnew == false,
+        guard diskLossWatch?.hasFormedNewCluster == false,
             machine.consensus.participants.cluster == nil
         else { return }
-        let knowing = memoryWatch?.members.first { other in
+        let knowing = diskLossWatch?.members.first { other in
             other != index && hosts[other].disk.participants?.cluster != nil
-                && isAcquainted(index, other)
+                && haveExchangedSummaries(index, other)
         }
         if let knowing {
             invariants.broken(
                 "\(nodes[index].node) forms a cluster, although the reachable \(nodes[knowing].node) remembers one"
             )
         }
-        memoryWatch?.hasBegunAnew = true
+        diskLossWatch?.hasFormedNewCluster = true
         invariants.startOver()
     }
 
     /// Whether the leader is a returning node with data of the former cluster. The new cluster is then given up.
-    private func goesOnAfterBeginning(_ machine: NodeMachine) -> Bool {
-        guard let watch = memoryWatch, watch.hasBegunAnew, let former = watch.cluster,
+    private func resumesFormerCluster(_ machine: NodeMachine) -> Bool {
+        guard let watch = diskLossWatch, watch.hasFormedNewCluster, let former = watch.cluster,
             let cluster = machine.consensus.participants.cluster
         else { return false }
-        return cluster != former && cluster.isAkin(to: former)
+        return cluster != former && cluster.sharesHistory(with: former)
     }
 
     /// Whether the machine still belongs to a cluster that no longer exists.
-    func remembersFormerCluster(_ machine: NodeMachine) -> Bool {
-        guard let watch = memoryWatch else { return false }
+    func hasLogOfFormerCluster(_ machine: NodeMachine) -> Bool {
+        guard let watch = diskLossWatch else { return false }
         let cluster = machine.consensus.participants.cluster
-        return watch.hasBegunAnew && cluster == watch.cluster
-            || watch.beginningGaveWay && cluster == nil
+        return watch.hasFormedNewCluster && cluster == watch.cluster
+            || watch.newClusterYielded && cluster == nil
     }
 
-    private func isAcquainted(_ one: Int, _ other: Int) -> Bool {
+    private func haveExchangedSummaries(_ one: Int, _ other: Int) -> Bool {
         guard hosts[other].isAgentUp, network[.init(one, other)].isOpen else { return false }
         return [one, other].allSatisfy {
-            invariants.asleep.isSteady($0, for: Self.acquaintance, at: now)
+            invariants.asleep.isSteady($0, for: Self.exchangeTime, at: now)
         }
     }
 
-    /// An engine that served may end only because of a remembered order.
+    /// An engine that served may end only because of an order in a surviving log.
     mutating func checkSurvivor(_ shard: ShardID, _ index: Int) {
-        guard let watch = memoryWatch, watch.serving[shard] == index else { return }
+        guard let watch = diskLossWatch, watch.serving[shard] == index else { return }
         invariants.broken("\(shard) served, and is ended though only disks were lost")
     }
 
     /// Whether all nodes follow one leader in one cluster, and everything that served still serves.
     private var hasRecovered: Bool {
-        guard let watch = memoryWatch, let newest = newestMachine,
+        guard let watch = diskLossWatch, let newest = newestMachine,
             let leader = newest.consensus.leader
         else { return false }
         return memberIndices.allSatisfy { index in
@@ -186,16 +186,16 @@ extension ClusterSimulation {
                 let record = newest.state.record(of: shard.group)
                 return record.generation == shard.generation && record.phase == .running
                     && record.servesSince != nil
-            } && (!watch.hasBegunAnew || newest.status(at: now, wall: wall(of: 0)).ready)
+            } && (!watch.hasFormedNewCluster || newest.status(at: now, wall: wall(of: 0)).ready)
     }
 
     private mutating func checkOrders() {
-        // If no reachable node remembered the former cluster, its orders are lost.
-        guard let watch = memoryWatch, let newest = newestMachine, let former = watch.cluster,
-            newest.consensus.participants.cluster?.isAkin(to: former) == true
+        // If no reachable node had the log of the former cluster, its orders are lost.
+        guard let watch = diskLossWatch, let newest = newestMachine, let former = watch.cluster,
+            newest.consensus.participants.cluster?.sharesHistory(with: former) == true
         else { return }
-        if MemoryWatch.Orders(newest.state) != watch.orders {
-            invariants.broken("an order was forgotten that a reachable node remembered")
+        if DiskLossWatch.Orders(newest.state) != watch.orders {
+            invariants.broken("an order was lost that a reachable node had in its log")
         }
     }
 }

@@ -6,20 +6,21 @@ import Testing
 @testable import Engines
 @testable import Host
 
-@Suite struct StillnessTests {
+@Suite struct BlockedProcessWatchTests {
     private let process = ProcessIdentity(processID: 7, startTicks: 1, boot: "b")
     private let start = Instant.zero + .seconds(100)
 
     /// The result after several polls, 3 s apart.
     private func told(_ looks: (state: String, ticks: UInt64)...) -> Bool? {
-        var stillness = Stillness()
+        var blockedWatch = BlockedProcessWatch()
         var now = start
         for look in looks {
             now = now + .seconds(3)
-            stillness.saw(
-                [process: Stillness.Sample(state: look.state, ticksUsed: look.ticks)], at: now)
+            blockedWatch.saw(
+                [process: BlockedProcessWatch.Sample(state: look.state, ticksUsed: look.ticks)],
+                at: now)
         }
-        return stillness.isStopped(process, at: now)
+        return blockedWatch.isStopped(process, at: now)
     }
 
     @Test func `a process counts as stopped only after two polls in a row`() {
@@ -36,6 +37,6 @@ import Testing
 
     @Test func `a process that sleeps or runs is neither stopped nor blocked`() {
         #expect(told(("S", 5), ("S", 5), ("R", 5)) == nil)
-        #expect(Stillness().isStopped(process, at: start) == nil)
+        #expect(BlockedProcessWatch().isStopped(process, at: start) == nil)
     }
 }

@@ -9,7 +9,7 @@ import Testing
 
 extension EndToEnd {
     @Suite(.enabled(if: geteuid() == 0, "the copy gets a network of its own"))
-    struct TwinTests {
+    struct DuplicateTests {
         /// Root directories of several machines. Each has its own machine-id and the real /proc and
         /// /sys.
         private final class Machines {
@@ -91,7 +91,7 @@ extension EndToEnd {
                     original, in: cluster, to: machines.root(3), from: machines.root(1))
 
                 let peers = cluster.nodes.filter { $0 != original }.map(\.address)
-                let twin = try run(
+                let duplicate = try run(
                     cluster,
                     ["python3", "\(repository)/Tests/Support/Namespaces/copied_machine.py"]
                         + [original.address, "7600"] + peers
@@ -100,7 +100,7 @@ extension EndToEnd {
                 try cluster.wait(for: "a peer to tell of both", on: cluster.nodes[0]) {
                     $0.notes.contains { $0.contains("two agents run as \(original.name)") }
                 }
-                #expect(try exitCode(of: twin, cluster) == 7)
+                #expect(try exitCode(of: duplicate, cluster) == 7)
                 let told = String(
                     decoding: try Files.read("\(copy.directory).log"), as: UTF8.self)
                 #expect(told.contains("another agent runs as node \(original.name)"), "\(told)")

@@ -6,7 +6,7 @@ import Base
 import Host
 
 /// Collects repeated observations of processes.
-struct Stillness {
+struct BlockedProcessWatch {
     /// It must be longer than two poll intervals, and longer than a debugger needs to read a stack.
     static let limit = Duration.seconds(3)
 
@@ -17,32 +17,35 @@ struct Stillness {
         let ticksUsed: UInt64
     }
 
-    private struct Stand {
+    private struct Observation {
         let isStopped: Bool
         let ticksUsed: UInt64
         let since: Instant
     }
 
-    private var stands: [ProcessIdentity: Stand] = [:]
+    private var observations: [ProcessIdentity: Observation] = [:]
 
     /// Adds an observation. Processes that are not in it are forgotten.
     mutating func saw(_ samples: [ProcessIdentity: Sample], at now: Instant) {
-        let before = stands
-        stands = [:]
+        let before = observations
+        observations = [:]
         for (identity, sample) in samples {
             let isStopped = sample.state == "T" || sample.state == "t"
             guard isStopped || sample.state == "D" else { continue }
-            let stand = before[identity]
-            let isSame = stand?.isStopped == isStopped && stand?.ticksUsed == sample.ticksUsed
-            stands[identity] = Stand(
+            let observation = before[identity]
+            let isSame =
+                observation?.isStopped == isStopped && observation?.ticksUsed == sample.ticksUsed
+            observations[identity] = Observation(
                 isStopped: isStopped, ticksUsed: sample.ticksUsed,
-                since: isSame ? stand?.since ?? now : now)
+                since: isSame ? observation?.since ?? now : now)
         }
     }
 
     /// True if the process is stopped, false if it hangs in the kernel, nil if it runs.
     func isStopped(_ identity: ProcessIdentity, at now: Instant) -> Bool? {
-        guard let stand = stands[identity], now - stand.since >= Self.limit else { return nil }
-        return stand.isStopped
+        guard let observation = observations[identity], now - observation.since >= Self.limit else {
+            return nil
+        }
+        return observation.isStopped
     }
 }

@@ -23,7 +23,7 @@ extension StatusView {
         guard !groups.isEmpty else { return serving == nil ? noView : "no group is planned" }
         let ofRole = Dictionary(grouping: groups, by: \.role)
         let roles = groups.map(\.role).uniqued.filter { role in
-            let answers = (ofRole[role] ?? []).map(\.standing.serving)
+            let answers = (ofRole[role] ?? []).map(\.availability.serving)
             return !answers.contains(true) && answers.contains(nil) == (serving == nil)
         }
         guard !roles.isEmpty else { return noView }
@@ -39,7 +39,7 @@ extension StatusView {
     /// The time of the next launch, if there is one, and the current problem or the address of the group.
     func detail(of group: ClusterStatus.Group, or place: String) -> String {
         let why = group.why.or(place)
-        guard let next = screen.text(ofLaunch: group.standing.nextLaunch) else {
+        guard let next = screen.text(ofLaunch: group.availability.nextLaunch) else {
             return why
         }
         return "next launch \(next): \(why)"
@@ -67,11 +67,11 @@ extension Table.Cell {
     /// The state of a group. If the state does not show whether the group answers requests, this is added.
     static func state(of group: ClusterStatus.Group) -> Table.Cell {
         let word =
-            switch (group.state, group.standing.serving) {
+            switch (group.state, group.availability.serving) {
             case (.degraded, true?): "degraded, serves"
             case (.degraded, false?): "degraded, down"
-            case (.ready, nil) where group.standing.isStale,
-                (.degraded, nil) where group.standing.isStale:
+            case (.ready, nil) where group.availability.isStale,
+                (.degraded, nil) where group.availability.isStale:
                 "unwatched"
             default: group.state.rawValue
             }

@@ -6,7 +6,7 @@ public import ClusterState
 
 /// The newest roster that a node knows. It decides nothing. A node that receives a newer roster than its own learns its
 /// contacts, or that it was removed from the cluster.
-public struct RosterNews: Hashable, Sendable {
+public struct RosterUpdate: Hashable, Sendable {
     /// The serial number of the roster. 0 if no roster is committed or known.
     public let serial: UInt64
     /// The nodes of the cluster, including those that are being removed.
@@ -74,7 +74,7 @@ extension MembersOrder: CBORRecord {
     }
 }
 
-extension RosterNews: CBORRecord {
+extension RosterUpdate: CBORRecord {
     public func write(to output: inout CBORWriter) {
         let names = credentials.keys.sorted()
         output.record(serial, nodes, fences, names, names.compactMap { credentials[$0] })
@@ -88,7 +88,7 @@ extension RosterNews: CBORRecord {
     }
 }
 
-extension RosterNews.Fence: CBORRecord {
+extension RosterUpdate.Fence: CBORRecord {
     public func write(to output: inout CBORWriter) { output.record(group, generation) }
 
     public init(fields: inout CBORReader) throws(CBORError) {

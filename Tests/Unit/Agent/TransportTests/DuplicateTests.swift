@@ -6,12 +6,12 @@ import Transport
 extension TransportTests {
     /// Two agents with the same node name: `b`, and a second one from a copied machine or
     /// directory.
-    @Suite struct Twins {
+    @Suite struct Duplicates {
         private struct Scene {
             let loop: Loop
             let a: Agent
             let b: Agent
-            let twin: Agent
+            let duplicate: Agent
         }
 
         /// Starts the second agent after `a` and `b` are connected.
@@ -21,7 +21,7 @@ extension TransportTests {
             let loop = try Loop()
             let three = try agents(3, on: loop)
             let (a, b) = (three[0], three[1])
-            let twin = try Agent(
+            let duplicate = try Agent(
                 b.node, at: Endpoint(host: b.endpoint.host, port: three[2].endpoint.port))
             try a.start(loop, peers: [b])
             try b.start(loop, peers: [a]) {
@@ -29,18 +29,18 @@ extension TransportTests {
                 $0.startedAt = WallTime(millisecondsSinceEpoch: 1000)
             }
             try #require(
-                loop.run(within: patience) { a.isConnected(to: b) && b.isConnected(to: a) })
+                loop.run(within: timeout) { a.isConnected(to: b) && b.isConnected(to: a) })
             _ = loop.run(within: silence) { false }
-            try twin.start(loop, peers: [a]) {
+            try duplicate.start(loop, peers: [a]) {
                 $0.machine = machine
                 $0.startedAt = WallTime(millisecondsSinceEpoch: startedAt)
             }
-            return Scene(loop: loop, a: a, b: b, twin: twin)
+            return Scene(loop: loop, a: a, b: b, duplicate: duplicate)
         }
 
-        private func isToldTwin(_ agent: Agent) -> Bool {
+        private func isToldDuplicate(_ agent: Agent) -> Bool {
             agent.failed.contains { failure in
-                if case .twin(let why) = failure.reason {
+                if case .duplicate(let why) = failure.reason {
                     why.contains("started earlier")
                 } else {
                     false
@@ -53,13 +53,13 @@ extension TransportTests {
         {
             // Streams between followers are silent for seconds. That must not look like a restart.
             let scene = try scene(machine: 2, startedAt: 2000, silence: .seconds(2))
-            #expect(scene.loop.run(within: patience) { scene.twin.failed.count >= 3 })
-            #expect(isToldTwin(scene.twin))
-            #expect(scene.twin.opened.isEmpty)
+            #expect(scene.loop.run(within: timeout) { scene.duplicate.failed.count >= 3 })
+            #expect(isToldDuplicate(scene.duplicate))
+            #expect(scene.duplicate.opened.isEmpty)
             #expect(scene.a.opened.count == 1 && scene.a.closed.isEmpty && scene.b.closed.isEmpty)
             #expect(scene.a.lines.contains { $0.contains("two agents run as b") })
             #expect(scene.a.contested.first == scene.b.node)
-            #expect(scene.a.transport?.twins == [scene.b.node])
+            #expect(scene.a.transport?.duplicates == [scene.b.node])
         }
 
         @Test
@@ -67,9 +67,9 @@ extension TransportTests {
             throws
         {
             let scene = try scene(machine: 2, startedAt: 500)
-            #expect(scene.loop.run(within: patience) { scene.b.failed.count >= 3 })
-            #expect(isToldTwin(scene.b))
-            #expect(scene.twin.opened.count == 1 && scene.twin.closed.isEmpty)
+            #expect(scene.loop.run(within: timeout) { scene.b.failed.count >= 3 })
+            #expect(isToldDuplicate(scene.b))
+            #expect(scene.duplicate.opened.count == 1 && scene.duplicate.closed.isEmpty)
             #expect(scene.a.opened.count == 2 && scene.a.closed.count == 1)
         }
 
@@ -78,19 +78,19 @@ extension TransportTests {
             throws
         {
             let scene = try scene(machine: machine, startedAt: 2000)
-            #expect(scene.loop.run(within: patience) { !scene.twin.opened.isEmpty })
-            #expect(!isToldTwin(scene.twin))
+            #expect(scene.loop.run(within: timeout) { !scene.duplicate.opened.isEmpty })
+            #expect(!isToldDuplicate(scene.duplicate))
         }
 
         @Test func `an agent with the right key learns why it is refused`() throws {
             let loop = try Loop()
             let pair = try agents(2, on: loop)
-            let stranger = try Agent(NodeID("x"), at: pair[1].endpoint)
+            let nonMember = try Agent(NodeID("x"), at: pair[1].endpoint)
             try pair[0].start(loop, peers: [])
-            try stranger.start(loop, peers: [pair[0]])
-            #expect(loop.run(within: patience) { !stranger.failed.isEmpty })
+            try nonMember.start(loop, peers: [pair[0]])
+            #expect(loop.run(within: timeout) { !nonMember.failed.isEmpty })
             #expect(
-                stranger.failed.first?.reason
+                nonMember.failed.first?.reason
                     == .refused(because: "node x is not in the node list"))
         }
     }

@@ -5,32 +5,32 @@ import Testing
 
 @testable import Consensus
 
-@Suite struct MemorySurveyTests {
+@Suite struct LogSurveyTests {
     private static let start = Instant.zero + .seconds(100)
     private static let number = ClusterNumber(7)
     private static let disks = [a: DiskID(1), b: DiskID(2), c: DiskID(3), d: DiskID(4)]
 
-    /// A node that remembers the cluster up to an entry of term 3, on the disk that its log names.
+    /// A node that has the log of the cluster up to an entry of term 3, on the disk that its log names.
     /// With nil, a node with a new, empty disk.
-    private func memory(
+    private func logSummary(
         of node: NodeID, upTo index: UInt64?, leader: NodeID? = nil
-    ) -> Memory {
-        Memory(
+    ) -> LogSummary {
+        LogSummary(
             cluster: index.map { _ in Self.number }, lastTerm: Term(index == nil ? 0 : 3),
             lastIndex: LogIndex(index ?? 0),
             disk: index == nil ? DiskID(99) : Self.disks[node], voterCount: 4, leader: leader)
     }
 
     private func rank(
-        _ own: Memory, told: [NodeID: Memory], after wait: Duration = .zero,
+        _ own: LogSummary, told: [NodeID: LogSummary], after wait: Duration = .zero,
         isRecorded: Bool = true
-    ) throws -> MemoryRank {
+    ) throws -> LogRank {
         let participants = try #require(
             Participants(
                 voters: [a, b, c, d], disks: isRecorded ? Self.disks : nil,
                 cluster: isRecorded ? Self.number : nil))
-        var survey = MemorySurvey()
-        for (node, memory) in told { survey.heard(memory, from: node) }
+        var survey = LogSurvey()
+        for (node, logSummary) in told { survey.received(logSummary, from: node) }
         _ = survey.rank(own, of: a, among: participants, others: [b, c, d], at: Self.start)
         return survey.rank(
             own, of: a, among: participants, others: [b, c, d], at: Self.start + wait)
@@ -39,8 +39,8 @@ import Testing
     @Test func `the only node with a log continues the cluster after the others have reported`()
         throws
     {
-        let own = memory(of: a, upTo: 20)
-        let others = [b, c, d].map { ($0, memory(of: $0, upTo: nil)) }
+        let own = logSummary(of: a, upTo: 20)
+        let others = [b, c, d].map { ($0, logSummary(of: $0, upTo: nil)) }
         var told = Dictionary(uniqueKeysWithValues: others)
         #expect(try rank(own, told: told) == .longest)
         told[d] = nil
@@ -50,49 +50,50 @@ import Testing
 
     @Test func `a node with a shorter log or none must not continue the cluster`() throws {
         let told = [
-            b: memory(of: b, upTo: nil), c: memory(of: c, upTo: nil), d: memory(of: d, upTo: 21),
+            b: logSummary(of: b, upTo: nil), c: logSummary(of: c, upTo: nil),
+            d: logSummary(of: d, upTo: 21),
         ]
-        #expect(try rank(memory(of: a, upTo: nil), told: told, isRecorded: false) == .behind)
-        let blank = told.mapValues { $0.cluster == nil ? $0 : memory(of: d, upTo: 21) }
-        var own = memory(of: a, upTo: 20)
-        #expect(try rank(own, told: blank) == .undecided, "two of four remember: Raft decides")
-        own = Memory(
+        #expect(try rank(logSummary(of: a, upTo: nil), told: told, isRecorded: false) == .behind)
+        let blank = told.mapValues { $0.cluster == nil ? $0 : logSummary(of: d, upTo: 21) }
+        var own = logSummary(of: a, upTo: 20)
+        #expect(try rank(own, told: blank) == .undecided, "two of four are intact: Raft decides")
+        own = LogSummary(
             cluster: own.cluster, lastTerm: own.lastTerm, lastIndex: own.lastIndex,
             disk: DiskID(98), voterCount: 4, leader: nil)
         #expect(try rank(own, told: blank) == .behind)
     }
 
     @Test func `nodes without a log form a new cluster after waiting for silent nodes`() throws {
-        let own = memory(of: a, upTo: nil)
-        var told = [b: memory(of: b, upTo: nil)]
+        let own = logSummary(of: a, upTo: nil)
+        var told = [b: logSummary(of: b, upTo: nil)]
         #expect(
             try rank(own, told: told, after: .seconds(60), isRecorded: false) == .undecided,
             "two of four are no majority")
-        told[c] = memory(of: c, upTo: nil)
+        told[c] = logSummary(of: c, upTo: nil)
         #expect(try rank(own, told: told, after: .seconds(4), isRecorded: false) == .undecided)
         #expect(try rank(own, told: told, after: .seconds(5), isRecorded: false) == .longest)
-        told[d] = memory(of: d, upTo: nil)
+        told[d] = logSummary(of: d, upTo: nil)
         #expect(try rank(own, told: told, isRecorded: false) == .longest)
     }
 
     @Test func `no node continues an old cluster while another node already leads`() throws {
         let told = [
-            b: memory(of: b, upTo: nil), c: memory(of: c, upTo: nil),
-            d: memory(of: d, upTo: 3, leader: d),
+            b: logSummary(of: b, upTo: nil), c: logSummary(of: c, upTo: nil),
+            d: logSummary(of: d, upTo: 3, leader: d),
         ]
-        let own = memory(of: a, upTo: 20)
-        let forgotten = Memory(
+        let own = logSummary(of: a, upTo: 20)
+        let orphan = LogSummary(
             cluster: own.cluster, lastTerm: own.lastTerm, lastIndex: own.lastIndex,
             disk: DiskID(98), voterCount: 4, leader: nil)
-        #expect(try rank(forgotten, told: told) == .behind)
+        #expect(try rank(orphan, told: told) == .behind)
     }
 }
 
 @Suite struct OtherClusterTests {
-    private func memory(
+    private func logSummary(
         _ number: UInt64?, voters: Int = 5, upTo index: UInt64 = 20, isLed: Bool
-    ) -> Memory {
-        Memory(
+    ) -> LogSummary {
+        LogSummary(
             cluster: number.map { ClusterNumber($0) }, lastTerm: Term(3),
             lastIndex: LogIndex(index),
             disk: nil, voterCount: voters, leader: isLed ? NodeID("\(number ?? 0)") : nil)
@@ -100,24 +101,24 @@ import Testing
 
     @Test
     func `a node joins a cluster that has a leader, but waits longer if that cluster is small`() {
-        let own = memory(1, isLed: false)
-        #expect(own.patience(beside: memory(2, isLed: true)) == .seconds(5))
-        #expect(own.patience(beside: memory(2, voters: 1, isLed: true)) == .seconds(60))
-        #expect(own.patience(beside: memory(1, isLed: true)) == nil)
-        #expect(own.patience(beside: memory(nil, isLed: true)) == nil)
+        let own = logSummary(1, isLed: false)
+        #expect(own.timeout(beside: logSummary(2, isLed: true)) == .seconds(5))
+        #expect(own.timeout(beside: logSummary(2, voters: 1, isLed: true)) == .seconds(60))
+        #expect(own.timeout(beside: logSummary(1, isLed: true)) == nil)
+        #expect(own.timeout(beside: logSummary(nil, isLed: true)) == nil)
     }
 
     @Test(arguments: [true, false])
     func `if two clusters both have a leader or both have none, exactly one continues`(isLed: Bool)
     {
         let others = [
-            memory(2, upTo: 21, isLed: isLed), memory(2, upTo: 19, isLed: isLed),
-            memory(2, voters: 3, isLed: isLed), memory(2, isLed: isLed),
+            logSummary(2, upTo: 21, isLed: isLed), logSummary(2, upTo: 19, isLed: isLed),
+            logSummary(2, voters: 3, isLed: isLed), logSummary(2, isLed: isLed),
         ]
-        let own = memory(1, isLed: isLed)
+        let own = logSummary(1, isLed: isLed)
         for other in others.prefix(isLed ? 4 : 2) {
-            let givesWay = own.patience(beside: other) != nil
-            #expect(givesWay != (other.patience(beside: own) != nil), "\(other)")
+            let givesWay = own.timeout(beside: other) != nil
+            #expect(givesWay != (other.timeout(beside: own) != nil), "\(other)")
         }
     }
 }
@@ -136,16 +137,16 @@ import Testing
     }
 
     private func grant(_ kind: RaftMessage.Kind, by node: NodeID, in term: Term) -> RaftInput {
-        let stamp = DiskStamp(disk: DiskID(90), life: 1)
+        let stamp = DiskStamp(disk: DiskID(90), runID: 1)
         return .received(RaftMessage(term: term, kind, stamp: stamp), from: node)
     }
 
-    @Test(arguments: [MemoryRank.longest, .undecided])
+    @Test(arguments: [LogRank.longest, .undecided])
     func `if only one voter has a log, it is elected only if its log is the longest`(
-        rank: MemoryRank
+        rank: LogRank
     ) throws {
         var bench = try survivor()
-        bench.raft.memoryRank = rank
+        bench.raft.logRank = rank
         bench.wait(.seconds(2))
         #expect(bench.raft.role == .preCandidate)
         for node in [b, c] {
@@ -167,7 +168,7 @@ import Testing
 
     @Test func `a node that belongs to one cluster follows no leader of another cluster`() throws {
         var bench = try survivor()
-        bench.raft.memoryRank = .undecided
+        bench.raft.logRank = .undecided
         let message = { (number: UInt64) in
             RaftInput.received(
                 RaftMessage(

@@ -10,7 +10,7 @@ import Testing
 
 @testable import Simulation
 
-@Suite struct StandingTests {
+@Suite struct AvailabilityTests {
     private func settled(
         _ shape: Shape = .onePrefill, nodes: Int = 4, hangChance: Double? = nil
     ) throws -> Cluster {
@@ -27,9 +27,11 @@ import Testing
         for index in cluster.indices {
             let status = try cluster.status(index)
             #expect(status.serving == true)
-            #expect(status.groups.allSatisfy { $0.standing.serving == true })
+            #expect(status.groups.allSatisfy { $0.availability.serving == true })
             #expect(
-                status.groups.allSatisfy { !$0.standing.isStale && $0.standing.ageSeconds != nil })
+                status.groups.allSatisfy {
+                    !$0.availability.isStale && $0.availability.ageSeconds != nil
+                })
         }
     }
 
@@ -62,7 +64,7 @@ import Testing
         cluster.wait { (try? $0.group("decode-0", by: asked).state) == .degraded }
         let status = try cluster.status(asked)
         #expect(!status.ready && status.serving == true)
-        #expect(try cluster.group("decode-0", by: asked).standing.serving == true)
+        #expect(try cluster.group("decode-0", by: asked).availability.serving == true)
         #expect(status.reasons.contains { $0.hasPrefix("decode-0 serves, but is degraded") })
     }
 
@@ -73,12 +75,13 @@ import Testing
         cluster.pass(.seconds(20))
         let status = try cluster.status(last)
         let decode = try cluster.group("decode-0", by: last)
-        #expect(status.serving == nil && decode.standing.serving == nil)
-        #expect(decode.standing.isStale && decode.standing.ageSeconds ?? 0 >= 10)
+        #expect(status.serving == nil && decode.availability.serving == nil)
+        #expect(decode.availability.isStale && decode.availability.ageSeconds ?? 0 >= 10)
         #expect(!decode.why.contains("the engine answers"), "\(decode.why)")
         #expect(decode.why.contains(" ago, not checked now"), "\(decode.why)")
         let own = try cluster.group("prefill-0", by: last)
-        #expect(own.standing.serving == true, "its rank 0 is here, and is asked by its own agent")
+        #expect(
+            own.availability.serving == true, "its rank 0 is here, and is asked by its own agent")
     }
 
     @Test func `every node shows a rank without an agent as unwatched, even without a quorum`()
@@ -188,7 +191,7 @@ import Testing
         let wall = cluster.simulation.wall(of: index)
         let seen = SchedulerReport(
             expected: 16, running: 15, ended: [SchedulerID("TP19", die: 3)], endedAt: EndTime(wall))
-        cluster.simulation.invariants.fell(other.shard)
+        cluster.simulation.invariants.engineFailed(other.shard)
         cluster.simulation.give(.shard(other.shard, .schedulers(seen)), to: index)
         cluster.wait { (try? $0.group("prefill-0", by: 0).lastFailure) != nil }
         let failure = try #require(cluster.group("prefill-0", by: 0).lastFailure)
@@ -228,8 +231,8 @@ import Testing
         try cluster.killShard("decode-0", rank: 1)
         cluster.wait { (try? $0.group("decode-0", by: 0).state) == .backoff }
         for index in cluster.indices {
-            cluster.wait { (try? $0.group("decode-0", by: index).standing.nextLaunch) != nil }
-            #expect(try cluster.group("decode-0", by: index).standing.serving == false)
+            cluster.wait { (try? $0.group("decode-0", by: index).availability.nextLaunch) != nil }
+            #expect(try cluster.group("decode-0", by: index).availability.serving == false)
             let reasons = try cluster.status(index).reasons
             #expect(reasons.contains { $0.hasPrefix("decode-0 is down until its next launch") })
         }

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Profiles
 
-@Suite struct DecodePatienceTests {
+@Suite struct DecodeHeartbeatTimeoutTests {
     @Test(arguments: [
         ("", 12_500),
         ("SGLANG_DISAGGREGATION_HEARTBEAT_INTERVAL: 10", 25_000),
@@ -25,6 +25,6 @@ import Testing
         ).applying(
             ProfileOverrides(
                 "roles: {decode: {environment: {\(environment)}}}", file: "test"))
-        #expect(profile.decodePatience == .milliseconds(milliseconds))
+        #expect(profile.decodeHeartbeatTimeout == .milliseconds(milliseconds))
     }
 }
