@@ -40,9 +40,11 @@ extension Sample {
     }()
 
     private static func deployment(_ engine: EngineKind) -> Deployment {
-        Deployment(
-            profile: profile,
-            modelPath: "/data/GLM-5.1", engine: engine, policy: policy(for: engine))
+        var profile = profile
+        if engine == .sglang { profile.store?.process = .owner }
+        return Deployment(
+            profile: profile, modelPath: "/data/GLM-5.1", engine: engine,
+            policy: policy(for: engine))
     }
 
     private static func policy(for engine: EngineKind) -> Policy {
