@@ -31,7 +31,7 @@ public struct AgentConfiguration: Sendable {
     /// The directory of the secret file.
     var secretDirectory: String
     /// What a deployment may use, besides what this file's own deployment uses.
-    var allowed: [Allowance.Kind: [String]]
+    var allowed: [AllowList: [String]]
     public var stateDirectory: String
     public var controlSocket: String
     public var peerPort: UInt16

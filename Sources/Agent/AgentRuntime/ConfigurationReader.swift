@@ -139,9 +139,9 @@ struct ConfigurationReader: SettingsReader {
 
     // MARK: - What may run
 
-    private func allowed(_ reader: YAMLReader?) -> [Allowance.Kind: [String]] {
-        let fields = reader?.fields(Allowance.Kind.allCases.map(\.rawValue))
-        return Allowance.Kind.allCases.reduce(into: [:]) { lists, kind in
+    private func allowed(_ reader: YAMLReader?) -> [AllowList: [String]] {
+        let fields = reader?.fields(AllowList.allCases.map(\.rawValue))
+        return AllowList.allCases.reduce(into: [:]) { lists, kind in
             lists[kind] = fields?[kind.rawValue]?.list(of: kind.rawValue)?.compactMap {
                 kind == .directories ? absolutePath($0) : $0.string()
             }

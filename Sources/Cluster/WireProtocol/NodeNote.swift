@@ -5,7 +5,7 @@ public import Base
 import CBOR
 public import ClusterState
 public import Doctor
-public import Planning
+public import Profiles
 
 /// How the list of nodes in a file differs from the roster.
 public enum NodeDifference: Codable, Hashable, Sendable {
@@ -42,7 +42,7 @@ public enum NodeNote: WireDocument, Hashable, Sendable {
     /// This node leads, and these nodes reach other nodes but not this one.
     case unreachable([NodeID])
     /// The node's file does not allow the agreed deployment.
-    case notAllowed(Allowance.Objection)
+    case notAllowed(Objection)
     /// The router cannot change its workers, so the leader restarts it for that.
     case fixedWorkers(ShardID)
     /// Such a router sends no requests to this group.

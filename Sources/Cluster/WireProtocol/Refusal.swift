@@ -6,7 +6,6 @@ import CBOR
 public import ClusterState
 public import Consensus
 public import Profiles
-public import Planning
 public import Supervision
 
 /// Why a request is refused.
@@ -44,7 +43,7 @@ public enum Refusal: WireDocument, Hashable, Sendable {
     // Orders.
 
     case tooLarge(bytes: Int, limit: Int)
-    case notAllowed(Allowance.Objection)
+    case notAllowed(Objection)
     /// A group of the new deployment would have no nodes.
     case doesNotFit(GroupName, PlanFailure)
     /// No other node can take these ranks of a node that is to be drained.

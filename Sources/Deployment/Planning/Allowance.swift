@@ -3,35 +3,22 @@
 
 import Ascend
 public import Base
-import Profiles
+public import Profiles
 import YAML
 
 /// What a deployment may use on one node.
 public struct Allowance: Sendable {
-    /// The lists of the field `allow` in the configuration file.
-    public enum Kind: String, Codable, CaseIterable, Hashable, Sendable {
-        case programs, directories, images, settings
-    }
-
-    /// Why the file of a node does not allow a deployment.
-    public enum Objection: Codable, Hashable, Sendable {
-        /// That list lacks the entry. Secrets in the entry are masked.
-        case unlisted(String, in: Kind, on: NodeID)
-        /// `error` is the diagnostic of the profile's reader.
-        case invalidProfile(name: String, error: String)
-    }
-
     /// One thing that a deployment uses.
     fileprivate struct Use: Hashable {
-        let kind: Kind
+        let kind: AllowList
         let text: String
     }
 
     /// The deployment in the node's file.
     private let own: Deployment
-    private let lists: [Kind: [String]]
+    private let lists: [AllowList: [String]]
 
-    public init(own: Deployment, lists: [Kind: [String]] = [:]) {
+    public init(own: Deployment, lists: [AllowList: [String]] = [:]) {
         self.own = own
         self.lists = lists
     }
@@ -111,18 +98,6 @@ extension Allowance.Use {
     fileprivate var shownText: String {
         guard kind != .settings else { return String(text.prefix { $0 != "=" }) }
         return text.split(separator: " ").map(String.init).masked.joined(separator: " ")
-    }
-}
-
-extension Allowance.Objection {
-    /// The reason and the remedy, for the operator.
-    public var text: String {
-        switch self {
-        case .unlisted(let entry, let list, let node):
-            "the file of \(node) does not allow `\(entry)`. Add it to "
-                + "`allow.\(list.rawValue)` in the files of all nodes, with `glm-agent config push`"
-        case .invalidProfile(let name, let error): "the profile \(name) cannot be read: \(error)"
-        }
     }
 }
 

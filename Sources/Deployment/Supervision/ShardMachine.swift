@@ -12,8 +12,8 @@ public enum ShardInput: Hashable, Sendable {
     /// The host is prepared. With an obstacle, the shard waits and the host is prepared again. Without one, its shim is
     /// being started.
     case prepared(obstacle: ShardReason?)
-    /// The shard can no longer be launched, because its generation or its deployment was replaced.
-    case superseded
+    /// The node will not launch the shard.
+    case refused(ShardReason)
     case started(processID: Int32)
     /// A shim from an earlier run of this agent still runs the shard or still has its data.
     case adopted(processID: Int32?)
@@ -144,7 +144,7 @@ public struct ShardMachine: Hashable, Sendable {
         case .begin:
             if report.state == .waiting, !isEnding { actions.append(.prepare) }
         case .prepared(let obstacle): prepared(obstacle, at: now)
-        case .superseded: gone(.exited, .superseded, at: nil)
+        case .refused(let reason): gone(.exited, reason, at: nil)
         case .started(let processID): running(processID, at: now)
         case .adopted(let processID): running(processID, at: now)
         case .lingers(let processIDs): lose(.unkillable(processIDs: processIDs), at: nil)

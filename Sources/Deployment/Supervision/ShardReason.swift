@@ -2,12 +2,17 @@
 
 public import Base
 public import Diagnosis
+public import Profiles
 
 /// Why a shard is in its state, if the state alone does not say it. Durations are whole seconds, so that a repeated
 /// report does not change with every step.
 public enum ShardReason: Hashable, Sendable {
-    /// The port check found that another program uses a port.
-    case portInUse(String)
+    /// The first port that is not free. The text is the system's: who holds the port, or why it cannot be bound.
+    case portInUse(Endpoint, String)
+    /// The file of the node does not allow the deployment.
+    case notAllowed(Objection)
+    /// The command cannot be translated for the installed program.
+    case untranslatable(DialectRefusal)
     /// The node no longer has the SGLang or the router that the launch gate found.
     case softwareChanged
     /// Its generation was replaced before it could start.
@@ -37,7 +42,7 @@ public enum ShardReason: Hashable, Sendable {
     public var failureKind: FailureKind {
         switch self {
         case .exited(let status, _), .stoppedByOther(let status): status.failureKind
-        case .launchFailed, .superseded: .notStarted
+        case .launchFailed, .superseded, .notAllowed, .untranslatable: .notStarted
         default: .ended
         }
     }

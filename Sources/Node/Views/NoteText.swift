@@ -4,6 +4,7 @@ public import Base
 import ClusterState
 import Doctor
 import Planning
+import Profiles
 import Supervision
 public import WireProtocol
 

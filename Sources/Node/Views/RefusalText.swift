@@ -4,6 +4,7 @@ import Base
 import ClusterState
 import Consensus
 import Planning
+import Profiles
 import Supervision
 public import WireProtocol
 import YAML

@@ -6,7 +6,7 @@ public import Base
 public import Doctor
 public import Planning
 import ClusterState
-import Profiles
+public import Profiles
 import Supervision
 
 /// The part of the agreed deployment that concerns one host.
@@ -21,7 +21,7 @@ public struct HostPlan: Sendable {
     /// In the plan's order. Empty before the first plan.
     public let shards: [ShardOfPlan]
     /// Why this node may not launch the group that was asked for. Nil if it may.
-    public var objection: Allowance.Objection?
+    public var objection: Objection?
 }
 
 /// A shard that the plan assigns to this node.

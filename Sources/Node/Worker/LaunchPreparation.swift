@@ -31,8 +31,9 @@ extension Worker {
         guard shards[shard]?.report.state == .waiting else { return }
         switch result {
         case .portsInUse(let ports):
-            let text = ports.map { "\($0.endpoint) \($0.reason)" }.joined(separator: "; ")
-            drive(shard, .prepared(obstacle: .portInUse(text)))
+            for port in ports.prefix(1) {
+                drive(shard, .prepared(obstacle: .portInUse(port.endpoint, port.reason)))
+            }
         case .ready(let software): launch(shard, with: software)
         }
     }
@@ -67,7 +68,7 @@ extension Worker {
             drive(shard, .prepared(obstacle: nil))
             actions.append(.launch(shard, spec, deployment.engine))
         } catch {
-            drive(shard, .failed("\(error)"))
+            drive(shard, .refused(.untranslatable(error)))
         }
     }
 
@@ -78,7 +79,7 @@ extension Worker {
             let deployment = deployment(ofRevision: state.record(of: shard.group).revision),
             deployment.profile.hasCommand(for: group)
         else {
-            drive(shard, checked?.objection.map { .failed($0.text) } ?? .superseded)
+            drive(shard, .refused(checked?.objection.map { .notAllowed($0) } ?? .superseded))
             return nil
         }
         return (group.launched(in: shard.generation, of: deployment.profile), deployment)

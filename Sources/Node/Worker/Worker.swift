@@ -19,7 +19,7 @@ struct Worker: NodePart, Sendable {
     /// The clusters that launched the shards of earlier runs of this agent.
     var launchers: [ShardID: ClusterNumber] = [:]
     /// The agreed deployment. `objection` says why this node's file does not allow it, and is nil if it does.
-    private(set) var checked: (deployment: Deployment, objection: Allowance.Objection?)?
+    private(set) var checked: (deployment: Deployment, objection: Objection?)?
     /// Until when each outdated shard waits for the end of rank 0.
     var stopLimits: [ShardID: Instant] = [:]
     var router: RunningRouter?

@@ -90,10 +90,12 @@ extension EndReason: CBORRecord {
 extension ShardReason: CBORRecord {
     public func write(to output: inout CBORWriter) {
         switch self {
-        case .portInUse(let finding): output.record(1, finding)
+        case .portInUse(let endpoint, let finding): output.record(1, endpoint, finding)
         case .launchFailed(let error): output.record(2, error)
         case .softwareChanged: output.record(13)
         case .superseded: output.record(14)
+        case .notAllowed(let objection): output.record(15, objection)
+        case .untranslatable(let refusal): output.record(16, refusal)
         case .deploymentUnknown: output.record(3)
         case .notServingYet(let result): output.record(4, result)
         case .loadTimedOut(let limit, let result): output.record(5, limit, result)
@@ -109,10 +111,12 @@ extension ShardReason: CBORRecord {
 
     public init(fields: inout CBORReader) throws(CBORError) {
         switch try fields.choice() {
-        case 1: self = try .portInUse(fields.text())
+        case 1: self = try .portInUse(fields.next(), fields.text())
         case 2: self = try .launchFailed(fields.text())
         case 13: self = .softwareChanged
         case 14: self = .superseded
+        case 15: self = try .notAllowed(fields.next())
+        case 16: self = try .untranslatable(fields.next())
         case 3: self = .deploymentUnknown
         case 4: self = try .notServingYet(fields.next())
         case 5: self = try .loadTimedOut(after: fields.next(), fields.next())

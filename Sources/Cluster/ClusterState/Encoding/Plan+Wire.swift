@@ -126,3 +126,48 @@ extension PlannedWorker: CBORRecord {
             bootstrapPort: fields.next())
     }
 }
+
+extension AllowList: CBORWrapper {}
+
+extension Objection: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        switch self {
+        case .unlisted(let entry, let list, let node): output.record(1, entry, list, node)
+        case .invalidProfile(let name, let error): output.record(2, name, error)
+        }
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        switch try fields.choice() {
+        case 1: self = try .unlisted(fields.text(), in: fields.next(), on: fields.next())
+        case 2: self = try .invalidProfile(name: fields.text(), error: fields.text())
+        default: throw fields.invalid(Self.self)
+        }
+    }
+}
+
+extension DialectRefusal: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        switch self {
+        case .tooOld(let profile, let range, let version): output.record(1, profile, range, version)
+        case .noTranslation(let flag, let program, let why): output.record(2, flag, program, why)
+        case .unknownValue(let flag, let value, let program, let known):
+            output.record(3, flag, value, program, known)
+        }
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        switch try fields.choice() {
+        case 1:
+            self = try .tooOld(profile: fields.text(), range: fields.next(), version: fields.next())
+        case 2:
+            self = try .noTranslation(
+                flag: fields.text(), program: fields.text(), why: fields.text())
+        case 3:
+            self = try .unknownValue(
+                flag: fields.text(), value: fields.text(), program: fields.text(),
+                known: fields.nextShortened())
+        default: throw fields.invalid(Self.self)
+        }
+    }
+}

@@ -1,11 +1,15 @@
 // The sentences about shards, for the status and the log.
 
 import Base
+import Profiles
 
 extension ShardReason {
     public var text: String {
         switch self {
-        case .portInUse(let text), .launchFailed(let text): text
+        case .portInUse(let endpoint, let finding): "\(endpoint) \(finding)"
+        case .notAllowed(let objection): objection.text
+        case .untranslatable(let refusal): refusal.description
+        case .launchFailed(let error): error
         case .softwareChanged: "the installed software has changed since the examination"
         case .superseded: "its launch was replaced before it could start"
         case .deploymentUnknown: "its deployment is not known yet"

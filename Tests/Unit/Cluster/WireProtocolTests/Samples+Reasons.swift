@@ -26,7 +26,17 @@ private let crashText = "rank 1 on n2 ended: exit code 1"
 private let silenceText = "rank 0 on n1 has not answered for 60 s: timed out"
 
 private let shardReasons: [(ShardReason?, String)] = [
-    (.portInUse("port 8000 is held"), "port 8000 is held"),
+    (.portInUse(Endpoint(host: "10.0.0.1", port: 8000), "is held"), "10.0.0.1:8000 is held"),
+    (
+        .notAllowed(.unlisted("/w", in: .directories, on: node)),
+        "the file of n2 does not allow `/w`. Add it to "
+            + "`allow.directories` in the files of all nodes, with `glm-agent config push`"
+    ),
+    (.notAllowed(.invalidProfile(name: "p", error: "e")), "the profile p cannot be read: e"),
+    (
+        .untranslatable(.unknownValue(flag: "--a", value: "b", program: "p", known: ["c"])),
+        "--a b cannot be translated for p: the possible values are c"
+    ),
     (.launchFailed("no shim"), "no shim"),
     (.softwareChanged, "the installed software has changed since the examination"),
     (.superseded, "its launch was replaced before it could start"),
@@ -248,7 +258,12 @@ private let groupReasons: [(GroupReason, String)] = [
         .stalled(second, nil),
         "no rank has made progress for a while; the group waits for rank 1 on n2 (no progress reported)"
     ),
-    (.rank(RankProblem(second, .waiting, .portInUse("held"))), "rank 1 on n2 waits: held"),
+    (
+        .rank(
+            RankProblem(
+                second, .waiting, .portInUse(Endpoint(host: "10.0.0.1", port: 8000), "is held"))),
+        "rank 1 on n2 waits: 10.0.0.1:8000 is held"
+    ),
     (.rank(crash, silentRank: silence), "\(crashText); \(silenceText)"),
     (
         .agentsAbsent([node], master: silence.reason),

@@ -27,7 +27,7 @@ import Testing
         deployment(.container(ContainerImage(name: name, dockerOptions: options, mounts: mounts)))
     }
 
-    private func objection(to deployment: Deployment, _ lists: [Allowance.Kind: [String]] = [:])
+    private func objection(to deployment: Deployment, _ lists: [AllowList: [String]] = [:])
         -> String?
     {
         Allowance(own: Self.image("hub:5000/sglang:1"), lists: lists)
@@ -46,7 +46,7 @@ import Testing
         for deployment in published + changed { #expect(objection(to: deployment) == nil) }
     }
 
-    private static let refused: [(Deployment, Allowance.Kind, String)] = [
+    private static let refused: [(Deployment, AllowList, String)] = [
         (deployment(.sglang), .programs, "sglang"),
         (variable("http_proxy", "10.0.0.66:8080"), .settings, "http_proxy"),
         (image("hub:5000/sglang:1", mounts: ["/data/other"]), .directories, "/data"),

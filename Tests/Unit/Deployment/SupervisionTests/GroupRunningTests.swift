@@ -44,9 +44,13 @@ import Testing
         var group = GroupDriver(.running)
         group.set(0, .loading, reason: .notServingYet(.refused))
         #expect(group.decide().reason == .loading(.notServingYet(.refused)))
-        group.set(1, .waiting, reason: .portInUse("held"))
+        group.set(1, .waiting, reason: .portInUse(Endpoint(host: "10.0.0.1", port: 8000), "held"))
         #expect(
-            group.decide().reason == .rank(RankProblem(rankPlace(1), .waiting, .portInUse("held"))))
+            group.decide().reason
+                == .rank(
+                    RankProblem(
+                        rankPlace(1), .waiting,
+                        .portInUse(Endpoint(host: "10.0.0.1", port: 8000), "held"))))
     }
 
     @Test func `a group that the operator stopped is ended`() {

@@ -59,9 +59,16 @@ import Testing
 
     @Test func `occupied ports are checked again until they are free`() {
         var shard = ShardDriver()
-        shard.take(.begin, .prepared(obstacle: .portInUse("port 8000 is held by python3 (99)")))
+        shard.take(
+            .begin,
+            .prepared(
+                obstacle: .portInUse(
+                    Endpoint(host: "10.0.0.1", port: 8000), "port 8000 is held by python3 (99)")))
         #expect(shard.state == .waiting)
-        #expect(shard.report.reason == .portInUse("port 8000 is held by python3 (99)"))
+        #expect(
+            shard.report.reason
+                == .portInUse(
+                    Endpoint(host: "10.0.0.1", port: 8000), "port 8000 is held by python3 (99)"))
         shard.take(.tick)
         #expect(shard.wanted.isEmpty)
         shard.wait(ShardDriver.policy.portRetry)
@@ -375,7 +382,8 @@ import Testing
     {
         var generator = SeededGenerator(seed: seed)
         let inputs: [ShardInput] = [
-            .begin, .prepared(obstacle: nil), .prepared(obstacle: .portInUse("taken")),
+            .begin, .prepared(obstacle: nil),
+            .prepared(obstacle: .portInUse(Endpoint(host: "10.0.0.1", port: 8000), "taken")),
             .started(processID: 1), .adopted(processID: 2), .exited(.code(1), logTail: ["x"]),
             .stopped(.code(0)), .failed("no"), .probed(.answers), .probed(.starting("s")),
             .probed(.failing("f")), .unasked, .end, .tick, .tick, .tick,

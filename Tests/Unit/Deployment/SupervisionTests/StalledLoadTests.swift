@@ -75,7 +75,8 @@ import Testing
         case .nothingTold: group = loading(nil, nil)
         case .rankWaits:
             group = loading(Self.weights(1, moves: 1), nil)
-            group.set(1, .waiting, reason: .portInUse("held"))
+            group.set(
+                1, .waiting, reason: .portInUse(Endpoint(host: "10.0.0.1", port: 8000), "held"))
         case .warmup:
             group = loading(LoadingProgress(phase: .warmup, moves: 90), Self.weights(29, moves: 30))
         }

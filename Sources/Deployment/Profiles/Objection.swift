@@ -1,0 +1,26 @@
+// Why the file of a node does not allow a deployment. `Allowance` decides this.
+
+public import Base
+
+/// The lists of the field `allow` in the configuration file.
+public enum AllowList: String, Codable, CaseIterable, Hashable, Sendable {
+    case programs, directories, images, settings
+}
+
+/// What a node objects to.
+public enum Objection: Codable, Hashable, Sendable {
+    /// That list lacks the entry. Secrets in the entry are masked.
+    case unlisted(String, in: AllowList, on: NodeID)
+    /// `error` is the diagnostic of the profile's reader.
+    case invalidProfile(name: String, error: String)
+
+    /// The reason and the remedy, for the operator.
+    public var text: String {
+        switch self {
+        case .unlisted(let entry, let list, let node):
+            "the file of \(node) does not allow `\(entry)`. Add it to "
+                + "`allow.\(list.rawValue)` in the files of all nodes, with `glm-agent config push`"
+        case .invalidProfile(let name, let error): "the profile \(name) cannot be read: \(error)"
+        }
+    }
+}
