@@ -73,7 +73,7 @@ extension StatusReport {
     /// A finding that several nodes or checks share appears once.
     private var gateNotes: [StatusNote] {
         let lists = leaderView.groups.flatMap { group in
-            [GateFinding.Effect.accepted, .unknown].map { availability in
+            [GateFinding.Effect.accepted, .unknown].map { effect in
                 group.gate.filter { $0.effect == effect }
             }
         }

@@ -65,12 +65,11 @@ class OpenAPI(unittest.TestCase):
         self.check("/v1/drill", {"what": "kill-shard", "target": "decode-0/1"})
         wait_for("a restart", lambda: self.cluster.status()["groups"][1]["generation"] > 1)
         self.cluster.wait_until_ready()
-        for target in ["why?group=decode-0", "logs?shard=decode-0&lines=5", "plan?confirmed=true"]:
+        for target in ["why?group=decode-0", "logs?shard=decode-0&lines=5", "plan?confirmed=true", "inventory?node=node-2"]:
             self.check(f"/v1/{target}")
         for method, path in sorted(OPERATIONS - self.checked):
             if method == "get":
                 self.check(path)
-        self.check("/v1/inventory?node=node-2")
         self.check("/v1/why?group=nothing", expected=404)
         self.check("/v1/events?after=x", expected=400)
 

@@ -60,7 +60,7 @@ import Testing
             (definitions?["inventory"], status["members"]?[0]?["inventory"]),
             (definitions?["group"], status["groups"]?[0]),
             (definitions?["rank"], status["groups"]?[0]?["ranks"]?[0]),
-            (definitions?["router"], status["router"]),
+            (definitions?["router"], status["routers"]?[0]),
             (
                 definitions?["failure"],
                 StatusSamples.recovered.json["groups"]?[0]?["last_failure"]
