@@ -187,7 +187,7 @@ public final class Agent {
             preparer.cancel(shard)
             shards.forget(shard)
         case .probe(let shard, let target): engines.probe(target) { .shard(shard, .probed($0)) }
-        case .probeMaster(let group, let target): engines.probe(target) { .masterProbed(group, $0) }
+        case .probeMaster(let group, let target): engines.probeMaster(of: group, target)
         case .callCanary(let call): engines.send(call)
         case .callRouter(let shard, let http, let call): engines.send(call, to: shard, at: http)
         case .readLogsNow(let shard): shards.logs.watch.readNow(shard)

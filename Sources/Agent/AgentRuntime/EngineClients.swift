@@ -2,6 +2,7 @@
 // inputs of the node machine.
 
 import Base
+import ClusterState
 import Engines
 import EventLoop
 import HTTP
@@ -47,6 +48,19 @@ final class EngineClients {
         routers.send(call, to: http, apiKey: driver.machine.allowedDeployment?.profile.routerKey) {
             [driver] in driver.give(.routerAnswered(router, $0))
         }
+    }
+
+    /// Probes rank 0 on another node. A router may listen on the loopback address of its node. On this host, that
+    /// address could reach another router.
+    func probeMaster(of group: GroupName, _ target: ProbeTarget) {
+        let isLoopback = { (host: String) in host.hasPrefix("127.") || host == "::1" }
+        let machine = driver.machine
+        guard isLoopback(target.http.host),
+            !machine.members.contains(where: { isLoopback($0.address) })
+        else {
+            return probe(target) { .masterProbed(group, $0) }
+        }
+        driver.loop.soon { [driver] in driver.give(.masterProbed(group, .refused)) }
     }
 
     /// A prefill group is ready only when its bootstrap server knows all ranks too.

@@ -27,7 +27,7 @@ extension ReplicatedState {
     /// What users notice if an operator restarts this group; nil if other groups answer or the group does not run.
     public func outage(restarting name: GroupName) -> Outage? {
         guard record(of: name).phase == .running else { return nil }
-        if name.isRouter { return Outage(groups: [name], isStop: false) }
+        if name.isRouter { return outage(ofRouter: name, isStop: false) }
         return outage(restarting: [name])
     }
 
@@ -35,7 +35,7 @@ extension ReplicatedState {
     public func outage(stopping name: GroupName) -> Outage? {
         guard record(of: name).phase == .running else { return nil }
         return name.isRouter
-            ? Outage(groups: [name], isStop: true) : running.outage(ending: [name], isStop: true)
+            ? outage(ofRouter: name, isStop: true) : running.outage(ending: [name], isStop: true)
     }
 
     /// What users notice if these groups and all groups that share their stores restart.
@@ -43,9 +43,14 @@ extension ReplicatedState {
         running.outage(ending: names + names.flatMap { sharers(ofStoreIn: $0) })
     }
 
-    /// The planned groups that run.
+    private func outage(ofRouter name: GroupName, isStop: Bool) -> Outage? {
+        running.contains { $0.isRouter && $0 != name }
+            ? nil : Outage(groups: [name], isStop: isStop)
+    }
+
+    /// The wanted groups that run.
     var running: [GroupName] {
-        (plan?.groups ?? []).map(\.name).filter { record(of: $0).phase == .running }
+        (plan?.names ?? []).filter { record(of: $0).phase == .running }
     }
 }
 

@@ -23,10 +23,16 @@ public struct LaunchHash: Hashable, Sendable {
             case .command(let words): [["command"], words]
             case .container(let image): [["image"], image.words]
             }
+        // One worker of each role stands for all, so that the arguments that name workers count too.
+        let workers = deployment.profile.roles.map {
+            PlannedWorker(
+                group: $0.role.group(0), role: $0.role, http: Endpoint(host: "worker", port: 0),
+                bootstrapPort: 0)
+        }
         let ranks = group.ranks.indices.flatMap { rank in
             let spec = LaunchSpec.make(
                 profile: deployment.profile, modelPath: deployment.modelPath, group: group,
-                rank: NodeRank(rank), interface: "{interface}")
+                rank: NodeRank(rank), interface: "{interface}", workers: workers)
             let dies = spec.schedulers?.dies.map(String.init) ?? []
             return [
                 spec.argv, spec.environmentLines, spec.hostLines, dies, [spec.servedModel ?? ""],

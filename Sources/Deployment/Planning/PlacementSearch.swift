@@ -61,10 +61,11 @@ struct PlacementSearch {
         if groupThatNeverFits == nil, complete(&placement, shapes.indices, tries: &tries) {
             return placement
         }
-        return placeSome(kept: placement)
+        return placeSome(kept: placement, assigned: Set((previous?.groups ?? []).map(\.name)))
     }
 
     /// The ranks that can stay on their nodes. A group that has nodes comes before one that only had some.
+    /// The latter does not return to a node that is drained.
     private func kept(from previous: Plan?) -> Placement {
         var placement = Placement(
             holders: shapes.map { Array(repeating: nil, count: $0.nodes) },
@@ -72,12 +73,15 @@ struct PlacementSearch {
         let usable = candidates.indices.filter { candidates[$0].eligibility != .unusable }
         let indices = Dictionary(usable.map { (candidates[$0].node, $0) }) { first, _ in first }
         let groups = Dictionary(zip(shapes.map(\.name), 0...)) { first, _ in first }
+        let draining = Set(candidates.filter { $0.eligibility == .draining }.map(\.node))
         let held =
-            (previous?.groups ?? []).map { ($0.name, $0.ranks.map(\.node)) }
-            + (previous?.unplaced ?? []).map { ($0.name, $0.formerNodes) }
+            (previous?.groups ?? []).map { ($0.name, $0.ranks.map { indices[$0.node] }) }
+            + (previous?.unplaced ?? []).map {
+                ($0.name, $0.formerNodes.map { draining.contains($0) ? nil : indices[$0] })
+            }
         for (name, nodes) in held {
             guard let group = groups[name] else { continue }
-            keep(nodes.map { indices[$0] }, for: group, in: &placement)
+            keep(nodes, for: group, in: &placement)
         }
         return placement
     }
@@ -91,13 +95,12 @@ struct PlacementSearch {
         placement.assign(holders, to: group)
     }
 
-    /// Places as many groups as possible. A group that has all its nodes keeps them. The free nodes go first to the
+    /// Places as many groups as possible. An assigned group with all its nodes keeps them. The free nodes go first to the
     /// roles without a group, then to the other groups without nodes, and last to ranks that only should move.
-    private func placeSome(kept: Placement) -> Placement {
+    private func placeSome(kept: Placement, assigned: Set<GroupName>) -> Placement {
         var placement = kept
-        let (placed, open) = (
-            shapes.indices.filter(kept.isPlaced), shapes.indices.filter { !kept.isPlaced($0) }
-        )
+        let stays = { kept.isPlaced($0) && assigned.contains(shapes[$0].name) }
+        let (placed, open) = (shapes.indices.filter(stays), shapes.indices.filter { !stays($0) })
         for group in open { placement.release(group) }
         var served = Set(placed.map { shapes[$0].role })
         let first = open.filter { served.insert(shapes[$0].role).inserted }

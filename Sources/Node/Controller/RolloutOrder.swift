@@ -50,8 +50,15 @@ struct RolloutOrder: ClusterReader {
     func heldBack(_ record: GroupRecord) -> GroupWait? {
         // A new leader assumes that a group that has served still serves, even before it gets the reports.
         guard let plan = state.plan, record.hasServed, change(of: record) != nil,
-            let role = plan.group(record.name)?.role, !isInTheWay(record)
+            !isInTheWay(record)
         else { return nil }
+        guard let role = plan.group(record.name)?.role else {
+            // The spare to which it was to move is gone. An end would gain nothing.
+            let isComplete = record.launched.flatMap(state.roster.nonMember) == nil
+            return plan.unplaced(record.name).flatMap {
+                isComplete ? .unplaced($0.reason, []) : nil
+            }
+        }
         let isRollout = record.revision != plan.revision
         if isRollout, state.isRolloutAtOnce { return obstacle(toMoving: record) }
         // All groups that share a store wait for it.

@@ -138,11 +138,13 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var nextLaunch: WallTime?
         /// Whether the group waits for something that only an operator can change.
         public var needsOperator = false
+        /// Whether the group does not fit on the usable nodes.
+        public var unplaced = false
 
         enum CodingKeys: String, CodingKey {
             case serving, ageSeconds
             case isStale = "stale"
-            case nextLaunch, needsOperator
+            case nextLaunch, needsOperator, unplaced
         }
     }
 

@@ -127,7 +127,8 @@ extension StatusReport {
         let availability = ClusterStatus.Availability(
             serving: summary.serves, ageSeconds: view.leaderViewAt.map { (now - $0).inSeconds },
             isStale: !consensus.hasQuorum, nextLaunch: summary.launchAt,
-            needsOperator: summary.needsOperator)
+            needsOperator: summary.needsOperator, unplaced: state.plan?.unplaced(record.name) != nil
+        )
         var judgement = GroupJudgement(
             condition: summary.condition,
             why: summary.text + (summary.servesDegraded ? "; the engine answers" : ""),

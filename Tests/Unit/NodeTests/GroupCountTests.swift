@@ -66,10 +66,27 @@ import WireProtocol
         wait(&cluster, for: ["mixed-0", "router", "router-1"])
         #expect(cluster.processes(of: "mixed-0") == engines)
         #expect(Set(try cluster.status(0).routers.map(\.node)).count == 2)
+        #expect(try cluster.machine(0).state.outage(stopping: GroupName("router")) == nil)
         #expect(try cluster.ask(0, .propose(.stop(GroupName("router")))).isAccepted)
         cluster.wait { $0.processes(of: "router").isEmpty }
         cluster.pass(.seconds(3))
         #expect(try cluster.status(0).serving == true)
+    }
+
+    @Test func `a serving group continues if the spare to which it was to move is lost`() throws {
+        var cluster = try Cluster(.onePrefill, nodes: 5) { $0.deployment.engine = .sglang }
+        cluster.settle()
+        let (before, spare) = (cluster.processes, cluster.spare)
+        let drained = NodeID(cluster.name(try cluster.nodes(of: "decode-0")[1]))
+        cluster.simulation.hosts[spare].missingWeights = [
+            cluster.simulation.configuration.deployment.modelPath
+        ]
+        #expect(try cluster.ask(0, .propose(.cordon(drained, .drain))).isAccepted)
+        cluster.pass(.seconds(1))
+        cluster.simulation.crashHost(spare)
+        cluster.wait(.seconds(120)) { (try? $0.machine(0).state.plan?.unplaced.isEmpty) == false }
+        cluster.pass(.seconds(10))
+        #expect(cluster.processes == before)
     }
 
     @Test func `a group that loses a node without a spare has no assignment, and says why`() throws

@@ -74,7 +74,7 @@ struct DrillOrder {
     /// for confirmation.
     func unknownTarget(in status: ClusterStatus) -> String? {
         let known =
-            isOfShard ? status.groups.map(\.name) + ["router"] : status.members.map(\.node)
+            isOfShard ? status.allGroups.map(\.name) : status.members.map(\.node)
         let name = isOfShard ? group : target
         return known.contains(name)
             ? nil : unknown(isOfShard ? "group" : "node", name, known: known)

@@ -48,7 +48,9 @@ struct DrainedGoal: Goal {
 
     /// The groups that had a rank on the node, and those that have restarted since.
     private func groups(of status: ClusterStatus) -> [ClusterStatus.Group] {
-        let affected = before.allGroups.filter { $0.holdsRank(on: node) }.map(\.name)
+        let affected = before.allGroups.filter {
+            $0.holdsRank(on: node) && !$0.availability.unplaced
+        }.map(\.name)
         let generations = before.generations
         return status.allGroups.filter {
             affected.contains($0.name) || $0.generation != generations[$0.name]

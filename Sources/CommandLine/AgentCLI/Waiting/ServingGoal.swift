@@ -72,6 +72,11 @@ struct ServingGoal: Goal {
     private func missingNode(
         of group: ClusterStatus.Group, _ status: ClusterStatus
     ) -> Pending.Obstacle? {
+        if group.state == .waiting, group.availability.unplaced {
+            return .passing(
+                "\(group.name) waits \(group.why.printable)\n  Start the missing agents (`systemctl start glm-agent` there), "
+                    + "uncordon nodes, or add a node (`glm-agent members add`).")
+        }
         guard [.waiting, .stopping].contains(group.state), !status.hasSpare else {
             return nil
         }

@@ -78,6 +78,13 @@ import Testing
         #expect(told(after) == "prefill-0: n1 n2; decode-0: n3 n5; router: n1")
     }
 
+    @Test func `a group without nodes does not return to a node that was drained meanwhile`() throws
+    {
+        let lost = try plan(profile, nodes(4, down: [4]), after: plan(profile, nodes(4)))
+        let after = try plan(profile, candidates(4, draining: [4]), after: lost)
+        #expect(after.unplaced.map(\.name.name) == ["decode-0"])
+    }
+
     @Test func `a node that returns after a drain is a spare node`() throws {
         let before = try plan(profile, nodes(5))
         let drained = try plan(profile, candidates(5, draining: [2]), after: before)

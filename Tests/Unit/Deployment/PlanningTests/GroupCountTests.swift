@@ -33,6 +33,7 @@ import Testing
         ("roles: {decode: {environment: {HCCL_BUFFSIZE: 7}}}", ["decode-0"]),
         ("roles: {decode: {ports: {http: 9100}}}", ["decode-0"]),
         ("router: {arguments: {--policy: random}}", ["router"]),
+        ("router: {arguments: {--prefill: ['{prefill_url}', none]}}", ["router"]),
         ("benchmark: {arguments: {--seed: 7}}", []),
     ])
     func `an override changes only the groups whose command it changes`(
@@ -66,6 +67,15 @@ import Testing
             told(try plan(four, nodes(4)))
                 == "prefill-0: n1; prefill-1: n4; decode-0: n2 n3; router: n1; prefill-2 does not fit; prefill-3 does not fit"
         )
+    }
+
+    @Test func `a node that returns goes to a role without a group, whichever group had it`() throws
+    {
+        let two = try shape(prefill: (2, 2), decode: (1, 2))
+        let lost = try plan(two, nodes(6, down: [4, 5, 6]), after: plan(two, nodes(6)))
+        #expect(
+            told(try plan(two, nodes(6, down: [5, 6]), after: lost))
+                == "prefill-0: n1 n2; decode-0: n3 n4; router: n1; prefill-1 does not fit")
     }
 
     @Test func `each router has a node of its own, and keeps it when another router moves`() throws
