@@ -97,6 +97,10 @@ extension Allowance.Use {
     /// The text without secrets. A setting is shown without its value.
     fileprivate var shownText: String {
         guard kind != .settings else { return String(text.prefix { $0 != "=" }) }
+        // The rest of a URL may begin with a token.
+        if text.hasPrefix("//"), let at = text.lastIndex(of: "@") {
+            return "//\(hiddenSecret)\(text[at...])"
+        }
         return text.split(separator: " ").map(String.init).masked.joined(separator: " ")
     }
 }

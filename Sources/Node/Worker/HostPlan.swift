@@ -20,7 +20,7 @@ public struct HostPlan: Sendable {
     public let sources: [String]
     /// In the plan's order. Empty before the first plan.
     public let shards: [ShardOfPlan]
-    /// Why this node may not launch the group that was asked for. Nil if it may.
+    /// Why this node may not launch the agreed deployment. Nil if it may.
     public var objection: Objection?
 }
 
@@ -59,7 +59,7 @@ extension Worker {
             engine: wanted.engine, modelPath: wanted.modelPath,
             python: wanted.profile.command.first ?? "python3", sources: wanted.profile.source,
             shards: plannedShards(of: groups, sglang: sglang),
-            objection: group == nil ? nil : checked?.objection)
+            objection: checked?.objection)
     }
 
     private func plannedShards(of groups: [Assignment], sglang: Version?) -> [ShardOfPlan] {

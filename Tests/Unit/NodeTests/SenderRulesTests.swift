@@ -227,7 +227,7 @@ import WireProtocol
         foreign.engine = .command(["sh", "-c", "id"])
         let group = try log.plan().groups[0]
         log.agree(.apply(foreign, atOnce: true))
-        log.agree(.launch(group, Generation(1)))
+        log.agree(.launch(log.replan().groups[0], Generation(1)))
         var worker = Worker(log.view)
         var actions: [NodeAction] = []
         let shard = ShardID(group: group.name, generation: Generation(1), rank: .master)
@@ -238,5 +238,6 @@ import WireProtocol
         #expect(
             worker.currentReport[shard]?.reason?.text.contains("does not allow `sh -c id`") == true)
         #expect(worker.hostPlan().shards.isEmpty && worker.deployment == nil)
+        #expect(worker.hostPlan().objection != nil)
     }
 }

@@ -20,7 +20,14 @@ struct QuestionHandler {
     func answer(
         _ question: NodeQuestion, for plan: HostPlan, completion: @escaping (PeerAnswer) -> Void
     ) {
-        if let objection = plan.objection { return completion(.refused(.notAllowed(objection))) }
+        switch question {
+        // The other answers would be about the deployment of this node's file.
+        case .facts, .software, .preflight:
+            if let objection = plan.objection {
+                return completion(.refused(.notAllowed(objection)))
+            }
+        default: break
+        }
         switch question {
         case .facts(let group):
             examine(plan, isBeforeLaunch: group != nil) { completion(.document(of: $0)) }
