@@ -103,6 +103,35 @@ extension EndToEnd {
             }
         }
 
+        @Test func `real routers in front of mixed groups follow their number without a restart`()
+            throws
+        {
+            try run(.mixed, spares: 2) { cluster, _ in
+                let node = cluster.nodes[0]
+                func scale(_ groups: Int) throws -> Status {
+                    let text =
+                        try Files.read(node.configuration)
+                        + Array("\ngroups: {mixed: \(groups), router: 2}\n".utf8)
+                    try Files.replace("\(node.directory)/new.yaml", with: text)
+                    let applied = try cluster.ask(
+                        node, ["apply", "\(node.directory)/new.yaml", "--yes", "--no-wait"])
+                    #expect(applied.code == 0, "\(applied.output)")
+                    let status = try cluster.wait(for: "\(groups) groups", within: .seconds(60)) {
+                        $0.isReady && $0.knowsAllProcesses && $0.groups.count == groups
+                            && $0.json.elements("routers").count == 2
+                    }
+                    try cluster.wait(for: "the router to know them") {
+                        try Set(workers(status)) == Set(status.groups.map(\.url))
+                    }
+                    try cluster.checkAnswers(status, KnownAnswers(cluster, on: node), times: 4)
+                    return status
+                }
+                let (one, two, back) = (try scale(1), try scale(2), try scale(1))
+                #expect(two.launches.filter { $0.group != "mixed-1" } == one.launches)
+                #expect(back.launches == one.launches)
+            }
+        }
+
         /// A cluster with rehearsal engines and the real router.
         private func run(
             _ topology: Topology, spares: Int = 0, apiKey: String? = nil,
