@@ -56,11 +56,14 @@ struct GateReconciler: Sendable {
 
     /// Starts an examination of a group's nodes if its result is needed and the last one is old.
     mutating func examine(
-        _ group: Assignment?, isLaunchNear: Bool, _ cluster: ClusterKnowledge,
+        _ name: GroupName, isLaunchNear: Bool, _ cluster: ClusterKnowledge,
         conditions: [GroupName: GroupSummary], steps: inout StepQueue,
         using generator: inout SeededGenerator
     ) {
-        guard let group else { return }
+        guard let group = cluster.state.plan?.group(name) else {
+            gates[name] = nil
+            return
+        }
         let rules = GateRules(cluster: cluster)
         let expires = isLaunchNear || !rules.newcomers(to: group).isEmpty
         guard expires || rules.isSuccessor(group), var scope = rules.scope(of: group) else {

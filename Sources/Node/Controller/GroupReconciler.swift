@@ -59,7 +59,7 @@ struct GroupReconciler: Sendable {
             let decision = machine.decide(view, at: cluster.now, using: &generator)
             machines[name] = machine
             gates.examine(
-                group, isLaunchNear: decision.isLaunchNear, cluster, conditions: conditions,
+                name, isLaunchNear: decision.isLaunchNear, cluster, conditions: conditions,
                 steps: &steps, using: &generator)
             conditions[name] = summary(of: record, decision, gates[name], cluster)
             callOperator(decision, for: name, steps: &steps)

@@ -53,11 +53,8 @@ struct RolloutOrder: ClusterReader {
             !isInTheWay(record)
         else { return nil }
         guard let role = plan.group(record.name)?.role else {
-            // The spare to which it was to move is gone. An end would gain nothing.
-            let isComplete = record.launched.flatMap(state.roster.nonMember) == nil
-            return plan.unplaced(record.name).flatMap {
-                isComplete ? .unplaced($0.reason, []) : nil
-            }
+            // It has lost the spare to which it was to move, or `recover` has removed a node. An end would gain nothing.
+            return plan.unplaced(record.name).map { .unplaced($0.reason, []) }
         }
         let isRollout = record.revision != plan.revision
         if isRollout, state.isRolloutAtOnce { return obstacle(toMoving: record) }
