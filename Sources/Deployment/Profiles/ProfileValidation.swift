@@ -110,7 +110,7 @@ struct ProfileValidation {
             check(role.environment, role.arguments, in: part, Placeholder.engine, [role])
         }
         check(profile.router?.host ?? "", at: ["router", "host"], ["address"], [])
-        let workers = profile.roles.map { "\($0.role.rawValue)_url" }
+        let workers = profile.role(.mixed) == nil ? ["prefill_url", "decode_url"] : ["mixed_url"]
         check([], profile.router?.arguments ?? [], in: ["router"], Placeholder.router + workers, [])
         check([], profile.benchmark?.arguments ?? [], in: ["benchmark"], Placeholder.benchmark, [])
     }

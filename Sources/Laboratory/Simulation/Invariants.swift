@@ -278,7 +278,8 @@ struct Invariants {
         for record in state.groups {
             if record.generation > generations[record.name] ?? .none {
                 generations[record.name] = record.generation
-                self[Launch(record)].model = state.deployment?.modelPath
+                self[Launch(record)].model =
+                    state.deployment(ofRevision: record.revision)?.modelPath
                 checkLaunch(record, state, hosts: hosts, at: now)
             }
             let isRunning = record.phase == .running

@@ -24,6 +24,7 @@ extension SimulationConfiguration {
         hang \(Int((hangChance * 100).rounded())) %
         engine \(deployment.engine == .sglang ? "sglang" : "rehearsal")
         store \((storeProcess ?? .owner).rawValue)
+        routers \(deployment.profile.groups(of: .router))
         obstacles \(Int((obstacleChance * 100).rounded())) %
         budget \(restartBudget) failures
         logs \(losesManyDisks ? "lost" : "kept")
@@ -93,6 +94,8 @@ extension SimulationConfiguration {
         guard let number = Int64(words[1]), number >= 0 else { return false }
         switch key {
         case "newcomers": newcomerCount = Int(min(number, 100))
+        case "routers":
+            deployment.profile = deployment.profile.scaled(to: [.router: Int(min(number, 256))])
         case "quiet": quietStart = .milliseconds(number)
         case "faults": faultPeriod = .milliseconds(number)
         case "converge": convergenceLimit = .milliseconds(number)

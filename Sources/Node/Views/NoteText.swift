@@ -65,8 +65,7 @@ extension NodeNote {
         case .notAllowed(let objection): "no engine can start: \(objection.text)"
         case .fixedWorkers(let shard): "\(shard.group) restarts when its workers change"
         case .openBreaker(let router, let worker, let http):
-            "\(router): requests to \(worker) at http://\(http) have failed, so its circuit breaker is "
-                + "open; see `glm-agent logs \(worker)/0`"
+            "\(router): requests to \(worker) at \(http) have failed, so its circuit breaker is open; see `glm-agent logs \(worker)/0`"
         case .unregisteredWorker(let router, let worker, let http):
             "\(router): \(worker) serves at http://\(http), but is not registered; see `glm-agent logs \(router)`"
         case .routerWarning(let router, let warning): "\(router): \(warning)"

@@ -73,7 +73,7 @@ extension EndToEnd {
                 let stopped = try cluster.status(cluster.nodes[2])
                 #expect(stopped.group("prefill-0") == before.group("prefill-0"))
                 #expect(
-                    stopped.reasons.first?.contains("for a spare: node-4") == true,
+                    stopped.reasons.first?.contains("3 are usable; node-4 is cordoned") == true,
                     "\(stopped.reasons)")
 
                 _ = try cluster.ask(cluster.nodes[1], ["uncordon", "node-4"])

@@ -91,7 +91,9 @@ extension EndToEnd {
                 try cluster.wait(for: "the loss") { $0.members["node-4"] == "dead" }
                 let restart = try cluster.ask(asked, ["restart", "decode-0"])
                 #expect(restart.code == 1, "\(restart.output)")
-                #expect(restart.output.contains("decode-0 waits for node-4"), "\(restart.output)")
+                #expect(
+                    restart.output.contains("decode-0 waits for nodes")
+                        && restart.output.contains("node-4 is out of reach"), "\(restart.output)")
                 let stop = try cluster.ask(asked, ["stop", "decode-0", "--timeout", "3s"])
                 #expect(stop.code == 8, "\(stop.output)")
                 #expect(stop.output.contains("the agent of node-4 does not answer"))

@@ -117,7 +117,13 @@ extension EndToEnd {
                 .apply(deployment, atOnce: true), at: cluster.loop.wallTime)
             intruder.send(.request(RequestID(1), .propose(command)))
             try cluster.wait(for: "the refusal") {
-                intruder.messages.contains { "\($0)".contains("does not allow `sh -c touch") }
+                intruder.messages.contains {
+                    guard
+                        case .answer(_, .refused(.notAllowed(.unlisted(let entry, .programs, _)))) =
+                            $0
+                    else { return false }
+                    return entry.hasPrefix("sh -c touch")
+                }
             }
             let (heartbeat, index) = try #require(intruder.heartbeat)
             let term = heartbeat.term.next

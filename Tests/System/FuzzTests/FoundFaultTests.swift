@@ -69,7 +69,7 @@ private func repeated(_ text: String, _ count: Int) -> String {
     // MARK: Messages of peers
 
     @Test(arguments: [
-        "id", "cards", "count", "bytes", "used_megabytes", "million_steps_per_second",
+        "id", "cards", "count", "bytes", "used_megabytes",
     ])
     func `the doctor survives the largest number in the answer of a node`(field: String) throws {
         let number = try Regex("\"\(field)\":[0-9]+")

@@ -152,7 +152,9 @@ import WireProtocol
         cluster.pass(.seconds(10))
         let group = try cluster.group("decode-0", by: 0)
         #expect(group.state == .waiting)
-        #expect(group.why.hasPrefix("for a spare: \(cluster.name(drained))"), "\(group.why)")
+        #expect(
+            group.why.contains("3 are usable; \(cluster.name(drained)) is cordoned"), "\(group.why)"
+        )
         #expect(cluster.processes(of: "prefill-0") == prefill)
         #expect(
             try cluster.ask(0, .propose(.uncordon(NodeID(cluster.name(drained))))).isAccepted)

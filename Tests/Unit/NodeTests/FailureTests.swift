@@ -96,7 +96,7 @@ import WireProtocol
         for index in cluster.indices where index != lost {
             let group = try cluster.group("decode-0", by: index)
             #expect(group.state == .waiting)
-            #expect(group.why.contains("for \(cluster.name(lost)), which holds rank 1"))
+            #expect(group.why.contains("3 are usable; \(cluster.name(lost)) is out of reach"))
             #expect(try cluster.group("prefill-0", by: index).state == .ready)
             #expect(try !cluster.status(index).ready)
         }

@@ -93,16 +93,21 @@ import WireProtocol
         #expect(report?.state == .waiting && report?.reason == .softwareChanged)
     }
 
-    @Test mutating func `a shard is not launched if its deployment was replaced meanwhile`() {
+    @Test
+    mutating func
+        `a shard is launched from the revision of its launch, even if another one follows`()
+    {
         launch()
         _ = step()
         var new = log.configuration.deployment
         new.modelPath += "-2"
         log.agree(.apply(new, atOnce: false))
-        #expect(step(prepared()) == [])
-        #expect(
-            worker.currentReport[shard]?.reason
-                == .superseded)
+        var actions: [NodeAction] = []
+        _ = worker.step(prepared(), seeing: log.view, into: &actions)
+        let commands = actions.compactMap {
+            if case .launch(_, let spec, _) = $0 { spec.argv } else { nil }
+        }
+        #expect(commands.map { $0.contains(log.configuration.deployment.modelPath) } == [true])
     }
 
     @Test mutating func `a shard is stopped with its generation and then forgotten`() {

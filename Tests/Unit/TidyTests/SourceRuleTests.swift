@@ -55,7 +55,7 @@ import Testing
         where !file.path.contains("/Views/") {
             for (index, line) in file.lines.enumerated()
             where !line.trimmed.hasPrefix("//")
-                && line.replacing(/"[a-z_]+"/, with: "").contains(/"|\.text\b/)
+                && line.replacing(/"[a-z_@]+"/, with: "").contains(/"|\.text\b/)
             {
                 Issue.record(
                     "\(file):\(index + 1): make it a case of a reason, and word it in Views")

@@ -248,7 +248,7 @@ import YAML
         ("[10.0.0.1, 10.0.0.2]", "[]", "2:8: nodes: expected at least one node"),
         ("10.0.0.2]", "10.0.0.1]", "2:19: nodes[1]: the address 10.0.0.1 is given twice"),
         ("10.0.0.2]", "host-2]", "2:19: nodes[1]: expected an IPv4 or IPv6 address"),
-        (", 10.0.0.2", "", "needs 2 nodes, but 1 are configured"),
+        (", 10.0.0.2", "", "needs 2 nodes, but 1 is usable"),
         ("secret_file: secret", "secret_file: gone", "3:14: secret_file: cannot read /etc/x/gone"),
         ("in3k5", "in3k6", "4:10: profile: unknown profile"),
         ("/data/glm", "data/glm", "5:13: model_path: expected an absolute path"),

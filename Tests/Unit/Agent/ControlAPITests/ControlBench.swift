@@ -92,7 +92,7 @@ final class RememberingAgent: ControlSource {
 
     /// Commits a plan with one group on node a.
     func plan() {
-        let plan = Plan(epoch: Epoch(1), groups: [Self.group], spares: [])
+        let plan = Plan(epoch: Epoch(1), revision: state.revision, groups: [Self.group], spares: [])
         state.apply(Command(.plan(plan), at: WallTime(millisecondsSinceEpoch: 1)))
     }
 

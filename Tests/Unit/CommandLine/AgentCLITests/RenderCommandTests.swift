@@ -26,7 +26,7 @@ import Testing
         ("10.0.0.1,,10.0.0.2", "\"\" is none"),
         ("a/b=10.0.0.1", "\"a/b\" is not a valid name"),
         ("=10.0.0.1", "\"\" is not a valid name"),
-        ("10.0.0.1", "cannot be placed: needs 4 nodes"),
+        ("10.0.0.1", "cannot be placed: the deployment needs 4 nodes"),
         ("10.0.0.300", "\"10.0.0.300\" is none: write 10.0.0.1, or with a name node-1=10.0.0.1"),
         (
             "10.0.0.300=10.0.0.1",
