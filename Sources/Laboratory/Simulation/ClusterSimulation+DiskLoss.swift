@@ -101,7 +101,7 @@ extension ClusterSimulation {
 
     /// The running engines that must survive. Engines whose transfer store ended with its owner are excluded. So is a
     /// router that may follow a group to another node. A group moves if its node is unfit, or if the group is stopped
-    /// and its node is absent.
+    /// and its node is absent. A group that a file lacks is excluded too, because that file may seed a new cluster.
     private func servingEngines(_ state: ReplicatedState) -> [ShardID: Int] {
         let owner = state.plan?.storeOwner
         let isStoreThere = owner.map { state.record(of: $0).phase == .running } ?? true
@@ -111,8 +111,10 @@ extension ClusterSimulation {
         var engines: [ShardID: Int] = [:]
         for index in hosts.indices {
             for shard in hosts[index].engines.keys where !idle.contains(shard.group) {
-                let isRouter = state.plan?.group(shard.group)?.role == .router
-                if !isRouter || !mayRouterMove { engines[shard] = index }
+                guard let group = state.record(of: shard.group).launched,
+                    hosts.allSatisfy({ $0.file.profile.hasCommand(for: group) })
+                else { continue }
+                if group.role != .router || !mayRouterMove { engines[shard] = index }
             }
         }
         return engines
