@@ -70,13 +70,32 @@ struct OrphanGenerations: ClusterReader {
         return names.filter { known.contains($0) || admitted.contains($0) }
     }
 
+    /// A rank on no candidate. The scheduler finds a node for it.
+    private static let openRank = PlannedRank(node: NodeID(""), address: "")
+
     /// Reports add no group to the agreed state once it has this many.
     static let groupLimit = 1000
+
+    /// The nodes on which ranks of orphan engines run.
+    var engineHolders: Set<NodeID> {
+        let engines = orphanGroups.filter { name in
+            Role.allCases.contains { $0.isEngine && name.name.hasPrefix($0.rawValue) }
+        }
+        return Set(engines.compactMap(orphanGeneration).flatMap(\.holders.values))
+    }
 
     /// The current plan, changed so that every orphan group has its ranks where they run. The next plan then leaves
     /// them there.
     func planWithOrphans(_ plan: Plan?, _ profile: Profile) -> Plan? {
         var kept = plan ?? Plan(epoch: .none, groups: [], spares: [])
+        // A group that does not run gives way to an engine that runs on its node.
+        let holders = engineHolders
+        for (index, group) in kept.groups.enumerated()
+        where group.role.isEngine && state.record(of: group.name).phase != .running {
+            kept.groups[index].ranks = group.ranks.map {
+                holders.contains($0.node) ? Self.openRank : $0
+            }
+        }
         var shapes = profile.groupShapes.map { ($0.name, $0.role, $0.index, $0.nodes) }
         shapes += (0..<profile.groups(of: .router)).map { (Role.router.group($0), .router, $0, 1) }
         for (name, role, index, nodes) in shapes {
@@ -85,7 +104,7 @@ struct OrphanGenerations: ClusterReader {
             let ranks = (0..<nodes).map { index in
                 let node = orphan.holders[NodeRank(index)]
                 let planned = kept.nodes(of: name).dropFirst(index).first
-                return PlannedRank(node: node ?? planned ?? NodeID(""), address: "")
+                return (node ?? planned).map { PlannedRank(node: $0, address: "") } ?? Self.openRank
             }
             kept.unplaced.removeAll { $0.name == name }
             if let held {

@@ -20,9 +20,7 @@ struct SchedulerInput: ClusterReader {
 
     /// The nodes of the cluster as input for the scheduler. `assumed` overrides what is known about some of them.
     func candidates(assuming assumed: [NodeID: Candidate.Eligibility] = [:]) -> [Candidate] {
-        let holders = Set(
-            orphans.orphanGroups.compactMap(orphans.orphanGeneration).flatMap(
-                \.holders.values))
+        let holders = orphans.engineHolders
         return members.map { member in
             let known = eligibility(of: member.node)
             let isTaken = known == .eligible && holders.contains(member.node)
