@@ -684,10 +684,16 @@ components:
         token: {type: [string, "null"], description: "The join token of an `invite`."}
     Difference:
       type: object
-      required: [profile, from, groups, restart_with_the_store, store_owner]
+      required: [profile, from, settings, groups, restart_with_the_store, store_owner]
       properties:
         profile: {type: string}
         from: {type: [string, "null"]}
+        settings:
+          type: array
+          items:
+            type: object
+            required: [setting, old, new]
+            properties: {setting: {type: string}, old: {type: [string, "null"]}, new: {type: [string, "null"]}}
         groups: {type: array, items: {$ref: "#/components/schemas/GroupDifference"}}
         restart_with_the_store: {type: array, items: {type: string}}
         store_owner: {type: [string, "null"]}

@@ -78,7 +78,9 @@ struct DeploymentReader: SettingsReader {
             return nil
         }
         guard var profile else { return nil }
-        if let groups = fields["groups"] { profile = profile.scaled(by: groups) }
+        let counts = fields["groups"].map(profile.counts(in:)) ?? [:]
+        // Overrides for the router are valid even while its number is 0.
+        profile = profile.scaled(to: counts.mapValues { max($0, 1) })
         guard let overrides else {
             // Report the other errors in the overrides too.
             if let reader = fields["overrides"] {
@@ -88,7 +90,7 @@ struct DeploymentReader: SettingsReader {
             return nil
         }
         return collecting { () throws(ConfigurationError) in
-            try profile.applying(overrides, suspicions: root.log)
+            try profile.applying(overrides, suspicions: root.log).scaled(to: counts)
         }
     }
 

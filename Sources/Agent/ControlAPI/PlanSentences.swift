@@ -44,7 +44,7 @@ extension PlanExplanation.IdleNode {
             return "\(node) has no rank: an operator has cordoned it (glm-agent uncordon \(node))"
         }
         return isSpare
-            ? "\(node) is a spare"
+            ? "\(node) was a spare when the plan was made"
             : "\(node) has no rank: it was unreachable or unfit when the plan was made"
     }
 }

@@ -40,8 +40,8 @@ public enum OrderConsequence: Codable, Hashable, Sendable {
     case stopAll(running: [GroupName])
     case startAll
     case deploy(profile: String, atOnce: Bool, storeOwner: Group?, Outage?)
-    /// The new deployment differs only in its policy.
-    case changePolicy
+    /// The new deployment changes no group that runs and stays.
+    case noRestart
     case cordon(NodeID, keeps: [HeldRank])
     /// No spare can take the ranks in `ending`. It is nil if this is not known. `restarts` is the outage while the
     /// other ranks move, and `stops` is the outage because of the groups that end.
@@ -71,7 +71,7 @@ extension ReplicatedState {
         case .start(let name?): .start(group(name))
         case .stop(nil): .stopAll(running: groups.filter { $0.phase == .running }.map(\.name))
         case .start(nil): .startAll
-        case .apply(let new, atOnce: false) where launchesAsBefore(new): .changePolicy
+
         case .apply(let new, let atOnce): rollingOut(new, atOnce: atOnce)
         case .cordon(let node, .cordon): .cordon(node, keeps: ranks(of: node))
         case .cordon(let node, .drain): draining(node, unmoved: [])
@@ -117,9 +117,18 @@ extension ReplicatedState {
     }
 
     private func rollingOut(_ new: Deployment, atOnce: Bool) -> OrderConsequence {
-        .deploy(
-            profile: new.profile.name, atOnce: atOnce, storeOwner: plan?.storeOwner.map(group),
-            outage(restarting: running))
+        let changed = running.filter { name in
+            guard let launched = record(of: name).launched else { return false }
+            guard new.profile.hasCommand(for: launched) else {
+                return new.profile.role(launched.role) == nil && launched.role.isEngine
+            }
+            return !new.keeps(launched)
+        }
+        guard !changed.isEmpty else { return .noRestart }
+        return .deploy(
+            profile: new.profile.name, atOnce: atOnce,
+            storeOwner: plan?.storeOwner.flatMap { changed.contains($0) ? group($0) : nil },
+            outage(restarting: changed))
     }
 
     private func draining(_ node: NodeID, unmoved: [GroupName]?) -> OrderConsequence {

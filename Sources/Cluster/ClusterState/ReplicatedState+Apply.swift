@@ -105,7 +105,7 @@ extension ReplicatedState {
         case .idle: break
         case .ended(let cause):
             lastEnd = cause.reason
-            record.restarts += cause.kind == .byOperator ? 0 : 1
+            record.restarts += cause.kind == .byOperator || cause.reason == .removed ? 0 : 1
         case .running, .failed: return record.refusal
         }
         record.generation = generation
@@ -175,7 +175,9 @@ extension ReplicatedState {
         }
         record.phase = isTerminal ? .failed(cause) : .ended(cause)
         groups.put(record, sortedBy: \.name)
-        noteEnd(command, of: group, generation, cause, failedAt: failedAt)
+        if cause.reason != .removed {
+            noteEnd(command, of: group, generation, cause, failedAt: failedAt)
+        }
         // The ledger has many events, so each keeps only a few lines of the log.
         var short = cause
         short.logTail = cause.quotedLog

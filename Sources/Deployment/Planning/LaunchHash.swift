@@ -42,3 +42,20 @@ public struct LaunchHash: Hashable, Sendable {
         value = UInt64(sha256(text.joined(separator: "\n")).prefix(16), radix: 16) ?? 0
     }
 }
+
+extension Deployment {
+    /// Whether the scheduler gives a group the same assignment for this deployment, if its nodes stay.
+    public func keeps(_ group: Assignment) -> Bool {
+        guard let shape = profile.groupShapes.first(where: { $0.name == group.name }) else {
+            return LaunchHash(of: group, in: self) == group.launchHash
+        }
+        let ports = [group.http, group.distInit, group.bootstrap, group.store].map {
+            $0.map { Int($0.port) }
+        }
+        return shape.nodes == group.ranks.count
+            && ports == [
+                shape.httpPort, shape.distInitPort, shape.bootstrapPort, profile.store?.port,
+            ]
+            && LaunchHash(of: group, in: self) == group.launchHash
+    }
+}

@@ -30,14 +30,14 @@ extension Profile {
         return scaled
     }
 
-    /// This profile with the numbers of the setting `groups`. Errors go to the reader's log.
-    public func scaled(by reader: YAMLReader) -> Profile {
+    /// The numbers of the setting `groups`. Errors go to the reader's log.
+    public func counts(in reader: YAMLReader) -> [Role: Int] {
         let fields = reader.fields(counts.map(\.role.rawValue))
         var wanted: [Role: Int] = [:]
         for (role, _) in counts {
             wanted[role] = fields?[role.rawValue]?.integer(in: (role == .router ? 0 : 1)...256)
         }
-        return scaled(to: wanted)
+        return wanted
     }
 
     /// The router for a profile that has none. It has the policy of the published routers, and their port or the next free one.

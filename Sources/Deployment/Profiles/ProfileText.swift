@@ -85,9 +85,27 @@ extension Profile {
     /// The values that differ from those of `old`.
     public func changes(from old: Profile) -> [TreeChange] { changeLists(from: old)[0] }
 
+    /// The changes, with one entry for all roles where every role has the same.
+    private func hoistingCommon(_ changes: [TreeChange]) -> [TreeChange] {
+        changes.map { change in
+            let rest = Array(change.path.dropFirst(2))
+            let isCommon =
+                change.path.first == "roles"
+                && ProfileResolution.roleParts.contains(rest.first ?? "")
+                && roles.allSatisfy { role in
+                    changes.contains {
+                        $0.path == ["roles", role.role.rawValue] + rest
+                            && $0.new?.text == change.new?.text
+                    }
+                }
+            return isCommon ? TreeChange(path: rest, old: change.old, new: change.new) : change
+        }
+    }
+
     /// The overrides that make exactly this profile from `base`. Nil if overrides cannot do that.
     public func overrides(of base: Profile) -> YAMLNode? {
-        changeLists(from: base).lazy.map { changes in
+        let lists = changeLists(from: base)
+        return (lists.map(hoistingCommon) + lists).lazy.map { changes in
             changes.reduce(YAMLNode(.map([]), at: YAMLNode.nowhere)) {
                 $0.setting($1.path, to: $1.new ?? .plain("null"))
             }

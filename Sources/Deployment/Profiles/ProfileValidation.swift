@@ -21,6 +21,14 @@ struct ProfileValidation {
         if log.diagnostics.isEmpty { checkCards() }
         checkPlaceholders()
         checkPorts()
+        if let router = profile.router,
+            router.arguments.number(["--port"]) ?? router.port != router.port
+        {
+            report(
+                ["router", "arguments", "--port"],
+                "expected {router_port}: the agent uses port \(router.port); set router.port instead"
+            )
+        }
         for role in profile.roles {
             RoleValidation(
                 whole: self, role: role, arguments: profile.arguments(of: role),

@@ -21,6 +21,12 @@ struct RoleValidation {
         checkMode()
         checkStore()
         checkEnvironment()
+        if let port = arguments.number(["--port"]), port != role.ports.http {
+            whole.report(
+                path("--port"),
+                "expected {http_port}: the agent and the router use port \(role.ports.http); set \(field("ports", "http").joined(separator: ".")) instead",
+                because: [["arguments", "--port"], field("ports", "http")])
+        }
         if let served = arguments.value(["--served-model-name"]), served.contains(":") {
             whole.report(path("--served-model-name"), "expected a name without \":\"")
         }

@@ -24,6 +24,8 @@ public indirect enum EndReason: Hashable, Sendable {
     case deploymentChanged
     /// The router cannot change its workers while it runs.
     case workersChanged
+    /// The deployment no longer has the group. A later launch is no restart.
+    case removed
     /// The node of the rank is drained, and another node takes the rank.
     case drained(RankPlace, successor: NodeID)
     /// The record of the launch was lost with the disks of nodes, and the generation cannot be taken over.
@@ -42,7 +44,7 @@ public indirect enum EndReason: Hashable, Sendable {
         switch self {
         case .rankFailed, .loadStalled, .canaryFailed, .accused: .failure
         case .nodeLost, .failedAfterLoss: .nodeLost
-        case .planChanged, .deploymentChanged, .workersChanged, .drained, .launchLost,
+        case .planChanged, .deploymentChanged, .workersChanged, .removed, .drained, .launchLost,
             .softwareChanged:
             .planChanged
         case .stopped, .restarted, .forcedOut, .revoked: .byOperator
@@ -58,7 +60,7 @@ public indirect enum EndReason: Hashable, Sendable {
             .nodeLost(let place, _, _), .failedAfterLoss(let place, _), .forcedOut(let place),
             .revoked(let place):
             place
-        case .planChanged, .deploymentChanged, .workersChanged, .drained, .launchLost,
+        case .planChanged, .deploymentChanged, .workersChanged, .removed, .drained, .launchLost,
             .softwareChanged, .stopped, .restarted,
             .storeLost:
             nil

@@ -378,7 +378,7 @@ struct Invariants {
             isJustified = owner.phase != .running || owner.generation != record.storeGeneration
         // The simulated routers change their workers while they run.
         case .workersChanged: isJustified = false
-        case .planChanged, .deploymentChanged, .drained, .launchLost:
+        case .planChanged, .deploymentChanged, .removed, .drained, .launchLost:
             // Every engine depends on the address of the transfer
             // store, which is on the node of rank 0 of the first prefill group. Ranks move only while the group does
             // not run.

@@ -11,6 +11,7 @@ import WireProtocol
 public struct DeploymentDifference: Codable, Hashable, Sendable {
     public let profile: String
     public let from: String?
+    public let settings: [SettingChange]
     public let groups: [Group]
     /// Groups whose launch stays the same, but which restart together with the owner of their transfer store.
     public let restartWithTheStore: [GroupName]
@@ -61,6 +62,7 @@ struct DeploymentPreview: ClusterReader {
         }
         return DeploymentDifference(
             profile: new.profile.name, from: state.deployment?.profile.name,
+            settings: state.deployment.map(new.changes) ?? [],
             groups: groups + ended.map { .init(group: $0, change: .ends) },
             restartWithTheStore: also.map(\.name), storeOwner: next.storeOwner)
     }

@@ -21,7 +21,9 @@ struct RolloutOrder: ClusterReader {
     /// Why a running generation must be replaced. Nil if it runs what the plan wants.
     func change(of record: GroupRecord) -> EndReason? {
         guard record.phase == .running, let launched = record.launched else { return nil }
-        guard let planned = state.plan?.group(record.name) else { return .planChanged }
+        guard let planned = state.plan?.group(record.name) else {
+            return state.plan?.contains(record.name) == true ? .planChanged : .removed
+        }
         guard planned != launched else { return hasStaleWorkers(record) ? .workersChanged : nil }
         for (index, (before, after)) in zip(launched.ranks, planned.ranks).enumerated()
         where before.node != after.node && state.cordon(of: before.node)?.isDraining == true {
@@ -102,6 +104,7 @@ struct RolloutOrder: ClusterReader {
     /// Whether a stopped group waits for this one. It may need a node that this group must leave, devices that this
     /// group occupies there, or the transfer store that this group will open at its new place.
     private func isInTheWay(_ record: GroupRecord) -> Bool {
+        if holdsNeededPort(record) { return true }
         let planned = state.plan?.group(record.name)
         let hasStore = state.plan?.storeOwner == record.name
         for other in state.plan?.groups ?? []
@@ -116,6 +119,15 @@ struct RolloutOrder: ClusterReader {
             }
         }
         return false
+    }
+
+    /// Whether a rank of another group cannot start, because this group listens on its port.
+    private func holdsNeededPort(_ record: GroupRecord) -> Bool {
+        guard let group = record.launched else { return false }
+        return (reports[group.ranks[0].node]?.shards ?? []).contains {
+            guard case .portInUse(let endpoint, _) = $0.reason else { return false }
+            return $0.shard.group != record.name && endpoint.port == group.http.port
+        }
     }
 
     // MARK: - Successors that cannot start

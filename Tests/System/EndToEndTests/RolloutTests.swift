@@ -103,6 +103,23 @@ extension EndToEnd {
             }
         }
 
+        @Test func `a router gives its port to the mixed group that replaces its workers`() throws {
+            try TestCluster.run(ClusterSettings()) { cluster in
+                try cluster.waitUntilReady()
+                let (node, path) = (cluster.nodes[1], "\(cluster.nodes[1].directory)/new.yaml")
+                let text = String(decoding: try Files.read(node.configuration), as: UTF8.self)
+                    .replacing(Topology.onePrefill.rawValue, with: Topology.mixed.rawValue)
+                try Files.replace(
+                    path, with: Array("\(text)\ngroups: {mixed: 2, router: 1}\n".utf8))
+                let applied = try cluster.ask(node, ["apply", path, "--yes"])
+                #expect(applied.code == 0, "\(applied.output)")
+                #expect(
+                    try cluster.waitUntilReady().launches.map(\.group) == [
+                        "mixed-0", "mixed-1", "router",
+                    ])
+            }
+        }
+
         @Test
         func `a change whose group does not start is reported, and the other groups keep serving`()
             throws

@@ -34,7 +34,7 @@ import WireProtocol
         var cluster = try Cluster(.twoPrefills, nodes: 6)
         cluster.settle()
         let others = cluster.processes(outside: "prefill-1")
-        #expect(try scale(&cluster, [.prefill: 1]).isAccepted)
+        #expect(try scale(&cluster, [.prefill: 1]) == .accepted(.noRestart))
         wait(&cluster, for: ["prefill-0", "decode-0", "router"])
         #expect(cluster.processes == others)
         #expect(cluster.engine("router", rank: 0)?.workers.count == 2)
@@ -42,6 +42,7 @@ import WireProtocol
         wait(&cluster, for: ["prefill-0", "prefill-1", "decode-0", "router"])
         #expect(cluster.processes(outside: "prefill-1") == others)
         #expect(cluster.engine("router", rank: 0)?.workers.count == 3)
+        #expect(try cluster.group("prefill-1", by: 0).restarts == 0)
     }
 
     @Test func `a number of groups that does not fit is refused, and nothing changes`() throws {

@@ -45,6 +45,7 @@ extension EndReason: CBORRecord {
         case .planChanged: output.record(7)
         case .deploymentChanged: output.record(8)
         case .workersChanged: output.record(17)
+        case .removed: output.record(18)
         case .drained(let place, let successor): output.record(9, place, successor)
         case .launchLost: output.record(10)
         case .softwareChanged(let node): output.record(16, node)
@@ -72,6 +73,7 @@ extension EndReason: CBORRecord {
         case 7: self = .planChanged
         case 8: self = .deploymentChanged
         case 17: self = .workersChanged
+        case 18: self = .removed
         case 9: self = try .drained(fields.next(), successor: fields.next())
         case 10: self = .launchLost
         case 16: self = try .softwareChanged(on: fields.next())

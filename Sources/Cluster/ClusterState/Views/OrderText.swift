@@ -19,7 +19,7 @@ extension OrderConsequence {
                 + "and nothing is launched until: glm-agent start"
         case .startAll:
             "the deployment: start agreed; every group that does not run is launched. \(watch)"
-        case .changePolicy: "agreed; only the policy changes, so no group restarts"
+        case .noRestart: "agreed; no group restarts"
         case .deploy(let profile, atOnce: true, _, let outage):
             "\(profile): agreed; the changed groups restart all at once\(outage.clause). \(watch)"
         case .deploy(let profile, atOnce: false, let owner, let outage):

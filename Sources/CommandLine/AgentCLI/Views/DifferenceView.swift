@@ -15,6 +15,11 @@ struct DifferenceView {
         if answer.from != answer.profile {
             lines.append("the profile changes from \(answer.from ?? "none") to \(answer.profile)")
         }
+        for change in answer.settings where change.setting != "profile" {
+            lines.append(
+                "\(change.setting): \(change.old ?? "nothing") -> \(change.new ?? "nothing")"
+                    .printable)
+        }
         for group in answer.groups { lines += [""] + describe(group) }
         return lines.text
     }
@@ -23,7 +28,7 @@ struct DifferenceView {
         let name = group.group
         switch group.change {
         case .none: return ["\(name) goes on: every byte of its launch stays the same"]
-        case .ends: return ["\(name) ends: the new profile has no such group"]
+        case .ends: return ["\(name) ends: the new deployment has no such group"]
         case .starts, .restarts:
             return ["\(name) \(group.change.rawValue) (generation \(group.generation.shown))"]
                 + group.ranks.flatMap(describe)

@@ -31,6 +31,7 @@ extension EndReason {
         case .failedAfterLoss(let place, let problem): "\(Self.loss(place, false)); \(problem.text)"
         case .planChanged: "the plan has changed"
         case .deploymentChanged: "its deployment has changed"
+        case .removed: "it was removed from the deployment"
         case .workersChanged:
             "its workers have changed, and this router takes them only at its start"
         case .drained(let place, let successor):

@@ -41,6 +41,7 @@ import YAML
 
     @Test(arguments: [
         "groups: {prefill: 3, router: 2}", "groups: {router: 0}", "engine: rehearsal",
+        "groups: {router: 0}\noverrides: {router: {port: 7000}}",
         "engine: {image: 'a:1', docker_options: [], mounts: [/b]}", secrets,
         "overrides: {source: [], arguments: {--served-model-name: mine}}",
         "timing: {load_limit: 2h, stop_grace: 1500ms, canary_interval: off, restart_budget: 9}",
@@ -53,6 +54,19 @@ import YAML
         #expect(try read(deployment.file.text).deployment == deployment)
         #expect(deployment.file["profile"]?.scalarText == Self.name)
         #expect(try Deployment(json: deployment.json) == deployment)
+    }
+
+    @Test func `an override for all roles is printed once`() throws {
+        let file = try read(Self.smallest + "overrides: {arguments: {--served-model-name: mine}}")
+            .deployment.file
+        #expect(file["overrides"]?.members?.map(\.name) == ["arguments"])
+    }
+
+    @Test(arguments: ["arguments: {--port: 9999}", "router: {arguments: {--port: 9999}}"])
+    func `a port that the agent would not know is refused`(overrides: String) {
+        #expect(throws: ConfigurationError.self) {
+            try read(Self.smallest + "overrides: {\(overrides)}")
+        }
     }
 
     @Test func `an own profile is printed in full`() throws {

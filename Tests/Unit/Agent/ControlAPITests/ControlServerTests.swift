@@ -243,7 +243,7 @@ import WireProtocol
                 "mixed-0 rank 1: c takes it from b, which was drained, out of reach or unfit",
 
                 "b has no rank: it was unreachable or unfit when the plan was made",
-                "d is a spare",
+                "d was a spare when the plan was made",
             ])
     }
 

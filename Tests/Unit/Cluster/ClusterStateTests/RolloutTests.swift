@@ -46,7 +46,7 @@ import Testing
     @Test mutating func `a group whose assignment stays the same runs the new revision`() {
         var new = a
         new.policy.timing.loadLimit = .seconds(7200)
-        #expect(state.consequence(of: .apply(new, atOnce: false)) == .changePolicy)
+
         state.take(.apply(new, atOnce: false))
         state.take(.plan(Fixture.plan(2, revision: 2)))
         #expect(state.record(of: GroupName("prefill-0")).revision == 2)

@@ -14,6 +14,7 @@ import Testing
         }
         let answer: JSONValue = [
             "profile": "b", "from": "b", "groups": .array(groups), "restart_with_the_store": [],
+            "settings": [],
         ]
         let text = DifferenceView(answer: try DeploymentDifference(json: answer))
             .text
