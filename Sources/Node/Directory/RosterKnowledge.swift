@@ -155,6 +155,8 @@ extension Directory {
 
     private mutating func receivedRemoval(_ update: RosterUpdate, from sender: NodeID) {
         guard update.serial >= nodes.roster.removal?.roster.serial ?? 0 else { return }
+        // A report that does not count would be discarded together with the one that does.
+        guard nodes.roster.removal == nil || !isIgnored(sender) else { return }
         if nodes.roster.removal == nil {
             let text =
                 hasTakenPart
