@@ -77,10 +77,17 @@ private struct Draft {
         }
     }
 
-    /// The store is beside rank 0 of the first group. It keeps its address while that group has no nodes.
+    /// The store is beside rank 0 of the first group. It keeps its address while that group has no nodes. A store in its
+    /// own process also stays while its node keeps its ranks, because all engines would restart with it.
     private var store: Endpoint? {
         guard let port = profile.store?.port else { return nil }
         let masters = placement.holders.map { $0[0].map { candidates[$0].address } }
+        let held =
+            profile.store?.process == .standalone
+            ? previous?.nodes(of: Role.store.group(0)).first : nil
+        if let node = candidates.first(where: { $0.node == held && $0.keepsRanks }) {
+            return endpoint(node.address, port)
+        }
         let kept = previous?.groups.compactMap(\.store).first?.host
         return (masters.prefix(1) + [kept] + masters).compactMap { $0 }.first.map {
             endpoint($0, port)

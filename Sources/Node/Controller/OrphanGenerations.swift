@@ -98,6 +98,9 @@ struct OrphanGenerations: ClusterReader {
         }
         var shapes = profile.groupShapes.map { ($0.name, $0.role, $0.index, $0.nodes) }
         shapes += (0..<profile.groups(of: .router)).map { (Role.router.group($0), .router, $0, 1) }
+        if profile.store?.process == .standalone {
+            shapes.append((Role.store.group(0), .store, 0, 1))
+        }
         for (name, role, index, nodes) in shapes {
             guard let orphan = orphanGeneration(of: name) else { continue }
             let held = kept.groups.firstIndex { $0.name == name }

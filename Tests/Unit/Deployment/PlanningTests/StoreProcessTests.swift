@@ -65,6 +65,17 @@ import Testing
         #expect(try !ports("prefill-0").contains(24670))
     }
 
+    @Test func `a separate transfer store stays on its node if the first group starts elsewhere`()
+        throws
+    {
+        let profile = try Self.profile("process: standalone")
+        let first = try plan(profile, nodes(6))
+        let lost = try plan(profile, nodes(6, down: [2, 6]), after: first)
+        let back = try plan(profile, nodes(6), after: lost)
+        #expect(back.group(GroupName("prefill-0"))?.ranks[0].node != NodeID("n1"))
+        #expect(back.group(GroupName("store")) == first.group(GroupName("store")))
+    }
+
     @Test func `the profile can set another command for the transfer store`() throws {
         let profile = try Self.profile("process: standalone, command: [/opt/store, --quiet]")
         #expect(

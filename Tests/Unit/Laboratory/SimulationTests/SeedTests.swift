@@ -56,7 +56,7 @@ import Testing
         arguments: [
             407, 540, 574, 628, 675, 755, 826, 1157, 2522, 2969, 3616, 4163, 4193, 4334, 4645, 5176,
             5365,
-            6073, 6358, 6729, 7857, 8670, 8808, 9240, 9623, 9913,
+            6073, 6358, 6375, 6729, 7857, 8670, 8808, 9240, 9623, 9913,
         ] as [UInt64])
     func `seeds that once showed a bug break no invariant any more`(seed: UInt64) throws {
         Self.result(of: try .scenario(seed: seed))
