@@ -54,6 +54,10 @@ struct SenderRules: Sendable {
     ) -> Verdict {
         let isRemoved = !directory.nodes.contacts.contains(sender)
         switch message {
+        // A node that replays the log may apply an old removal of its leader before the entry that added it again.
+        case .raft
+        where isRemoved && sender == consensus.leader && directory.view.agreed.term < consensus.term:
+            return .accept
         case .raft where isRemoved, .roster where isRemoved, .logSummary where isRemoved:
             return isLongWithoutLeader(at: now) ? .accept : .ignore
         case .raft(let raft) where raft.isTransfer:
