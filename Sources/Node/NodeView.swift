@@ -246,6 +246,14 @@ extension NodePart {
     }
 
     func absentSince(_ node: NodeID) -> Instant? { view.absentSince(node) }
+
+    /// What the leader last said about a group. Nil if the log has launched or ended a generation since.
+    func summary(of record: GroupRecord) -> GroupSummary? {
+        guard let summary = leaderView[record.name], summary.generation >= record.generation
+        else { return nil }
+        let hasEnded = summary.generation == record.generation && record.phase != .running
+        return hasEnded && summary.serves == true ? nil : summary
+    }
 }
 
 /// The subject of a proposal. Each subject has at most one proposal under way.

@@ -90,7 +90,9 @@ extension FileSetting: CBORRecord {
 
 extension GroupSummary: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(group, condition, reason, gate, serves, launchAt, needsOperator, until, then)
+        output.record(
+            group, condition, reason, gate, serves, launchAt, needsOperator, until, then, generation
+        )
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -101,6 +103,7 @@ extension GroupSummary: CBORRecord {
         needsOperator = try fields.next()
         until = try fields.next()
         then = try fields.next()
+        generation = try fields.next()
     }
 }
 

@@ -159,6 +159,8 @@ public struct FileSetting: Hashable, Sendable {
 /// The leader's view of one group.
 public struct GroupSummary: Hashable, Sendable {
     public let group: GroupName
+    /// The newest generation when the leader judged the group.
+    public var generation = Generation.none
     public let condition: GroupCondition
     /// Nil if the condition says enough.
     public let reason: GroupReason?

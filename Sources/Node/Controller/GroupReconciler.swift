@@ -97,6 +97,7 @@ struct GroupReconciler: Sendable {
         summary.needsOperator = decision.needsOperator
         summary.until = decision.until.map { wall.second(of: $0, at: now) }
         summary.then = decision.then
+        summary.generation = record.generation
         return summary
     }
 

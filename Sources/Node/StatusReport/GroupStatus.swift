@@ -121,9 +121,7 @@ extension StatusReport {
     // MARK: - How current the status is
 
     private func judgement(of record: GroupRecord) -> GroupJudgement {
-        guard let summary = leaderView[record.name] else {
-            return unseen(record)
-        }
+        guard let summary = summary(of: record) else { return unseen(record) }
         let availability = ClusterStatus.Availability(
             serving: summary.serves, ageSeconds: view.leaderViewAt.map { (now - $0).inSeconds },
             isStale: !consensus.hasQuorum, nextLaunch: summary.launchAt,

@@ -58,7 +58,7 @@ extension Worker {
     }
 
     private func isServing(_ group: GroupName) -> Bool {
-        let condition = leaderView[group]?.condition
+        let condition = summary(of: state.record(of: group))?.condition
         return condition == .ready || condition == .degraded && state.record(of: group).hasServed
     }
 
