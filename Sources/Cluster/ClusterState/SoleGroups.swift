@@ -2,6 +2,7 @@
 // from the end of that group until its next generation has loaded, which takes up to half an hour. Operators see this
 // warning before they order such a restart.
 
+import Profiles
 public import Base
 import Planning
 
@@ -16,8 +17,8 @@ extension [GroupName] {
     /// The outage if these groups end; nil if every role keeps another running group.
     public func outage(ending: [GroupName], isStop: Bool = false) -> Outage? {
         let sole = filter { group in
-            guard let role = group.engineRole, ending.contains(group) else { return false }
-            return !self.contains { $0 != group && $0.engineRole == role }
+            guard let role = group.role, role.isEngine, ending.contains(group) else { return false }
+            return !self.contains { $0 != group && $0.role == role }
         }
         return sole.isEmpty ? nil : Outage(groups: sole, isStop: isStop)
     }
@@ -27,14 +28,14 @@ extension ReplicatedState {
     /// What users notice if an operator restarts this group; nil if other groups answer or the group does not run.
     public func outage(restarting name: GroupName) -> Outage? {
         guard record(of: name).phase == .running else { return nil }
-        if name.isRouter { return outage(ofRouter: name, isStop: false) }
+        if name.role == .router { return outage(ofRouter: name, isStop: false) }
         return outage(restarting: [name])
     }
 
     /// What users notice if an operator stops this group; nil if other groups answer or the group does not run.
     public func outage(stopping name: GroupName) -> Outage? {
         guard record(of: name).phase == .running else { return nil }
-        return name.isRouter
+        return name.role == .router
             ? outage(ofRouter: name, isStop: true) : running.outage(ending: [name], isStop: true)
     }
 
@@ -44,7 +45,7 @@ extension ReplicatedState {
     }
 
     private func outage(ofRouter name: GroupName, isStop: Bool) -> Outage? {
-        running.contains { $0.isRouter && $0 != name }
+        running.contains { $0.role == .router && $0 != name }
             ? nil : Outage(groups: [name], isStop: isStop)
     }
 
@@ -52,16 +53,4 @@ extension ReplicatedState {
     var running: [GroupName] {
         (plan?.names ?? []).filter { record(of: $0).phase == .running }
     }
-}
-
-extension GroupName {
-    /// The role at the beginning of the name; nil if the group runs no engine.
-    var engineRole: Role? {
-        guard let role = Role(rawValue: String(name.prefix { $0 != "-" })), role.isEngine else {
-            return nil
-        }
-        return role
-    }
-
-    fileprivate var isRouter: Bool { name.hasPrefix(Role.router.rawValue) }
 }

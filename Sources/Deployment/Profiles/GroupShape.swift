@@ -47,6 +47,11 @@ extension Role {
     }
 }
 
+extension GroupName {
+    /// The role at the beginning of the name. Nil if no role has such a name.
+    public var role: Role? { Role(rawValue: String(name.prefix { $0 != "-" })) }
+}
+
 extension Profile {
     /// The groups in the order in which they get nodes: prefill and decode, or mixed.
     public var groupShapes: [GroupShape] {

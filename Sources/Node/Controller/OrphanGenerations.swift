@@ -78,9 +78,8 @@ struct OrphanGenerations: ClusterReader {
 
     /// The nodes on which ranks of orphan engines run.
     var engineHolders: Set<NodeID> {
-        let engines = orphanGroups.filter { name in
-            Role.allCases.contains { $0.isEngine && name.name.hasPrefix($0.rawValue) }
-        }
+        let engines = orphanGroups.filter { $0.role?.isEngine == true }
+
         return Set(engines.compactMap(orphanGeneration).flatMap(\.holders.values))
     }
 

@@ -1,5 +1,6 @@
 // The sentences that tell an operator what follows from an order, or why the state refuses it.
 
+import Profiles
 import Base
 
 private let watch = "Watch: glm-agent status"
@@ -125,7 +126,7 @@ extension OrderConsequence.Group {
 extension Outage {
     public var text: String {
         let outage = "no request is answered"
-        guard let role = groups.first?.engineRole else {
+        guard let role = groups.first?.role, role.isEngine else {
             return "\(outage) \(isStop ? "without the router" : "while the router restarts")"
         }
         let names = groups.map(\.name).joined(separator: " and ")

@@ -104,7 +104,7 @@ extension Impact {
         var launches: [GroupName: WallTime] = [:]
         var loads: [GroupName: Duration] = [:]
         for event in events {
-            guard let group = event.group, !group.name.hasPrefix(Role.router.rawValue) else {
+            guard let group = event.group, group.role != .router else {
                 continue
             }
             switch event.kind {
