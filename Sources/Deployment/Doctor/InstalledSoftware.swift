@@ -13,15 +13,26 @@ public struct InstalledSoftware: Codable, Hashable, Sendable {
     /// needs a router that glm-agent knows.
     public var router: Fact<[String]>?
 
-    public init(sglang: Fact<String>? = nil, router: Fact<[String]>? = nil) {
+    /// The version of MemFabric as Python prints it. Nil if no command needs it.
+    public var memfabric: Fact<String>?
+
+    public init(
+        sglang: Fact<String>? = nil, router: Fact<[String]>? = nil, memfabric: Fact<String>? = nil
+    ) {
+        self.memfabric = memfabric
         self.sglang = sglang
         self.router = router
     }
 
     /// Nil if SGLang is not needed, or if the node cannot tell its version. The length is limited, because the
     /// version becomes a part of the Raft log.
-    public var version: Version? {
-        sglang?.value.flatMap { $0.utf8.count <= 200 ? Version($0) : nil }
+    public var version: Version? { Self.version(sglang) }
+
+    /// Nil if MemFabric is not needed or not installed.
+    public var memfabricVersion: Version? { Self.version(memfabric) }
+
+    private static func version(_ fact: Fact<String>?) -> Version? {
+        fact?.value.flatMap { $0.utf8.count <= 200 ? Version($0) : nil }
     }
 
     public var lacksRouter: Bool { router?.gap?.kind == .notInstalled }

@@ -1,0 +1,49 @@
+// Reads memfabric.yaml. The installed version of MemFabric decides which groups must restart together.
+
+import Base
+import YAML
+
+/// How a version of MemFabric behaves.
+public struct MemFabric: Hashable, Sendable {
+    /// The first version with this behaviour.
+    public let since: Version
+    /// Whether all groups use the store of one prefill group.
+    public let sharesStore: Bool
+    /// The oldest SGLang that can transfer with it. Nil if all can.
+    public let oldestSGLang: Version?
+    /// How many decode ranks a prefill rank can meet in its life. Nil if there is no limit.
+    public let decodeRankLimit: Int?
+
+    /// The variable that tells the rehearsal engine which version to imitate.
+    public static let rehearsalVariable = "GLM_REHEARSAL_MEMFABRIC"
+
+    /// The behaviour of a version. An unknown version counts as the oldest one, whose restart rule is always safe.
+    public static func behaviour(of version: Version?) -> MemFabric {
+        version.flatMap { version in known.last { $0.since <= version } } ?? known[0]
+    }
+
+    /// The version that the rehearsal engine imitates if its variable has this value.
+    public static func rehearsed(_ value: String?) -> Version {
+        value.flatMap { Version($0) } ?? known[known.count - 1].since
+    }
+
+    /// The oldest comes first.
+    public static let known: [MemFabric] = {
+        do {
+            let log = DiagnosticLog()
+            let text = String(decoding: PackageResources.memfabric_yaml, as: UTF8.self)
+            let root = YAMLReader(try YAMLNode(parsing: text, file: "memfabric.yaml"), log: log)
+            let entries = root.entries(of: "versions")?.map { name, reader in
+                let fields = reader.fields(["shares_store", "needs_sglang", "decode_ranks"])
+                return MemFabric(
+                    since: Version(known: name),
+                    sharesStore: fields?["shares_store"]?.boolean() ?? false,
+                    oldestSGLang: fields?["needs_sglang"]?.string().map { Version(known: $0) },
+                    decodeRankLimit: fields?["decode_ranks"]?.integer(in: 1...1_000_000))
+            }
+            return try log.result(entries?.sorted { $0.since < $1.since })
+        } catch {
+            fatalError("the built-in memfabric.yaml is invalid: \(error)")
+        }
+    }()
+}
