@@ -12,6 +12,10 @@ public struct Deployment: Hashable, Sendable {
     public var modelPath: String
     public var engine: EngineKind
     public var policy: Policy
+    /// How clients reach the routers. Nil if they use the address that the profile has.
+    public var endpoint: ServiceEndpoint?
+    /// What runs when not even one group of each role fits. The first profile that fits is used.
+    public var fallbacks: [Profile] = []
 
     public init(profile: Profile, modelPath: String, engine: EngineKind, policy: Policy = Policy())
     {

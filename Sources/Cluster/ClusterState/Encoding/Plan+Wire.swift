@@ -8,13 +8,32 @@ public import Profiles
 
 extension Deployment: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(profile, modelPath, engine, policy)
+        output.record(profile, modelPath, engine, policy, endpoint, fallbacks)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             profile: fields.next(), modelPath: fields.next(),
             engine: fields.next(), policy: fields.next())
+        endpoint = try fields.next()
+        fallbacks = try fields.next()
+    }
+}
+
+extension ServiceEndpoint: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        switch self {
+        case .floating(let address): output.record(1, address)
+        case .balancer(let port): output.record(2, port)
+        }
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        switch try fields.choice() {
+        case 1: self = try .floating(fields.next())
+        case 2: self = try .balancer(port: fields.next())
+        default: throw fields.invalid(Self.self)
+        }
     }
 }
 
