@@ -42,6 +42,19 @@ profile: glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms
 # profile has no router unless you ask for one. A change of a number starts or ends only the difference.
 # groups: {prefill: 3, decode: 1, router: 2}
 
+# The one address that clients use. It is a free IPv4 address in the network of the nodes, and it moves to a node
+# with a ready router. Where no address can move, write balancer or balancer:PORT, and run `glm-agent haproxy`. With
+# either value, every profile gets two routers on this port, unless groups has another number.
+# endpoint: 10.0.0.100:6688
+
+# The file with the key that clients must send. Every node needs it, with the mode 600. A mixed profile gets a router,
+# which demands the key.
+# api_key_file: /etc/glm-agent/api-key
+
+# The profiles to run when not even one group of each role fits on the usable nodes. The first one that fits is used.
+# Each gets the address and the key of the profile above, and the overrides that fit it. An entry may be a whole profile.
+# fallback: [glm-5.1-w4a8-16p-in3k5-out1k5-50ms]
+
 # The directory of the weights, the same on every node.
 model_path: /data/glm-5.1-w4a8
 

@@ -514,6 +514,8 @@ components:
       properties:
         profile: {type: string}
         profile_yaml: {type: string, description: "The complete profile, with the overrides of the configuration."}
+        endpoint: {type: string, description: "The setting `endpoint`. The routers of all profiles must listen for it."}
+        fallbacks: {type: array, items: {type: string}, description: The complete profiles of the setting `fallback`.}
         model_path: {type: string}
         engine: {oneOf: [{enum: [sglang, rehearsal]}, {$ref: "#/components/schemas/OwnEngine"}, {$ref: "#/components/schemas/ImageEngine"}]}
         policy:

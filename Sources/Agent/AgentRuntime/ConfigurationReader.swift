@@ -31,12 +31,13 @@ struct ConfigurationReader: SettingsReader {
         let nodes = fields.required("nodes").flatMap(self.nodes)
         let own = fields["node"].flatMap { ownNode($0, among: nodes) }
         let secret = needsSecret ? fields.required("secret_file").flatMap(self.secret) : []
-        let deployment = DeploymentReader(root: root, read: read)
-            .deployment(fields, nodes: nodes?.map(\.node))
         let peerPort = fields["peer_port"]?.port() ?? 7600
         let ascendEnvironment = mode(fields["ascend_environment"], or: AscendEnvironmentMode.source)
         let hostTuning = mode(fields["host_tuning"], or: HostTuningMode.check)
         let listener = httpListener(fields["http_listen"])
+        let agentPorts = [peerPort] + (listener.map { [$0.port] } ?? [])
+        let deployment = DeploymentReader(root: root, read: read).deployment(
+            fields, nodes: nodes, agentPorts: agentPorts)
         let webhooks = fields["notify"].map(Webhook.list) ?? []
         let allowed = allowed(fields["allow"])
         let secretPath = fields["secret_file"].flatMap(path) ?? ""
@@ -46,10 +47,9 @@ struct ConfigurationReader: SettingsReader {
         guard let cluster, let nodes, let secret, let deployment,
             root.log.diagnostics.isEmpty
         else { return nil }
-        let agentPorts = [peerPort] + (listener.map { [$0.port] } ?? [])
         // The file of a joining node need not name all nodes.
-        if !joins {
-            checkPlacement(of: deployment.profile, on: nodes, agentPorts: agentPorts, fields)
+        for profile in deployment.profiles where !joins {
+            checkPlacement(of: profile, on: nodes, agentPorts: agentPorts, fields)
         }
         return AgentConfiguration(
             cluster: cluster, nodes: nodes, joins: joins, ownNode: own,

@@ -2,6 +2,7 @@
 
 import Ascend
 import Base
+import ClusterState
 import Planning
 import Profiles
 import YAML
@@ -12,21 +13,120 @@ struct DeploymentReader: SettingsReader {
     let read: (String) throws(FileReadError) -> ConfigurationFile
 
     static let fields =
-        ["engine", "profile", "profile_file", "model_path", "groups", "overrides"] + Policy.fields
+        [
+            "engine", "profile", "profile_file", "model_path", "groups", "overrides", "endpoint",
+            "api_key_file", "fallback",
+        ] + Policy.fields
 
     /// The deployment; nil if an error was reported. `nodes` is nil if the file lists none.
-    func deployment(_ fields: YAMLFields, nodes: [NodeID]?) -> Deployment? {
+    func deployment(_ fields: YAMLFields, nodes: [ConfiguredNode]?, agentPorts: [UInt16] = [])
+        -> Deployment?
+    {
         for value in root.node.hiddenValues {
             root.log.report(
                 "a value is hidden; print the file again with --with-secrets", at: value.location)
         }
-        let profile = self.profile(fields)
+        let endpoint = fields["endpoint"].flatMap { self.endpoint($0, nodes ?? [], agentPorts) }
+        let keyFile = fields["api_key_file"].flatMap(self.keyFile)
+        let overrides = fields["overrides"].map { ProfileOverrides($0) } ?? ProfileOverrides.none
+        let profile = base(fields).flatMap { base -> Profile? in
+            let base = base.behind(endpoint, keyFile: keyFile, nodes: nodes?.count)
+            return fits(base, endpoint, fields) ? adjusted(base, by: overrides, fields) : nil
+        }
         let engine = fields["engine"].flatMap(self.engine) ?? .sglang
         let modelPath = fields.required("model_path").flatMap(absolutePath)
-        let policy = Policy(fields, nodes: nodes)
-        guard let profile, let modelPath else { return nil }
-        return Deployment(profile: profile, modelPath: modelPath, engine: engine, policy: policy)
+        let policy = Policy(fields, nodes: nodes?.map(\.node))
+        guard let profile, let overrides, let modelPath, fits(profile, endpoint, fields) else {
+            return nil
+        }
+        var deployment = Deployment(
+            profile: profile, modelPath: modelPath, engine: engine, policy: policy)
+        deployment.endpoint = endpoint
+        deployment.fallbacks = (fields["fallback"]?.list(of: "profiles") ?? []).compactMap {
+            fallback($0, of: profile, overrides)
+        }
+        for fallback in deployment.fallbacks { _ = fits(fallback, endpoint, fields) }
+        if let keyFile, let reader = fields["api_key_file"] {
+            checkKey(keyFile, of: deployment, reader)
+        }
+        return deployment
     }
+
+    // MARK: - The entry
+
+    private func endpoint(_ reader: YAMLReader, _ nodes: [ConfiguredNode], _ agentPorts: [UInt16])
+        -> ServiceEndpoint?
+    {
+        let expected =
+            "a free IPv4 address of the nodes' network with a port (10.0.0.100:6688), balancer, or balancer:PORT"
+        guard let endpoint = parse(reader, expected, ServiceEndpoint.init(scalar:)) else {
+            return nil
+        }
+        if let node = nodes.first(where: { $0.address == endpoint.address?.host }) {
+            reader.report(
+                "this is the address of \(node.node); choose an address of the same network that no host has"
+            )
+        } else if endpoint.address != nil, nodes.contains(where: { $0.address.contains(":") }) {
+            reader.report(
+                "an address can float only between nodes with IPv4 addresses; write balancer")
+        } else if ([7600, 7601] + agentPorts.map(Int.init)).contains(endpoint.port) {
+            reader.report(
+                "port \(endpoint.port) belongs to the agent; choose another port, such as 6688")
+        } else {
+            return endpoint
+        }
+        return nil
+    }
+
+    /// Reports a profile that clients could not reach at the endpoint.
+    private func fits(_ profile: Profile, _ endpoint: ServiceEndpoint?, _ fields: YAMLFields)
+        -> Bool
+    {
+        guard let error = endpoint?.validationError(for: profile) else { return true }
+        fields["endpoint"]?.report(error)
+        return false
+    }
+
+    private func keyFile(_ reader: YAMLReader) -> String? {
+        guard absolutePath(reader) != nil else { return nil }
+        return parse(reader, "a path without braces") { $0.contains("{") ? nil : $0 }
+    }
+
+    private func checkKey(_ file: String, of deployment: Deployment, _ reader: YAMLReader) {
+        let routers = deployment.profiles.compactMap(\.router)
+        guard deployment.profile.router != nil else {
+            return reader.report("the key needs a router; set groups.router to 1 or more")
+        }
+        if deployment.profiles.contains(where: { $0.routerKeyFile != file }) {
+            reader.report(
+                "the router has another --api-key; remove it from overrides and from the profile")
+        } else if routers.contains(where: {
+            RouterProgram(command: $0.command)?.refuses("--api-key") == true
+        }) {
+            reader.report(
+                "the router of this profile cannot demand a key; use sglang_router, or let a proxy demand it"
+            )
+        }
+    }
+
+    private func fallback(_ reader: YAMLReader, of main: Profile, _ overrides: ProfileOverrides)
+        -> Profile?
+    {
+        guard let base = namedOrWhole(reader) else { return nil }
+        let fallback = collecting(in: "in the fallback \(base.name): ") {
+            () throws(ConfigurationError) in
+            try base.asFallback(of: main, overrides)
+        }
+        if let fallback, fallback.servedModel != main.servedModel {
+            root.log.report(
+                "the fallback serves the model name \(fallback.servedModel), but clients ask for \(main.servedModel); "
+                    + "set --served-model-name in overrides.arguments",
+                at: reader.node.location, field: reader.field, as: .warning)
+        }
+        return fallback
+    }
+
+    // MARK: - The engine and the profile
 
     private func engine(_ reader: YAMLReader) -> EngineKind? {
         guard reader.node.members != nil else {
@@ -60,16 +160,11 @@ struct DeploymentReader: SettingsReader {
         return name.map { ContainerImage(name: $0, dockerOptions: options, mounts: mounts) }
     }
 
-    private func profile(_ fields: YAMLFields) -> Profile? {
-        let overrides = fields["overrides"].map { ProfileOverrides($0) } ?? ProfileOverrides.none
-        let profile: Profile?
+    private func base(_ fields: YAMLFields) -> Profile? {
         switch (fields["profile"], fields["profile_file"]) {
-        case (let named?, nil) where named.node.members == nil: profile = published(named)
-        case (let whole?, nil):
-            profile = collecting { () throws(ConfigurationError) in
-                try Profile.parse(whole.node, suspicions: root.log)
-            }
-        case (nil, let file?): profile = ownProfile(file)
+        case (let written?, nil): return namedOrWhole(written)
+        case (nil, let file?): return ownProfile(file)
+
         case (_?, let file?):
             file.report("expected either profile or profile_file, not both")
             return nil
@@ -77,10 +172,16 @@ struct DeploymentReader: SettingsReader {
             root.report("expected the field \"profile\" (a published name) or \"profile_file\"")
             return nil
         }
-        guard var profile else { return nil }
-        let counts = fields["groups"].map(profile.counts(in:)) ?? [:]
+    }
+
+    /// The profile with `groups` and `overrides`. `overrides` is nil if they have errors.
+    private func adjusted(_ base: Profile, by overrides: ProfileOverrides?, _ fields: YAMLFields)
+        -> Profile?
+    {
+
+        let counts = fields["groups"].map(base.counts(in:)) ?? [:]
         // Overrides for the router are valid even while its number is 0.
-        profile = profile.scaled(to: counts.mapValues { max($0, 1) })
+        let profile = base.scaled(to: counts.mapValues { max($0, 1) })
         guard let overrides else {
             // Report the other errors in the overrides too.
             if let reader = fields["overrides"] {
@@ -94,7 +195,12 @@ struct DeploymentReader: SettingsReader {
         }
     }
 
-    private func published(_ reader: YAMLReader) -> Profile? {
+    private func namedOrWhole(_ reader: YAMLReader) -> Profile? {
+        guard reader.node.members == nil else {
+            return collecting { () throws(ConfigurationError) in
+                try Profile.parse(reader.node, suspicions: root.log)
+            }
+        }
         guard let name = reader.string(expected: "the name of a published profile") else {
             return nil
         }
@@ -118,14 +224,14 @@ struct DeploymentReader: SettingsReader {
 
     /// The result of `make`; nil if it fails. Its errors are added to the log.
     private func collecting<Value>(
-        _ make: () throws(ConfigurationError) -> Value
+        in context: String = "", _ make: () throws(ConfigurationError) -> Value
     ) -> Value? {
         do throws(ConfigurationError) {
             return try make()
         } catch {
             for diagnostic in error.diagnostics {
                 root.log.report(
-                    diagnostic.message, at: diagnostic.location, field: diagnostic.field)
+                    context + diagnostic.message, at: diagnostic.location, field: diagnostic.field)
             }
             return nil
         }

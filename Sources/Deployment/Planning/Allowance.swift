@@ -26,16 +26,25 @@ public struct Allowance: Sendable {
     /// Why the file of that node does not allow the deployment. Nil if it allows it.
     public func objection(to deployment: Deployment, on node: NodeID) -> Objection? {
         guard deployment != own else { return nil }
-        let profile: Profile
-        do {
-            profile = try deployment.parsed()
-        } catch {
-            return .invalidProfile(name: deployment.profile.name, error: "\(error)")
+        var profiles: [Profile] = []
+        for profile in deployment.profiles {
+            do {
+                profiles.append(
+                    try Profile.parse(profile.yaml, file: profile.name, suspicions: DiagnosticLog())
+                )
+            } catch {
+                return .invalidProfile(name: profile.name, error: "\(error)")
+            }
         }
-        let uses = deployment.engine.uses + profile.uses(modelPath: deployment.modelPath)
+        if let error = deployment.endpointError {
+            return .invalidProfile(name: deployment.profile.name, error: error)
+        }
+        let uses =
+            deployment.engine.uses + profiles.flatMap { $0.uses(modelPath: deployment.modelPath) }
+
         // Other weights are usually in the same parent directory as the current ones.
         let parent = own.modelPath.split(separator: "/").dropLast()
-        let weights = ([deployment.modelPath] + profile.paths.map(\.value)).filter {
+        let weights = ([deployment.modelPath] + profiles.flatMap(\.paths).map(\.value)).filter {
             !parent.isEmpty && $0.split(separator: "/").dropLast() == parent
         }
         let directories = (lists[.directories] ?? []) + [own.modelPath] + weights
@@ -54,7 +63,7 @@ public struct Allowance: Sendable {
                 .dockerOptions(own.engine.image?.dockerOptions)
             ]
         var unknown = uses.filter { !common.contains($0) }
-        let profiles = [own.profile] + ProfileCatalog.published
+        let profiles = own.profiles + ProfileCatalog.published
         for profile in profiles where !unknown.isEmpty {
             unknown.removeAll(where: Set(profile.uses(modelPath: own.modelPath)).contains)
         }
@@ -105,12 +114,6 @@ extension Allowance.Use {
     }
 }
 
-extension Deployment {
-    fileprivate func parsed() throws -> Profile {
-        try Profile.parse(profile.yaml, file: profile.name, suspicions: DiagnosticLog())
-    }
-}
-
 extension EngineKind {
     fileprivate var uses: [Allowance.Use] {
         switch self {
@@ -157,7 +160,8 @@ extension Profile {
         }
         var uses = (commands + source.map { [$0] }).map(Allowance.Use.program)
         uses += (settings + sysctl.map(\.name)).map { .init(kind: .settings, text: $0) }
-        uses += ([modelPath] + paths.map(\.value)).map { .init(kind: .directories, text: $0) }
+        let files = [modelPath] + paths.map(\.value) + [routerKeyFile].compactMap { $0 }
+        uses += files.map { .init(kind: .directories, text: $0) }
         return uses + values.flatMap(Allowance.Use.paths)
     }
 }

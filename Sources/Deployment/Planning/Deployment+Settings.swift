@@ -17,18 +17,55 @@ extension Deployment {
     /// The settings of a file with exactly this deployment. Default values are left out. A published profile appears
     /// as its name with overrides. Any other profile appears in full.
     public var file: YAMLNode {
-        var file = YAMLNode([:]).setting(["profile"], to: profile.node)
-        var standard = Deployment(profile: profile, modelPath: "", engine: .sglang)
-        if let published = try? ProfileCatalog.profile(named: profile.name),
-            let overrides = profile.overrides(of: published.scaled(to: counts))
+        let published = (try? ProfileCatalog.profile(named: profile.name)).map(withEntry)
+        if let published, let overrides = profile.overrides(of: published.scaled(to: counts)),
+            let fallbacks = writtenFallbacks(with: overrides)
         {
-            standard.profile = published
-            file = file.setting(["profile"], to: YAMLNode(.string(profile.name)))
-                .setting(["overrides"], to: overrides.members == [] ? nil : overrides)
+            return file(YAMLNode(.string(profile.name)), published, overrides, fallbacks)
         }
-        return settings.changes(from: standard.settings).reduce(file) {
+        let none = YAMLNode([:])
+        return file(
+            profile.node, withEntry(profile), none,
+            writtenFallbacks(with: none) ?? fallbacks.map(\.node))
+    }
+
+    /// `base` is the profile that a reader makes from `written` before it applies `groups` and `overrides`.
+    private func file(
+        _ written: YAMLNode, _ base: Profile, _ overrides: YAMLNode, _ fallbacks: [YAMLNode]
+    ) -> YAMLNode {
+        let file = YAMLNode([:]).setting(["profile"], to: written)
+            .setting(["overrides"], to: overrides.members == [] ? nil : overrides)
+        let standard = Deployment(profile: base, modelPath: "", engine: .sglang)
+        let changed = settings.changes(from: standard.settings).reduce(file) {
             $0.setting($1.path, to: $1.new)
         }
+        return changed.setting(
+            ["api_key_file"], to: profile.routerKeyFile.map { YAMLNode(.string($0)) }
+        )
+        .setting(
+            ["fallback"],
+            to: fallbacks.isEmpty ? nil : YAMLNode(.list(fallbacks), at: YAMLNode.nowhere))
+    }
+
+    private func withEntry(_ base: Profile) -> Profile {
+        base.behind(endpoint, keyFile: profile.routerKeyFile)
+    }
+
+    /// The entries of `fallback` in a file with these overrides. Nil if the overrides would change a fallback.
+    private func writtenFallbacks(with tree: YAMLNode) -> [YAMLNode]? {
+        guard let overrides = ProfileOverrides(YAMLReader(tree, log: DiagnosticLog())) else {
+            return nil
+        }
+        let written = fallbacks.compactMap { fallback -> YAMLNode? in
+            let gives = { (base: Profile?) in
+                (try? base?.asFallback(of: profile, overrides)) == fallback
+            }
+            if gives(try? ProfileCatalog.profile(named: fallback.name)) {
+                return YAMLNode(.string(fallback.name))
+            }
+            return gives(fallback) ? fallback.node : nil
+        }
+        return written.count == fallbacks.count ? written : nil
     }
 
     /// What differs from `old`. Another profile counts as one change.
@@ -36,7 +73,18 @@ extension Deployment {
         guard self != old else { return [] }
         let before = old.profile.scaled(to: counts)
         let inProfile = profile.name == before.name ? profile.changes(from: before) : []
-        let changes = settings.changes(from: old.settings) + inProfile
+        let inFallbacks = fallbacks.flatMap { new in
+            let before = old.fallbacks.first { $0.name == new.name } ?? new
+            // An override changes the fallbacks too. It is listed once.
+            return new.changes(from: before).filter { change in
+                change.path != ["router", "groups"]
+                    && !inProfile.contains { $0.path == change.path }
+            }.map { (path: ["fallback", new.name] + $0.path, old: $0.old, new: $0.new) }
+        }
+        let changes =
+            (settings.changes(from: old.settings) + inProfile).map {
+                (path: $0.path, old: $0.old, new: $0.new)
+            } + inFallbacks
         // With the same name, the entries have only another order.
         let whole = SettingChange(setting: "profile", old: old.profile.name, new: profile.name)
         return (inProfile.isEmpty && profile != before ? [whole] : [])
@@ -59,7 +107,10 @@ extension Deployment {
             .init("groups", .object(groups)), .init("model_path", .string(modelPath)),
             .init("engine", engine.setting),
         ]
+        let names = fallbacks.map { JSONValue.string($0.name) }
         return YAMLNode(.object(own + (policy.settings.objectValue ?? [])))
+            .setting(["endpoint"], to: endpoint.map { YAMLNode(.string($0.description)) })
+            .setting(["fallback"], to: names.isEmpty ? nil : YAMLNode(.array(names)))
     }
 }
 
@@ -90,7 +141,8 @@ extension YAMLNode {
             }
             return YAMLNode(.list(words.masked.map(text)), at: location)
         case .scalar(let scalar):
-            let isSecret = name.isSecretName && !isNull && boolean == nil
+            let isPath = name == "--api-key" && scalar.text.hasPrefix(Profile.keyFileSign + "/")
+            let isSecret = name.isSecretName && !isNull && boolean == nil && !isPath
             return isSecret || scalar.text.hasURLWithPassword ? text(hiddenSecret) : self
         }
     }

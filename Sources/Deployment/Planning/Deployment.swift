@@ -22,11 +22,21 @@ public struct Deployment: Hashable, Sendable {
         (self.profile, self.modelPath, self.engine) = (profile, modelPath, engine)
         self.policy = policy
     }
+
+    /// The profile and its fallbacks.
+    public var profiles: [Profile] { [profile] + fallbacks }
+
+    /// Why clients could not reach one of the profiles at the endpoint. Nil if they can.
+    public var endpointError: String? {
+        profiles.lazy.compactMap { endpoint?.validationError(for: $0) }.first
+    }
 }
 
 /// In JSON, the profile is a text in the profile format. Decoding checks it like a file.
 extension Deployment: Codable {
-    enum CodingKeys: String, CodingKey { case profile, profileYAML, modelPath, engine, policy }
+    enum CodingKeys: String, CodingKey {
+        case profile, profileYAML, modelPath, engine, policy, endpoint, fallbacks
+    }
 
     public func encode(to encoder: any Encoder) throws {
         var fields = encoder.container(keyedBy: CodingKeys.self)
@@ -35,6 +45,8 @@ extension Deployment: Codable {
         try fields.encode(modelPath, forKey: .modelPath)
         try fields.encode(engine, forKey: .engine)
         try fields.encode(policy, forKey: .policy)
+        try fields.encodeIfPresent(endpoint, forKey: .endpoint)
+        if !fallbacks.isEmpty { try fields.encode(fallbacks.map(\.yaml), forKey: .fallbacks) }
     }
 
     public init(from decoder: any Decoder) throws {
@@ -45,6 +57,14 @@ extension Deployment: Codable {
             modelPath: fields.decode(String.self, forKey: .modelPath),
             engine: fields.decode(EngineKind.self, forKey: .engine),
             policy: fields.decode(Policy.self, forKey: .policy))
+        endpoint = try fields.decodeIfPresent(ServiceEndpoint.self, forKey: .endpoint)
+        fallbacks = try (fields.decodeIfPresent([String].self, forKey: .fallbacks) ?? []).map {
+            try Profile.parse($0, file: "fallbacks")
+        }
+        if let endpointError {
+            throw DecodingError.dataCorruptedError(
+                forKey: .endpoint, in: fields, debugDescription: endpointError)
+        }
     }
 }
 

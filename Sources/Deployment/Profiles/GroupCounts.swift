@@ -41,17 +41,16 @@ extension Profile {
     }
 
     /// The router for a profile that has none. It has the policy of the published routers, and their port or the next free one.
-    private var standardRouter: RouterProfile {
+    var standardRouter: RouterProfile {
         let workers =
             role(.mixed) == nil
             ? "--pd-disaggregation --prefill {prefill_url} {bootstrap_port} --decode {decode_url}"
             : "--worker-urls {mixed_url}"
         let rest = " --host {router_host} --port {router_port} --policy round_robin"
-        let taken = groupShapes.flatMap { $0.claims(ofMaster: true) }
-        let port = (6688...65535).first { port in !taken.contains { $0.ports.contains(port) } }
         return RouterProfile(
             command: ["python3", "-m", "sglang_router.launch_router"], host: "{address}",
-            port: port ?? 6688, metricsPort: 29000, arguments: Argument.list((workers + rest).words)
+            port: freePort(from: 6688), metricsPort: 29000,
+            arguments: Argument.list((workers + rest).words)
         )
     }
 }

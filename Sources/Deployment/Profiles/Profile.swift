@@ -245,7 +245,7 @@ extension Profile {
 
 extension Array {
     /// Replaces the elements with the same names and appends the others.
-    fileprivate func overridden(by others: Self, name: (Element) -> String) -> Self {
+    func overridden(by others: Self, name: (Element) -> String) -> Self {
         var merged = self
         for other in others {
             if let index = firstIndex(where: { name($0) == name(other) }) {

@@ -13,6 +13,8 @@ struct ProfileResolution {
     var bases: [String: (name: String, location: SourceLocation)] = [:]
     /// The position of the `null` that removed a field, by the field's path.
     var removals: [String: SourceLocation] = [:]
+    /// Whether the overlay was written for another profile. It may then refer to entries that the base lacks.
+    var isForeign = false
 
     /// Fields that are never inherited.
     private static let ownFields = ["profile", "extends", "published", "summary"]
@@ -82,7 +84,7 @@ struct ProfileResolution {
                 if let index {
                     members.remove(at: index)
                     removals[path] = change.location
-                } else {
+                } else if !isForeign {
                     let nearest = suggestion(for: change.name, in: members.map(\.name))
                     let message =
                         "null removes an inherited entry, but there is none with this name\(nearest)"
@@ -95,7 +97,8 @@ struct ProfileResolution {
             if value.members?.count == 2, change.name.hasPrefix("--"), let inner = value["value"],
                 let anchor = value["after"]
             {
-                (value, after) = (inner, anchor)
+                let isAbsent = isForeign && !members.contains { $0.name == anchor.scalarText }
+                (value, after) = (inner, isAbsent ? nil : anchor)
             }
             let merged = merge(index.map { members[$0].value }, value, field: path)
             let member = YAMLMember(change.name, at: change.location, merged)

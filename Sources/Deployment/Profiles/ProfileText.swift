@@ -66,10 +66,18 @@ extension Profile {
                 field: "overrides.roles.\(role.name)")
         }
         guard log.diagnostics.isEmpty else { return try log.result(nil) }
-        var resolution = ProfileResolution(log: log)
+        var resolution = ProfileResolution(log: log, isForeign: overrides.isForeign)
         resolution.bases[base.location.file] = (name, overrides.node.location)
         let merged = resolution.override(base, with: overrides.node)
         return try log.result(Self.read(merged, resolution))
+    }
+
+    /// This profile as a fallback of `main`. It gets the entry of `main`, and those of its overrides that fit.
+    public func asFallback(of main: Profile, _ overrides: ProfileOverrides)
+        throws(ConfigurationError) -> Profile
+    {
+        let base = withEntry(of: main)
+        return try base.applying(overrides.fitted(to: base)).withEntry(of: main)
     }
 
     /// The values that differ from those of `old`, in two forms: as the profiles are written, and as each role gets
@@ -122,6 +130,7 @@ extension Profile {
 /// profile that extends the other one.
 public struct ProfileOverrides: Hashable, Sendable {
     let node: YAMLNode
+    fileprivate var isForeign = false
 
     /// No changes.
     public static let none = ProfileOverrides(
@@ -148,6 +157,24 @@ public struct ProfileOverrides: Hashable, Sendable {
         }
     }
 
+    /// The part of these overrides that has a meaning for another profile.
+    fileprivate func fitted(to profile: Profile) -> Self {
+        let own = profile.node
+        let absent =
+            ["store", "router", "benchmark"].filter { own[$0] == nil }.map { [$0] }
+            + YAMLReader.roleNames.filter { own["roles"]?[$0] == nil }.map { ["roles", $0] }
+        let workers = profile.role(.mixed) == nil ? ["--worker-urls"] : Self.disaggregationFlags
+        let paths = absent + workers.map { ["router", "arguments", $0] }
+        var fitted = Self(
+            node: paths.filter { node[$0] != nil }.reduce(node) { $0.setting($1, to: nil) })
+        fitted.isForeign = true
+        return fitted
+    }
+
+    private static let disaggregationFlags = [
+        "--pd-disaggregation", "--mini-lb", "--prefill", "--decode", "--prefill-policy",
+        "--decode-policy",
+    ]
     private static let fields = [
         "sglang", "paths", "host", "unset", "source", "environment", "arguments", "roles",
         "store", "router", "benchmark",

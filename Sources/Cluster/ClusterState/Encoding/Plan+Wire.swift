@@ -34,6 +34,7 @@ extension ServiceEndpoint: CBORRecord {
         case 2: self = try .balancer(port: fields.next())
         default: throw fields.invalid(Self.self)
         }
+        guard Self(scalar: scalar) == self else { throw fields.invalid(Self.self) }
     }
 }
 

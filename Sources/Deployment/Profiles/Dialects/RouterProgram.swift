@@ -59,6 +59,11 @@ public struct RouterProgram: Sendable {
     /// The command that starts the router if it is on the `PATH`.
     public var command: [String] { isModule ? ["python3", "-m", name] : [name] }
 
+    /// Whether the router has nothing like that flag of another router.
+    public func refuses(_ flag: String) -> Bool {
+        rules.contains { $0.action == .refused && $0.condition == nil && $0.names.contains(flag) }
+    }
+
     /// Translates the arguments of another router.
     fileprivate func translate(_ written: [Argument], for roles: [Role]) throws(DialectRefusal)
         -> TranslatedRole

@@ -12,6 +12,7 @@ import YAML
 
 @Suite struct DeploymentFileTests {
     private static let name = "glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms"
+    private static let mixed = "glm-5.1-w4a8-16p-in3k5-out1k5-50ms"
     private static let smallest = "profile: \(name)\nmodel_path: /w\n"
     private static let secrets = """
         engine: {command: [run, --token=first]}
@@ -46,7 +47,9 @@ import YAML
         "overrides: {source: [], arguments: {--served-model-name: mine}}",
         "timing: {load_limit: 2h, stop_grace: 1500ms, canary_interval: off, restart_budget: 9}",
         "launch_gate: {accept: [{check: 8, node: a, die: 5}, {check: 13}]}\npreflight: check",
-        "launch_gate: off",
+        "launch_gate: off", "endpoint: 10.0.0.100:8000", "endpoint: balancer\ngroups: {router: 1}",
+        "api_key_file: /k", "fallback: [\(mixed)]\n" + secrets,
+        "fallback: [{profile: ours, extends: [\(mixed)]}]\noverrides: {source: []}",
     ])
     func `the printed file has the same deployment, and names the profile`(settings: String) throws
     {

@@ -1,0 +1,69 @@
+// What the settings `endpoint`, `api_key_file` and `fallback` do to a profile. They all change the entry: the routers,
+// through which clients reach the engines. Each change is idempotent, so a printed profile can be read again.
+
+import Base
+
+extension Profile {
+    /// The value of `--api-key` that stands for the content of a file is this sign and an absolute path.
+    public static let keyFileSign = "@"
+
+    /// The file with the key that the routers demand. Each node reads it when it launches a router.
+    public var routerKeyFile: String? {
+        routerKey.flatMap { $0.hasPrefix(Self.keyFileSign + "/") ? String($0.dropFirst()) : nil }
+    }
+
+    /// The address that the routers bind, according to their command.
+    public var routerHost: String? {
+        guard let host = router?.arguments.value(["--host"]), host != "{router_host}" else {
+            return router?.host
+        }
+        return host
+    }
+
+    /// This profile with routers on that address and port. An engine that has the port moves to the next free one.
+    public func listening(on host: String, port: Int) -> Profile {
+        var router = router ?? standardRouter
+        (router.host, router.port) = (host, port)
+        for (index, argument) in router.arguments.enumerated()
+        where ["--host", "--port"].contains(argument.flag) {
+            router.arguments[index].values = ["{router_\(argument.flag.dropFirst(2))}"]
+        }
+        var profile = self
+        profile.router = router
+        for shape in groupShapes where shape.httpPort == port {
+            guard let index = roles.firstIndex(where: { $0.role == shape.role }) else { continue }
+            profile.roles[index].ports.http = profile.freePort(from: port)
+        }
+        if router.metricsPort == port { router.metricsPort = profile.freePort(from: port) }
+        profile.router = router
+        return profile
+    }
+
+    /// This profile with routers that demand the key in that file. A new router takes the port that clients know.
+    public func demandingKey(in file: String) -> Profile {
+        let port = role(.mixed)?.ports.http ?? standardRouter.port
+        var profile = router == nil ? listening(on: standardRouter.host, port: port) : self
+        guard routerKey == nil || routerKeyFile != nil else { return profile }
+        let key = Argument("--api-key", [Self.keyFileSign + file])
+        let arguments = profile.router?.arguments ?? []
+        profile.router?.arguments = arguments.overridden(by: [key]) { $0.flag }
+        return profile
+    }
+
+    /// This profile with the entry of another one, so that clients keep their address and their key.
+    func withEntry(of main: Profile) -> Profile {
+        guard let router = main.router else { return self }
+        let profile = listening(on: main.routerHost ?? router.host, port: router.port)
+            .scaled(to: [.router: router.groups])
+        return main.routerKeyFile.map(profile.demandingKey) ?? profile
+    }
+
+    /// The first port from `first` on that no engine and no router uses.
+    func freePort(from first: Int) -> Int {
+        let taken =
+            groupShapes.flatMap { $0.claims(ofMaster: true) } + routerClaims
+            + ProfileValidation.agentClaims
+        return (first...65535).first { port in !taken.contains { $0.ports.contains(port) } }
+            ?? first
+    }
+}
