@@ -30,19 +30,19 @@ struct KnownPlans: Sendable {
     private struct Question: Equatable {
         let deployment: Deployment
         let candidates: [Candidate]
-        let previous: Plan?
+        let holdings: Holdings
     }
 
     private var memo = Memo<Question, Plan>(limit: 8)
 
     /// The result of ``Scheduler`` for these inputs.
     mutating func schedule(
-        _ deployment: Deployment, on candidates: [Candidate], keeping previous: Plan?
+        _ deployment: Deployment, on candidates: [Candidate], keeping holdings: Holdings
     ) -> Plan {
         memo.result(
-            for: Question(deployment: deployment, candidates: candidates, previous: previous)
+            for: Question(deployment: deployment, candidates: candidates, holdings: holdings)
         ) {
-            Scheduler.schedule(deployment, on: candidates, keeping: previous)
+            Scheduler.schedule(deployment, on: candidates, keeping: holdings)
         }
     }
 }

@@ -195,9 +195,6 @@ extension NodeView {
 }
 
 extension GroupRecord {
-    /// Whether the running generation has served. A degraded one may still be loading.
-    var hasServed: Bool { phase == .running && servesSince != nil }
-
     /// The shard of this rank in the newest generation.
     func shard(_ rank: NodeRank) -> ShardID {
         ShardID(group: name, generation: generation, rank: rank)

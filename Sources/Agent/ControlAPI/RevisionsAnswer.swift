@@ -28,6 +28,8 @@ public struct RevisionsAnswer: Codable, Sendable {
             let (user, node): (String?, NodeID?) =
                 switch revision.author {
                 case .file(let node): (nil, node)
+                case .fallback(let wanted):
+                    ("the leader, as the fallback of revision \(wanted)", nil)
                 case .order(let requester): (requester?.name ?? "an operator", requester?.node)
                 }
             let earlier = state.revisions.filter { $0.number < revision.number }

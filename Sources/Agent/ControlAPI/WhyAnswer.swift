@@ -46,7 +46,7 @@ extension WhyAnswer {
         let isPresent =
             switch state {
             case .backoff, .failed: true
-            case .degraded, .stopped: false
+            case .degraded, .down, .stopped: false
             case .ready: !hasEndedSince
             default: !hasEndedSince && lastRestart?.readyAt == nil
             }

@@ -17,7 +17,13 @@ public struct Command: Hashable, Sendable {
         /// Launches a group. Takes effect only if the generation follows the current one, the group does not run, and
         /// the plan has exactly this group. `stoppedAt`: when the last process of the previous generation ended.
         /// `sglang`: the version for which all ranks get their arguments.
-        case launch(Assignment, Generation, sglang: Version? = nil, stoppedAt: WallTime? = nil)
+        case launch(
+            Assignment, Generation, sglang: Version? = nil, transfer: TransferRule? = nil,
+            stoppedAt: WallTime? = nil)
+        /// Test requests have checked the pairs of a generation that restarted alone. After a failure, all groups restart.
+        case pairsChecked(GroupName, Generation, failure: CanaryFinding?)
+        /// A fallback of that revision becomes the next revision. Takes effect only if that revision is in force.
+        case fallBack(from: UInt64, to: Int)
         /// Takes over a running generation whose launch record was lost with disks. Without a planned group, the
         /// generation ends. Takes effect only if it is newer than the known generation. `of`: the cluster that launched
         /// it, if that is another one.

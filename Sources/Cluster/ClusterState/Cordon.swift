@@ -92,7 +92,8 @@ extension ReplicatedState {
             // The store must run at its fixed address.
             for group in new.groups where group.role != .store {
                 guard let rank = group.rank(of: cordon.node),
-                    plan?.nodes(of: group.name).firstIndex(of: cordon.node) != rank.value
+                    plan?.nodes(of: group.name).firstIndex(of: cordon.node) != rank.value,
+                    record(of: group.name).runningRank(on: cordon.node) != rank
                 else { continue }
                 return .cordoned(cordon.node, HeldRank(rank, of: group.name))
             }
@@ -116,6 +117,7 @@ extension ReplicatedState {
     }
 
     mutating func uncordon(_ command: Command, _ node: NodeID) -> CommandRefusal? {
+        lostNodes.removeAll { $0.node == node }
         guard cordon(of: node) != nil else { return nil }
         cordons.removeAll { $0.node == node }
         note(command, .cordoned(node, nil))

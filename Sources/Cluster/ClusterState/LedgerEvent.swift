@@ -12,6 +12,8 @@ public struct LedgerEvent: Hashable, Sendable {
         case deployed(revision: UInt64, profile: String, atOnce: Bool)
         /// The remaining groups of the rollout change at once.
         case rolloutAtOnce(profile: String)
+        /// The wanted revision does not fit, so its fallback runs.
+        case fellBack(revision: UInt64, profile: String, wanted: UInt64)
         case planned(Epoch, [GroupNodes])
         case launched(GroupName, Generation, after: EndReason?)
         /// The launch of this generation was lost with disks. It was taken over or ended.
@@ -84,7 +86,7 @@ public struct LedgerEvent: Hashable, Sendable {
 
     public var kind: Kind {
         switch content {
-        case .deployed, .rolloutAtOnce: .deployed
+        case .deployed, .rolloutAtOnce, .fellBack: .deployed
         case .planned: .planned
         case .launched: .launched
         case .adopted(_, _, let runs): runs ? .launched : .ended

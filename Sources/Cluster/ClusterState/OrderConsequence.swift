@@ -84,7 +84,7 @@ extension ReplicatedState {
         case .revoke(let node): .revoke(node)
         case .seed, .plan, .launch, .adopt, .end, .settle, .elected, .joined, .lost, .serves,
             .amend,
-            .initializeRoster, .recoverAlone, .record, .identify:
+            .initializeRoster, .recoverAlone, .record, .identify, .fallBack, .pairsChecked:
             .done
         }
     }
@@ -96,7 +96,8 @@ extension ReplicatedState {
             .deployed(profile: new.profile.name)
         case .cordon(let node, let kind) where isCordoned(node, asMuchAs: kind):
             .cordon(node, cordon(of: node)?.kind)
-        case .uncordon(let node) where cordon(of: node) == nil: .cordon(node, nil)
+        case .uncordon(let node)
+        where cordon(of: node) == nil && !lostNodes.contains { $0.node == node }: .cordon(node, nil)
         case .admit(let new) where roster.nodes.contains(new): .member(new)
         case .removeNode(let node) where roster.departures.contains(where: { $0.node.node == node }):
             .removed(node)
@@ -127,7 +128,9 @@ extension ReplicatedState {
         guard !changed.isEmpty else { return .noRestart }
         return .deploy(
             profile: new.profile.name, atOnce: atOnce,
-            storeOwner: plan?.storeOwner.flatMap { changed.contains($0) ? group($0) : nil },
+            storeOwner: plan?.storeOwner.flatMap {
+                sharesStore && changed.contains($0) ? group($0) : nil
+            },
             outage(restarting: changed))
     }
 

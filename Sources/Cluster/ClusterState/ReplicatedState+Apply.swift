@@ -21,8 +21,13 @@ extension ReplicatedState {
         case .apply(let deployment, let atOnce):
             return apply(command, deployment, atOnce: atOnce)
         case .plan(let plan): return replan(command, plan)
-        case .launch(let group, let generation, let sglang, let stoppedAt):
-            return launch(command, group, generation, sglang: sglang, stoppedAt: stoppedAt)
+        case .fallBack(let revision, let index): return fallBack(command, from: revision, to: index)
+        case .launch(let group, let generation, let sglang, let transfer, let stoppedAt):
+            return launch(
+                command, group, generation, sglang: sglang, transfer, stoppedAt: stoppedAt)
+        case .pairsChecked(let group, let generation, let failure):
+            return pairsChecked(command, group, generation, failure: failure)
+
         case .adopt(let group, let generation, let launched, let cluster):
             return adopt(command, group, generation, launched, of: cluster)
         case .end(let group, let generation, let cause, let isTerminal, let failedAt):
@@ -87,16 +92,13 @@ extension ReplicatedState {
 
     private mutating func launch(
         _ command: Command, _ group: Assignment, _ generation: Generation, sglang: Version?,
-        stoppedAt: WallTime?
+        _ transfer: TransferRule?, stoppedAt: WallTime?
     ) -> CommandRefusal? {
         guard let plan, plan.revision == revision, plan.group(group.name) == group else {
             return .wrongPlan(epoch)
         }
         if let nonMember = roster.nonMember(in: group) {
             return .notMember(nonMember)
-        }
-        let store = group.storeOwner.map {
-            $0 == group.name ? generation : self.record(of: $0).generation
         }
         var record = record(of: group.name)
         guard generation == record.generation.next else { return record.refusal }
@@ -115,9 +117,14 @@ extension ReplicatedState {
         record.sglang = sglang
         record.revision = revision
         record.launchedAt = command.time
-        record.storeGeneration = store
         record.servesSince = nil
+        record.pairing = Pairing(rule: transfer)
         groups.put(record, sortedBy: \.name)
+        // This launch may be the one that tells whether the store is shared.
+        record.storeGeneration =
+            sharesStore ? group.storeOwner.map { self.record(of: $0).generation } : nil
+        groups.put(record, sortedBy: \.name)
+        pairLaunched(group.name)
         restartLedger.launched(
             group.name, generation, epoch: epoch, stoppedAt: stoppedAt, at: command.time)
         note(command, .launched(group.name, generation, after: lastEnd))
@@ -128,7 +135,7 @@ extension ReplicatedState {
     private func storeGeneration(
         of group: Assignment, _ generation: Generation
     ) -> Generation? {
-        guard let owner = group.storeOwner else { return nil }
+        guard let owner = group.storeOwner, sharesStore else { return nil }
         if owner == group.name { return generation }
         let store = record(of: owner)
         return store.phase == .running ? store.generation : Generation.none
@@ -153,6 +160,7 @@ extension ReplicatedState {
         record.launched = launched
         record.workers = launched?.role == .router ? plan?.workers ?? [] : []
         record.sglang = nil
+        record.pairing = Pairing()
         record.revision = revision
         record.launchedAt = nil
         record.servesSince = nil
@@ -175,6 +183,7 @@ extension ReplicatedState {
         }
         record.phase = isTerminal ? .failed(cause) : .ended(cause)
         groups.put(record, sortedBy: \.name)
+        if record.launched?.role.isEngine == true { noteLoss(cause.reason, at: command.time) }
         if cause.reason != .removed {
             noteEnd(command, of: group, generation, cause, failedAt: failedAt)
         }
@@ -240,6 +249,7 @@ extension ReplicatedState {
         guard record.servesSince == nil else { return .redundant }
         record.servesSince = command.time
         groups.put(record, sortedBy: \.name)
+        pairServes(group)
         restartLedger.serves(group, generation, at: command.time)
         let load = RestartRecord.time(from: record.launchedAt, to: command.time)
         let restart = restartLedger.record(of: group, launched: generation)
@@ -265,6 +275,7 @@ extension ReplicatedState {
         guard !new.isEmpty else { return .redundant }
         present = (present + new).sorted()
         unasked.removeAll(where: new.contains)
+        notePresence(of: new, true, at: command.time)
         note(command, .joined(new))
         return nil
     }
@@ -273,6 +284,7 @@ extension ReplicatedState {
         let gone = Set(present).intersection(nodes)
         guard !gone.isEmpty else { return .redundant }
         present.removeAll { gone.contains($0) }
+        notePresence(of: gone.sorted(), false, at: command.time)
         note(command, .lost(gone.sorted()))
         return nil
     }
@@ -283,6 +295,8 @@ extension ReplicatedState {
         _ command: Command, _ group: GroupName?, _ isWanted: Bool
     ) -> CommandRefusal? {
         guard let group else {
+            // An operator who starts a deployment that is not stopped wants its failures forgotten.
+            if isWanted, self.isWanted { failedLoneRestarts = [] }
             // A start of the whole deployment also cancels the stops of single groups.
             self.isWanted = isWanted
             restartLedger.ordered(nil)

@@ -141,6 +141,7 @@ extension ReplicatedState {
         }
         present.removeAll { $0 == node.node }
         cordons.removeAll { $0.node == node.node }
+        lostNodes.removeAll { $0.node == node.node }
     }
 
     private func notInRoster(_ node: NodeID) -> CommandRefusal? {

@@ -34,6 +34,10 @@ public struct ReplicatedState: Hashable, Sendable {
     /// Whether the operator wants all groups to change to the newest revision at once.
     public internal(set) var isRolloutAtOnce = false
     public internal(set) var roster = Roster()
+    /// Sorted by name.
+    public internal(set) var lostNodes: [LostNode] = []
+    /// The oldest comes first.
+    public internal(set) var failedLoneRestarts: [FailedLoneRestart] = []
 
     /// The number of events that are kept.
     public static let ledgerLimit = 500
@@ -59,10 +63,10 @@ extension ReplicatedState {
             ?? GroupRecord(name: group)
     }
 
-    /// The groups that use the transfer store of this group, in the plan's order; empty if the group does not own the
-    /// store.
+    /// The groups that use the transfer store of this group, in the plan's order; empty if the group does not own a
+    /// shared store.
     public func sharers(ofStoreIn group: GroupName) -> [GroupName] {
-        guard let plan else { return [] }
+        guard let plan, sharesStore else { return [] }
         return plan.groups.filter { $0.needs.contains(group) }.map(\.name)
     }
 
@@ -94,8 +98,9 @@ public struct GroupRecord: Hashable, Sendable {
     /// When the newest generation was launched, and when it first served; nil before that.
     public var launchedAt: WallTime?
     public var servesSince: WallTime?
-    /// The generation of the store's owner when this generation was launched. Nil if the group uses no store.
+    /// The generation of the store's owner when this generation was launched. Nil if the group shares no store.
     public var storeGeneration: Generation?
+    public var pairing = Pairing()
     /// The other cluster from which this group last took over engines. The generation numbers continue from there.
     public var formerCluster: ClusterNumber?
     /// The latest failure or node loss.
@@ -104,6 +109,14 @@ public struct GroupRecord: Hashable, Sendable {
     public init(name: GroupName) {
         self.name = name
     }
+
+    /// The rank of the running generation on a node. Nil if there is none.
+    public func runningRank(on node: NodeID) -> NodeRank? {
+        phase == .running ? launched?.rank(of: node) : nil
+    }
+
+    /// Whether the running generation has served. A degraded one may still be loading.
+    public var hasServed: Bool { phase == .running && servesSince != nil }
 }
 
 /// An unplanned end of a generation.

@@ -1,5 +1,5 @@
-// Each change of the deployment is a revision. The file of the first leader seeds revision 1, and only an operator
-// makes the next one. The state keeps the newest revisions, and every revision that a group still runs.
+// Each change of the deployment is a revision. The file of the first leader seeds revision 1, and an operator makes
+// the next one. The leader makes one only for a fallback that the operator has named. The state keeps the newest revisions, and every revision that a group still runs.
 
 public import Base
 import CBOR
@@ -13,6 +13,8 @@ public struct Revision: Hashable, Sendable {
         case file(of: NodeID)
         /// An operator. Nil if the order has no name.
         case order(Requester?)
+        /// The leader, because this revision did not fit on the usable nodes.
+        case fallback(of: UInt64)
     }
 
     /// 1 for the first deployment.
@@ -33,6 +35,16 @@ extension ReplicatedState {
 
     /// The number of the revision in force. 0 before the first one.
     public var revision: UInt64 { revisions.isEmpty ? 0 : revisions[revisions.count - 1].number }
+
+    /// The newest revision that is no fallback. It is the one in force unless a fallback runs.
+    public var wantedRevision: Revision? {
+        revisions.last { if case .fallback = $0.author { false } else { true } }
+    }
+
+    /// Whether the revision in force is a fallback.
+    public var isFallback: Bool {
+        if case .fallback = revisions.last?.author { true } else { false }
+    }
 
     /// The deployment of a revision. Nil if the state does not keep it.
     public func deployment(ofRevision number: UInt64) -> Deployment? {
@@ -70,9 +82,28 @@ extension ReplicatedState {
         return nil
     }
 
+    /// Nothing serves, so all groups change at once.
+    mutating func fallBack(_ command: Command, from number: UInt64, to index: Int)
+        -> CommandRefusal?
+    {
+        guard number == revision, let new = deployment?.fallingBack(to: index),
+            let wanted = wantedRevision
+        else { return .redundant }
+        isRolloutAtOnce = true
+        add(new, by: .fallback(of: wanted.number), command)
+        reviveFailed()
+        forgetStops(outside: new)
+        trimHistory()
+        return nil
+    }
+
     private mutating func add(_ new: Deployment, by author: Revision.Author, _ command: Command) {
         revisions.append(
             Revision(number: revision + 1, time: command.time, author: author, deployment: new))
+        if case .fallback(let wanted) = author {
+            return note(
+                command, .fellBack(revision: revision, profile: new.profile.name, wanted: wanted))
+        }
         note(
             command,
             .deployed(revision: revision, profile: new.profile.name, atOnce: isRolloutAtOnce))
@@ -87,7 +118,10 @@ extension ReplicatedState {
     }
 
     private mutating func trimHistory() {
-        let inUse = Set(groups.filter { $0.phase == .running }.map(\.revision) + [revision])
+        let inUse = Set(
+            groups.filter { $0.phase == .running }.map(\.revision) + [
+                revision, wantedRevision?.number ?? 0,
+            ])
         var bytes = 0
         let newest = revisions.suffix(Self.historyLimit).reversed().prefix {
             bytes += $0.encoded.count

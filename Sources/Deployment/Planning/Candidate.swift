@@ -11,6 +11,8 @@ public struct Candidate: Hashable, Sendable {
         case ineligible
         /// The node keeps or gets a rank only if no eligible node can take it. The launch gate has found errors on it.
         case avoided
+        /// The node has just returned from a loss. It keeps or gets a rank only if a role would have no group otherwise.
+        case recovering
         /// The node keeps a rank only if no eligible node can take it, and gets no new one.
         case draining
         /// The node has no rank.
@@ -34,4 +36,15 @@ public struct Candidate: Hashable, Sendable {
     var keepsRanks: Bool { eligibility == .eligible || eligibility == .ineligible }
     var takesNewRanks: Bool { eligibility == .eligible || eligibility == .avoided }
     var rank: PlannedRank { PlannedRank(node: node, address: address) }
+}
+
+extension [Candidate] {
+    func treating(_ old: Candidate.Eligibility, as new: Candidate.Eligibility) -> [Candidate] {
+        map {
+            $0.eligibility == old
+                ? Candidate(
+                    node: $0.node, address: $0.address, superPod: $0.superPod, eligibility: new)
+                : $0
+        }
+    }
 }

@@ -87,3 +87,14 @@ public enum EngineKind: Hashable, Sendable {
     /// Whether the agent starts SGLang itself, on the host or in a container.
     public var isSGLang: Bool { self == .sglang || image != nil }
 }
+
+extension Deployment {
+    /// The deployment that runs a fallback. It keeps the later fallbacks. Nil if there is no such fallback.
+    public func fallingBack(to index: Int) -> Deployment? {
+        guard fallbacks.indices.contains(index) else { return nil }
+        var next = self
+        next.profile = fallbacks[index]
+        next.fallbacks.removeFirst(index + 1)
+        return next
+    }
+}

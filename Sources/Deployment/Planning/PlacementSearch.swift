@@ -1,6 +1,6 @@
 // Searches for a placement, one group after the other. The only real choice is the super pod for each group. If a later
 // group then does not fit, the search tries the next best super pod. If the super pods are unknown, there is no choice
-// and no search. If not all groups fit, each role first gets one group.
+// and no search. If not all groups fit, each role first gets one group. See also Preemption.swift.
 
 import Base
 import Profiles
@@ -55,34 +55,61 @@ struct PlacementSearch {
     }
 
     /// A placement in which each group has all its nodes or none.
-    func place(keeping previous: Plan? = nil) -> Placement {
-        var placement = kept(from: previous)
+    func place(keeping holdings: Holdings = Holdings()) -> Placement {
+        let kept = kept(from: holdings)
+        var placement = kept
         var tries = shapes.count + Self.maximumRetries
-        if groupThatNeverFits == nil, complete(&placement, shapes.indices, tries: &tries) {
-            return placement
+        if groupThatNeverFits != nil || !complete(&placement, shapes.indices, tries: &tries) {
+            placement = placeSome(
+                kept: kept, assigned: Set(holdings.groups.filter(\.isAssigned).map(\.group)))
         }
-        return placeSome(kept: placement, assigned: Set((previous?.groups ?? []).map(\.name)))
+        Preemption(search: self, holdings: holdings, kept: kept).apply(to: &placement)
+        return placement
+    }
+
+    /// Gives a group without nodes all its nodes, if possible those in `preferred`. Returns false if it gets none.
+    @discardableResult
+    func place(_ group: Int, on preferred: [Int?], in placement: inout Placement) -> Bool {
+        keep(preferred, for: group, in: &placement)
+        if complete(&placement, group) { return true }
+        // Without its old nodes, the group may fit into another super pod.
+        placement.release(group)
+        return complete(&placement, group)
+    }
+
+    func isUsable(_ node: Int) -> Bool { candidates[node].eligibility != .unusable }
+
+    /// Whether a group has all its nodes, and none of them is avoided.
+    func canStart(_ group: Int, in placement: Placement) -> Bool {
+        placement.holders[group].allSatisfy {
+            $0.map { candidates[$0].eligibility != .avoided } ?? false
+        }
+    }
+
+    var withoutAvoidedNodes: PlacementSearch {
+        PlacementSearch(shapes: shapes, candidates: candidates.treating(.avoided, as: .unusable))
     }
 
     /// The ranks that can stay on their nodes. A group that has nodes comes before one that only had some.
     /// The latter does not return to a node that is drained.
-    private func kept(from previous: Plan?) -> Placement {
+    private func kept(from holdings: Holdings) -> Placement {
         var placement = Placement(
             holders: shapes.map { Array(repeating: nil, count: $0.nodes) },
             groups: candidates.map { _ in [] })
-        let usable = candidates.indices.filter { candidates[$0].eligibility != .unusable }
+        let usable = candidates.indices.filter(isUsable)
         let indices = Dictionary(usable.map { (candidates[$0].node, $0) }) { first, _ in first }
         let groups = Dictionary(zip(shapes.map(\.name), 0...)) { first, _ in first }
         let draining = Set(candidates.filter { $0.eligibility == .draining }.map(\.node))
-        let held =
-            (previous?.groups ?? []).map { ($0.name, $0.ranks.map { indices[$0.node] }) }
-            + (previous?.unplaced ?? []).map {
-                ($0.name, $0.formerNodes.map { draining.contains($0) ? nil : indices[$0] })
+        for held in holdings.groups.filter(\.isAssigned)
+            + holdings.groups.filter({ !$0.isAssigned })
+        {
+            guard let group = groups[held.group] else { continue }
+            let nodes = held.nodes.map {
+                $0.flatMap { held.isAssigned || !draining.contains($0) ? indices[$0] : nil }
             }
-        for (name, nodes) in held {
-            guard let group = groups[name] else { continue }
             keep(nodes, for: group, in: &placement)
         }
+
         return placement
     }
 
@@ -105,12 +132,9 @@ struct PlacementSearch {
         var served = Set(placed.map { shapes[$0].role })
         let first = open.filter { served.insert(shapes[$0].role).inserted }
         for group in (first + open).uniqued {
-            keep(kept.holders[group], for: group, in: &placement)
-            if complete(&placement, group) { continue }
-            // Without its old nodes, the group may fit into another super pod.
-            placement.release(group)
-            _ = complete(&placement, group)
+            place(group, on: kept.holders[group], in: &placement)
         }
+
         for group in placed { _ = complete(&placement, group) }
         return placement
     }
@@ -132,7 +156,7 @@ struct PlacementSearch {
     /// A group that is larger than every super pod.
     private var groupThatNeverFits: GroupShape? {
         let largest =
-            pods.map { $0.members.count { candidates[$0].eligibility != .unusable } }.max() ?? 0
+            pods.map { $0.members.count(where: isUsable) }.max() ?? 0
         return shapes.first { $0.nodes > largest }
     }
 
@@ -194,8 +218,8 @@ struct PlacementSearch {
     }
 
     /// Why a placement is not complete. It removes one constraint after the other until the groups fit.
-    func failure(of placement: Placement, keeping previous: Plan?) -> PlanFailure {
-        let held = kept(from: previous).groups
+    func failure(of placement: Placement, keeping holdings: Holdings) -> PlanFailure {
+        let held = kept(from: holdings).groups
         let usable = candidates.indices.count { candidates[$0].takesNewRanks || !held[$0].isEmpty }
         var free = unconstrained(nodes: usable)
         if pods.count > 1, free.place().isComplete,

@@ -91,7 +91,8 @@ public struct Assignment: Hashable, Sendable {
     public var bootstrap: Endpoint?
     /// The address of the transfer store. Nil if the engines do not use one.
     public var store: Endpoint?
-    /// The groups that must run before this one starts. This group ends when one of them ends.
+    /// The owner of the transfer store, if that is another group. Where the installed MemFabric shares the store, the owner
+    /// must run before this group starts, and this group ends when the owner ends.
     public var needs: [GroupName]
     public var launchHash: LaunchHash
 

@@ -11,16 +11,21 @@ public enum Scheduler {
     /// - Parameters:
     ///   - deployment: what is wanted.
     ///   - candidates: the nodes of the cluster, in the configured order.
-    ///   - previous: the current plan, even if it is for another deployment. What still fits stays.
-    /// - Returns: a plan with the epoch after that of `previous`.
+    ///   - holdings: the nodes that the groups have now, even for another deployment. What still fits stays.
+    /// - Returns: a plan with the epoch after that of `holdings`.
     public static func schedule(
-        _ deployment: Deployment, on candidates: [Candidate], keeping previous: Plan? = nil
+        _ deployment: Deployment, on candidates: [Candidate],
+        keeping holdings: Holdings = Holdings()
     ) -> Plan {
-        var draft = Draft(deployment.profile, candidates, previous)
-        draft.addEngines()
-        draft.addStore()
-        draft.addRouters()
-        var plan = draft.plan
+        let profile = deployment.profile
+        var plan = Draft(profile, candidates, holdings, recovering: .unusable).plan
+        if candidates.contains(where: { $0.eligibility == .recovering }),
+            !holdings.missingRoles(in: plan, of: profile).isEmpty
+        {
+            let second = Draft(profile, candidates, holdings, recovering: .avoided).plan
+            if holdings.missingRoles(in: second, of: profile).isEmpty { plan = second }
+        }
+
         for (index, group) in plan.groups.enumerated() {
             plan.groups[index].launchHash = LaunchHash(of: group, in: deployment)
         }
@@ -53,82 +58,107 @@ extension Profile {
 private struct Draft {
     private let profile: Profile
     private let candidates: [Candidate]
-    private let previous: Plan?
+    private let holdings: Holdings
     private let search: PlacementSearch
     private let placement: Placement
     private(set) var plan: Plan
 
-    init(_ profile: Profile, _ candidates: [Candidate], _ previous: Plan?) {
-        (self.profile, self.candidates, self.previous) = (profile, candidates, previous)
-        search = PlacementSearch(shapes: profile.groupShapes, candidates: candidates)
-        placement = search.place(keeping: previous)
+    /// `recovering` is how the engines treat a recovering node. A router or a store stays there, but does not move there.
+    init(
+        _ profile: Profile, _ candidates: [Candidate], _ holdings: Holdings,
+        recovering: Candidate.Eligibility
+    ) {
+        (self.profile, self.holdings) = (profile, holdings)
+        self.candidates = candidates.treating(.recovering, as: .ineligible)
+        search = PlacementSearch(
+            shapes: profile.groupShapes,
+            candidates: candidates.treating(.recovering, as: recovering))
+        placement = search.place(keeping: holdings)
         // A node that runs only a router is a spare too, because its devices are free.
         let spares = zip(candidates, placement.groups).filter {
             $0.eligibility == .eligible && $1.isEmpty
         }
-        plan = Plan(
-            epoch: (previous?.epoch ?? .none).next, groups: [], spares: spares.map(\.0.node))
-    }
-
-    /// The owner of the transfer store. Nil if the profile has no store.
-    private var storeOwner: GroupName? {
-        profile.store.flatMap {
-            $0.process == .standalone ? Role.store.group(0) : search.shapes.first?.name
-        }
-    }
-
-    /// The store is beside rank 0 of the first group. It keeps its address while that group has no nodes. A store in its
-    /// own process also stays while its node keeps its ranks, because all engines would restart with it.
-    private var store: Endpoint? {
-        guard let port = profile.store?.port else { return nil }
-        let masters = placement.holders.map { $0[0].map { candidates[$0].address } }
-        let held =
-            profile.store?.process == .standalone
-            ? previous?.nodes(of: Role.store.group(0)).first : nil
-        if let node = candidates.first(where: { $0.node == held && $0.keepsRanks }) {
-            return endpoint(node.address, port)
-        }
-        let kept = previous?.groups.compactMap(\.store).first?.host
-        return (masters.prefix(1) + [kept] + masters).compactMap { $0 }.first.map {
-            endpoint($0, port)
-        }
-    }
-
-    mutating func addEngines() {
+        plan = Plan(epoch: holdings.epoch.next, groups: [], spares: spares.map(\.0.node))
         let store = store
-        let failure = placement.isComplete ? nil : search.failure(of: placement, keeping: previous)
+        addEngines(using: store)
+        addStore(on: store?.host)
+        addRouters()
+    }
+
+    private typealias Store = (host: String, owner: GroupName)
+
+    /// Where the transfer store should run. It stays where it is while it can run there, because all engines restart
+    /// when it moves. Otherwise it goes to rank 0 of the first prefill group that can start.
+    private var store: Store? {
+        guard let process = profile.store?.process, let first = search.shapes.first else {
+            return nil
+        }
+        let placed = search.shapes.indices.filter(placement.isPlaced)
+        let owners = placed.filter {
+            process == .standalone || search.shapes[$0].role == first.role
+        }
+        let sound = owners.filter { search.canStart($0, in: placement) }
+        let places: [Store] = (sound.isEmpty ? owners : sound).compactMap { group in
+            placement.holders[group][0].map { (candidates[$0].address, search.shapes[group].name) }
+        }
+        let lastHost =
+            holdings.storeHost
+            ?? placed.first.flatMap { placement.holders[$0][0] }.map { candidates[$0].address }
+        guard process == .standalone else {
+            return places.first { $0.host == holdings.storeHost }
+                ?? places.first { holdings[$0.owner]?.activity != .stopped } ?? places.first
+                ?? lastHost.map { ($0, first.name) }
+        }
+        let name = Role.store.group(0)
+        let held = candidates.first { $0.node == holdings[name]?.nodes.first && $0.keepsRanks }
+        return (held?.address ?? places.first?.host ?? lastHost).map { ($0, name) }
+    }
+
+    private mutating func addEngines(using place: Store?) {
+        var store = place
+        // Nobody connects to a store that is not shared, so the engines keep the address that they have.
+        if !holdings.isStoreShared, let host = holdings.storeHost, let owner = holdings.storeOwner,
+            owner.role == place?.owner.role
+        {
+            store = (host, owner)
+        }
+        let address = store.flatMap { store in profile.store.map { endpoint(store.host, $0.port) } }
+        let failure = placement.isComplete ? nil : search.failure(of: placement, keeping: holdings)
         for (shape, holders) in zip(search.shapes, placement.holders) {
             let ranks = holders.compactMap { $0.map { candidates[$0].rank } }
             if ranks.isEmpty, let failure {
                 leaveOut(shape.name, shape.role, because: failure)
-
             } else {
                 let onMaster = { endpoint(ranks[0].address, $0) }
                 plan.groups.append(
                     Assignment(
                         name: shape.name, role: shape.role, index: shape.index, ranks: ranks,
                         distInit: shape.distInitPort.map(onMaster), http: onMaster(shape.httpPort),
-                        bootstrap: shape.bootstrapPort.map(onMaster), store: store,
-                        needs: [storeOwner].compactMap { $0 }.filter { $0 != shape.name }))
+                        bootstrap: shape.bootstrapPort.map(onMaster), store: address,
+                        needs: [store?.owner].compactMap { $0 }.filter { $0 != shape.name }))
             }
         }
     }
 
-    mutating func addStore() {
-        guard profile.store?.process == .standalone else { return }
-        let node = candidates.first { $0.address == store?.host && $0.eligibility != .unusable }
-        guard let store, let node else {
+    private mutating func addStore(on host: String?) {
+        guard let store = profile.store, store.process == .standalone else { return }
+        guard
+            let node = candidates.first(where: { $0.address == host && $0.eligibility != .unusable }
+            )
+        else {
             let reason = plan.unplaced.first?.reason ?? .notEnoughNodes(needed: 1, usable: 0)
             return leaveOut(Role.store.group(0), .store, because: reason)
         }
-        plan.groups.append(Assignment(.store, 0, on: node.rank, http: store, store: store))
+        let address = endpoint(node.address, store.port)
+        plan.groups.append(Assignment(.store, 0, on: node.rank, http: address, store: address))
     }
 
     /// Each router gets another node. The routers that can stay are served first, so that no other takes their node.
-    mutating func addRouters() {
+    private mutating func addRouters() {
         guard let router = profile.router else { return }
         let held = (0..<router.groups).map { index in
-            let node = previous?.group(Role.router.group(index))?.ranks.first?.node
+            let holding = holdings[Role.router.group(index)]
+            let node = holding?.isAssigned == true ? holding?.nodes.first : nil
             return candidates.firstIndex { $0.node == node && $0.eligibility != .unusable }
                 .flatMap { collision(on: $0) == nil ? $0 : nil }
         }
@@ -163,7 +193,8 @@ private struct Draft {
     private mutating func leaveOut(_ name: GroupName, _ role: Role, because reason: PlanFailure) {
         plan.unplaced.append(
             UnplacedGroup(
-                name: name, role: role, formerNodes: previous?.nodes(of: name) ?? [], reason: reason
+                name: name, role: role, formerNodes: holdings[name]?.nodes.compactMap { $0 } ?? [],
+                reason: reason
             ))
     }
 }

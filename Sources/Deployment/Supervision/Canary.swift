@@ -11,6 +11,12 @@ public struct Canary: Hashable, Sendable {
     /// A forward pass that takes longer also fails the health check.
     private static let longestPass = Duration.seconds(25)
 
+    /// The time between two rounds while the pairs of a restarted engine are not checked.
+    private static let checkInterval = Duration.seconds(3)
+
+    /// The checks that the last round has finished.
+    public private(set) var checks: [PairCheck] = []
+    private var unchecked: [CanaryEngine] = []
     public private(set) var findings: [CanaryEngine: CanaryFinding] = [:]
     private var engines: [CanaryEngine] = []
     private var roundBegan = Instant.zero
@@ -22,15 +28,19 @@ public struct Canary: Hashable, Sendable {
 
     public init() {}
 
-    /// Begins a round if one is due. If the engines change, all counts begin again.
+    /// Begins a round if one is due. If the engines change, all counts begin again. `unchecked` are the engines that
+    /// have restarted alone. Their routes get a request soon, even if they seem to serve users.
     public mutating func tick(
-        _ engines: [CanaryEngine], every interval: Duration, at now: Instant
+        _ engines: [CanaryEngine], unchecked: [CanaryEngine] = [], every interval: Duration,
+        at now: Instant
     ) -> CanaryCall? {
+        self.unchecked = unchecked
         if engines != self.engines {
             self.engines = engines
             (roundBegan, pending, misses, loads) = (now, nil, [:], [:])
         }
-        guard pending == nil, now - roundBegan >= interval else { return nil }
+        let pause = unchecked.isEmpty ? interval : min(interval, Self.checkInterval)
+        guard pending == nil, now - roundBegan >= pause else { return nil }
         roundBegan = now
         guard !routes.isEmpty else {
             findings = [:]
@@ -45,6 +55,7 @@ public struct Canary: Hashable, Sendable {
     /// lines blame.
     public mutating func answered(_ answer: CanaryAnswer, suspects: Set<GroupName>) -> CanaryCall? {
         let call = answer.call
+        checks = []
         guard call == pending else { return nil }
         pending = nil
         for (engine, load) in answer.loads
@@ -52,7 +63,9 @@ public struct Canary: Hashable, Sendable {
             working.insert(engine)
         }
         loads = answer.loads
-        let quiet = routes.filter { !servesUsers($0) }
+        let quiet = routes.filter {
+            !servesUsers($0) || $0.engines.contains(where: unchecked.contains)
+        }
         if call.routes.isEmpty, !quiet.isEmpty {
             pending = CanaryCall(
                 routes: quiet, engines: engines, limit: call.limit, madeAt: call.madeAt)
@@ -62,8 +75,21 @@ public struct Canary: Hashable, Sendable {
             route.engines.contains { answer.replies[route]?[$0] != .answered }
         }
         count(failed, answer)
-        blame(among: failed, answer, suspects)
+        checks = unchecked.compactMap { check($0, answer, failed: failed) }
+        if checks.allSatisfy({ $0.failure == nil }) { blame(among: failed, answer, suspects) }
         return nil
+    }
+
+    /// Nil while the requests show neither that all routes of the engine work, nor that one does not.
+    private func check(_ engine: CanaryEngine, _ answer: CanaryAnswer, failed: [CanaryRoute])
+        -> PairCheck?
+    {
+        let own = routes.filter { $0.engines.contains(engine) }
+        if let broken = own.first(where: { misses[$0, default: 0] >= Self.missLimit }) {
+            return PairCheck(engine: engine, failure: finding(broken, answer, .unexplained))
+        }
+        return own.isEmpty || own.contains(where: failed.contains)
+            ? nil : PairCheck(engine: engine, failure: nil)
     }
 
     private var routes: [CanaryRoute] {

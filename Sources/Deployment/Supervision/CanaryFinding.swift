@@ -48,3 +48,10 @@ public struct CanaryFinding: Hashable, Sendable {
         }
     }
 }
+
+/// The result of the test requests after an engine has restarted alone.
+public struct PairCheck: Hashable, Sendable {
+    public let engine: CanaryEngine
+    /// Nil if the engine works with all its partners.
+    public let failure: CanaryFinding?
+}

@@ -2,6 +2,7 @@
 // all its ranks.
 
 public import Base
+public import Profiles
 public import Diagnosis
 
 /// What ended a generation.
@@ -39,16 +40,22 @@ public indirect enum EndReason: Hashable, Sendable {
     case revoked(RankPlace)
     /// The transfer store that the group shares has ended. `ended`: that generation of its owner, if known.
     case storeLost(owner: GroupName, ended: Generation?)
+    /// That group takes the nodes, because its role has no other group.
+    case preempted(by: GroupName)
+    /// That group cannot restart alone with this MemFabric. `failure`: the test request that has just shown it.
+    case jointRestart(with: GroupName, memfabric: Version, failure: CanaryFinding?)
+    /// The prefill group would meet more decode ranks than this MemFabric can.
+    case decodeRankLimit(Int, memfabric: Version)
 
     public var kind: EndCause.Kind {
         switch self {
         case .rankFailed, .loadStalled, .canaryFailed, .accused: .failure
         case .nodeLost, .failedAfterLoss: .nodeLost
         case .planChanged, .deploymentChanged, .workersChanged, .removed, .drained, .launchLost,
-            .softwareChanged:
+            .softwareChanged, .preempted:
             .planChanged
         case .stopped, .restarted, .forcedOut, .revoked: .byOperator
-        case .storeLost: .dependency
+        case .storeLost, .jointRestart, .decodeRankLimit: .dependency
         }
     }
 
@@ -62,7 +69,7 @@ public indirect enum EndReason: Hashable, Sendable {
             place
         case .planChanged, .deploymentChanged, .workersChanged, .removed, .drained, .launchLost,
             .softwareChanged, .stopped, .restarted,
-            .storeLost:
+            .storeLost, .preempted, .jointRestart, .decodeRankLimit:
             nil
         }
     }
@@ -90,7 +97,7 @@ public struct EndCause: Hashable, Sendable {
         case planChanged
         /// The operator stopped or restarted the group.
         case byOperator
-        /// Another group that this group needs has ended: the owner of the transfer store.
+        /// The restart of another group requires it, because of the installed MemFabric.
         case dependency
     }
 

@@ -21,11 +21,20 @@ extension GroupMachine {
         let nodes = absent.map(\.node)
         var answers = GroupDecision(.degraded, .agentsAbsent(nodes))
         answers.serves = true
-        if master?.absentSince == nil, master?.report?.state == .ready {
+        let silent = view.hasServed ? absent.first { !$0.hostAnswers(at: now) } : nil
+        doubtedSince = silent == nil ? nil : doubtedSince ?? now
+        if let master, master.absentSince == nil, let report = master.report, report.state == .ready
+        {
             suspectedSince = nil
-            guard let reason = master?.report?.reason else { return answers }
+            if let silent,
+                let decision = decideDoubtful(view, silent, isHealthy: report.isHealthy, at: now)
+            {
+                return decision
+            }
+            guard let reason = report.reason else { return answers }
             return GroupDecision(.degraded, .agentsAbsent(nodes, master: reason))
         }
+
         let suspected = suspectedSince ?? now
         suspectedSince = suspected
         noteLoads(view, at: now)
@@ -40,17 +49,49 @@ extension GroupMachine {
         guard let wait = waits.min(by: { $0.gate < $1.gate }) else { return answers }
         guard wait.gate <= now else {
             decideAgain(at: wait.gate)
-            var decision = GroupDecision(
-                .degraded, .nodeAbsent(wait.rank.node, wait.kind), probesMaster: asks(at: now))
+            var decision = waiting(view, for: wait.rank, wait.kind, at: now)
+
             decision.until = wait.limit
-            decision.then = view.takeover
-            decision.mayServe = masterResult == nil
             return decision
         }
         let reason = EndReason.nodeLost(
             wait.rank.place, hostAnswers: wait.rank.hostAnswers(at: now),
             stalledFor: wait.isStuck ? policy.loadStall : nil)
         return end(view, EndCause(reason))
+    }
+
+    /// Decides if a host is silent while rank 0 still counts as ready. Its last probe may be older than the loss, so the
+    /// leader probes too. Nil if the engine has answered since the loss.
+    private mutating func decideDoubtful(
+        _ view: GroupView, _ lost: RankView, isHealthy: Bool, at now: Instant
+    ) -> GroupDecision? {
+        let doubted = doubtedSince ?? now
+        let silent = max(doubted, masterAnswered ?? doubted)
+        let hasAnswered = masterAnswered.map { $0 >= doubted } == true
+        // After this time, the agent of rank 0 has the result of a probe that began after the loss.
+        let isReportNew = now >= doubted + policy.livenessInterval + policy.probeLimit
+        if isHealthy, hasAnswered || isReportNew { return nil }
+        let limit = silent + policy.stableView
+        guard isHealthy || now < limit || !hasProbeFailed else {
+            return end(view, EndCause(.nodeLost(lost.place)))
+        }
+        if now < limit { decideAgain(at: limit) }
+        return waiting(view, for: lost, hasProbeFailed ? .engineSilent : .probing, at: now)
+    }
+
+    /// A group that has served is down if a probe has failed, or if a host is silent and no probe answers soon.
+    private mutating func waiting(
+        _ view: GroupView, for lost: RankView, _ kind: AbsenceWait, at now: Instant
+    ) -> GroupDecision {
+        let limit = doubtedSince.map { $0 + policy.doubtLimit }
+        if let limit, now < limit { decideAgain(at: limit) }
+        let mayServe = !hasProbeFailed && limit.map { now < $0 } != false
+        var decision = GroupDecision(
+            view.hasServed && !mayServe ? .down : .degraded, .nodeAbsent(lost.node, kind),
+            probesMaster: asks(at: now))
+        decision.then = view.takeover
+        decision.mayServe = mayServe
+        return decision
     }
 
     /// How long to wait for an unreachable node.

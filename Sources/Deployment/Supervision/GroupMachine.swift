@@ -27,6 +27,10 @@ public struct GroupMachine: Hashable, Sendable {
     var masterResult: ProbeResult?
     /// Since when a node is unreachable and rank 0 does not report that it serves.
     var suspectedSince: Instant?
+    /// Since when the host of a rank is silent.
+    var doubtedSince: Instant?
+    /// Whether the last probe of rank 0 that has a result has failed.
+    private(set) var hasProbeFailed = false
     /// When to decide again if nothing happens before.
     public private(set) var nextDeadline: Instant?
 
@@ -38,6 +42,7 @@ public struct GroupMachine: Hashable, Sendable {
     public mutating func slept(for pause: Duration) {
         movedAt = movedAt.map { $0 + pause }
         suspectedSince = suspectedSince.map { $0 + pause }
+        doubtedSince = doubtedSince.map { $0 + pause }
         masterAnswered = masterAnswered.map { $0 + pause }
         masterAsked = masterAsked.map { $0 + pause }
     }
@@ -46,8 +51,8 @@ public struct GroupMachine: Hashable, Sendable {
     public mutating func masterProbed(_ result: ProbeResult, at now: Instant) {
         masterResult = result
         switch result {
-        case .answers, .idle: masterAnswered = now
-        case .starting, .failing, .erring, .refused, .unreachable: break
+        case .answers, .idle: (masterAnswered, hasProbeFailed) = (now, false)
+        case .starting, .failing, .erring, .refused, .unreachable: hasProbeFailed = true
         }
     }
 
@@ -90,7 +95,7 @@ public struct GroupMachine: Hashable, Sendable {
             return end(view, cause(ofHang: stuck, in: view, absent: absent, at: now))
         }
         if !absent.isEmpty { return decideAbsent(view, absent, at: now) }
-        suspectedSince = nil
+        (suspectedSince, doubtedSince, hasProbeFailed) = (nil, nil, false)
         let master = view.ranks.first
         if let master, !master.hasReported {
             var decision = GroupDecision(.waiting, .waits(.firstReport(master.node)))

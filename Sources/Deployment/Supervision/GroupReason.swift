@@ -108,7 +108,7 @@ public enum Takeover: Hashable, Sendable {
 /// A node without a rank that cannot take one.
 public struct RejectedSpare: Codable, Hashable, Sendable {
     public enum Reason: String, Codable, Hashable, Sendable, CaseIterable {
-        case absent, unfit, cordoned, noRoom
+        case absent, unfit, cordoned, recovering, noRoom
     }
 
     public let node: NodeID

@@ -11,6 +11,8 @@
     /// How long one probe may take. SGLang itself waits 20 s for the token of its health check before it returns 503.
     /// With a shorter limit, a busy engine would seem to be dead.
     public var probeLimit: Duration = .seconds(25)
+    /// How long an engine with an unreachable host may take to answer a probe before its group counts as down.
+    public var doubtLimit: Duration = .seconds(2)
     /// How often to check again whether ports are free.
     public var portRetry: Duration = .seconds(1)
     /// How long before a delayed launch the launch gate starts to examine the nodes.

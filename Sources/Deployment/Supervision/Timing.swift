@@ -26,6 +26,8 @@ public struct Timing: Hashable, Sendable {
     public var settleAfter: Duration = .seconds(300)
     /// How long a new leader waits for absent nodes that the plan needs. After this time it plans without them.
     public var planGrace: Duration = .seconds(30)
+    /// How long a node that was lost must be back before it gets a rank that the service can do without.
+    public var returnHold: Duration = .seconds(60)
     /// How often to send a test request through groups that serve no user. Nil turns this off.
     public var canaryInterval: Duration? = .seconds(60)
     /// The number of failures in a row after which the group is not launched again.
@@ -39,6 +41,11 @@ public struct Timing: Hashable, Sendable {
         set { (backoffInitial, backoffLimit) = (newValue.initial, newValue.limit) }
     }
 
+    /// How long a node must be back. Each further loss in a series makes the time four times as long, up to 64 times.
+    public func returnHold(afterLosses losses: Int) -> Duration {
+        returnHold * (1 << (2 * (min(max(losses, 1), 4) - 1)))
+    }
+
     /// The durations that cannot be turned off, by their names in a file.
     public static var durations: KeyValuePairs<String, WritableKeyPath<Timing, Duration>> {
         [
@@ -46,7 +53,7 @@ public struct Timing: Hashable, Sendable {
             "stable_view": \.stableView, "unresponsive_after": \.unresponsiveAfter,
             "obstacle_limit": \.obstacleLimit, "backoff_initial": \.backoffInitial,
             "backoff_limit": \.backoffLimit, "settle_after": \.settleAfter,
-            "plan_grace": \.planGrace,
+            "plan_grace": \.planGrace, "return_hold": \.returnHold,
         ]
     }
 

@@ -173,7 +173,7 @@ struct Invariants {
         while next <= machine.consensus.lastIndex {
             defer { next = next.next }
             guard let entry = hosts[index].entry(at: next) else { continue }
-            guard case .launch(let group, let generation, _, _)? = entry.action else { continue }
+            guard case .launch(let group, let generation, _, _, _)? = entry.action else { continue }
             checkStore(group, machine.state)
             let held = machine.state.record(of: group.name).launched?.ranks.map(\.node) ?? []
             let present = machine.membership.members.filter {
@@ -249,7 +249,7 @@ struct Invariants {
 
     private mutating func noteCommand(of entry: LogEntry) {
         switch entry.action {
-        case .launch(let group, let generation, _, _):
+        case .launch(let group, let generation, _, _, _):
             let launch = Launch(group: group.name, generation: generation)
             if self[launch].launchedAt == nil { self[launch].launchedAt = entry.index }
         case .end(let group, let generation, _, _, _):
@@ -320,7 +320,9 @@ struct Invariants {
     /// A group that uses the transfer store may be launched only while the store's owner runs. The owner may be
     /// launched only while no group runs that used the old store.
     private mutating func checkStore(_ group: Assignment, _ state: ReplicatedState) {
-        guard group.store != nil, let owner = state.plan?.storeOwner else { return }
+        guard group.store != nil, let owner = state.plan?.storeOwner, state.sharesStore else {
+            return
+        }
         guard owner == group.name else {
             if state.record(of: owner).phase != .running {
                 broken("\(group.name) is proposed without \(owner), whose store it shares")
@@ -376,6 +378,8 @@ struct Invariants {
         case .storeLost(let name, _):
             let owner = state.record(of: name)
             isJustified = owner.phase != .running || owner.generation != record.storeGeneration
+        case .preempted: isJustified = planned == nil
+        case .jointRestart, .decodeRankLimit: isJustified = record.pairing.dueEnd != nil
         // The simulated routers change their workers while they run.
         case .workersChanged: isJustified = false
         case .planChanged, .deploymentChanged, .removed, .drained, .launchLost:

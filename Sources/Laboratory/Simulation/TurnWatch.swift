@@ -23,7 +23,7 @@ struct TurnWatch {
         _ action: Command.Action?, _ plan: Plan?, _ departed: Set<NodeID>
     ) -> String? {
         switch action {
-        case .launch(let group, let generation, _, _):
+        case .launch(let group, let generation, _, _, _):
             launched[group.name] = (group, generation)
             // The command `serves` of the last generation may have come after its end.
             serving.remove(group.name)

@@ -18,7 +18,12 @@ struct CanaryReconciler: Sendable {
         _ cluster: ClusterKnowledge, conditions: [GroupName: GroupSummary], steps: inout StepQueue
     ) {
         guard let interval = cluster.timing.canaryInterval else { return }
-        if let call = canary.tick(engines(cluster, conditions), every: interval, at: cluster.now) {
+        let engines = engines(cluster, conditions)
+        let unchecked = engines.filter {
+            let pairing = cluster.state.record(of: $0.group).pairing
+            return pairing.isUnchecked && pairing.dueEnd == nil
+        }
+        if let call = canary.tick(engines, unchecked: unchecked, every: interval, at: cluster.now) {
             steps.act(.callCanary(call))
         }
     }
@@ -29,6 +34,12 @@ struct CanaryReconciler: Sendable {
     ) {
         let suspects = suspectsInLogs(among: engines(cluster, conditions), cluster)
         if let call = canary.answered(answer, suspects: suspects) { steps.act(.callCanary(call)) }
+        for check in canary.checks {
+            let engine = check.engine
+            steps.propose(
+                .pairsChecked(engine.group, engine.generation, failure: check.failure),
+                about: .group(engine.group))
+        }
     }
 
     func finding(of record: GroupRecord) -> CanaryFinding? {
@@ -40,7 +51,9 @@ struct CanaryReconciler: Sendable {
         -> [CanaryEngine]
     {
         let engines = cluster.state.groups.compactMap { CanaryEngine($0) }
-        let isDisturbed = engines.contains { conditions[$0.group]?.condition == .degraded }
+        let isDisturbed = engines.contains {
+            [.degraded, .down].contains(conditions[$0.group]?.condition)
+        }
         return isDisturbed ? [] : engines.filter { conditions[$0.group]?.condition == .ready }
     }
 

@@ -1,7 +1,6 @@
-// Dependencies between groups. The transfer store is in the memory of its owner, rank 0 of the first prefill group.
-// When the owner ends, everything that the prefill and decode groups wrote there is lost. The groups that shared the
-// store may fail to connect to a new one: memfabric 1.0 reconnects, but SGLang does not promise it. Therefore they
-// restart together with the store.
+// Dependencies between groups. Before MemFabric 1.1.3, all groups share the transfer store in the memory of its owner. When
+// the owner ends, everything that the groups wrote there is lost. They may fail to connect to a new store, so they
+// restart together with it. ClusterState/Pairing.swift has the rules for later versions.
 //
 // A decode group forgets a prefill group only after heartbeats have failed. If the prefill group returned sooner at the
 // same address, the decode group would take it for the old one.
@@ -27,8 +26,11 @@ struct Dependencies: ClusterReader {
 
     /// What a running generation has lost. Orders come first, because they may be the reason why its store ended.
     func lostDependencies(of record: GroupRecord) -> [EndReason] {
-        [revokedRank(record), forcedOut(record), lostStore(of: record), changedSoftware(record)]
-            .compactMap { $0 }
+        [
+            revokedRank(record), forcedOut(record), lostStore(of: record), dueEnd(of: record),
+            changedSoftware(record),
+        ]
+        .compactMap { $0 }
     }
 
     /// Why a generation must end: one of its nodes is revoked. Its engine may still answer, but must get no requests.
@@ -57,8 +59,15 @@ struct Dependencies: ClusterReader {
     /// groups that share the store keep running, because connected groups keep each other's addresses.
     private func lostStore(of record: GroupRecord) -> EndReason? {
         guard record.phase == .running, let launchedWith = record.storeGeneration,
-            let owner = state.plan?.storeOwner, owner != record.name
+            let owner = record.launched?.storeOwner, state.sharesStore
         else { return nil }
+        // The store moves to another group, which starts only when no group of the old store is left.
+        if let next = state.plan?.storeOwner, next != owner, state.isWanted(next),
+            state.record(of: next).phase != .running
+        {
+            return .storeLost(owner: owner, ended: nil)
+        }
+        guard owner != record.name else { return nil }
         let store = state.record(of: owner)
         switch store.phase {
         case .idle:
@@ -73,6 +82,23 @@ struct Dependencies: ClusterReader {
             // The message about the store's own end gives the reason.
             return .storeLost(owner: owner, ended: store.generation)
         }
+    }
+
+    /// Why a generation must end because a partner restarts. If other decode groups serve meanwhile, the last of several
+    /// prefill groups stays until a new one serves, or until it reaches its limit.
+    private func dueEnd(of record: GroupRecord) -> EndReason? {
+        guard record.phase == .running, let reason = record.pairing.dueEnd else { return nil }
+        guard case .decodeRankLimit(let limit, _) = reason, record.pairing.decodeRanks <= limit
+        else { return reason }
+        let serving = state.groups.filter(\.hasServed)
+        let prefills = serving.filter { $0.name.role == .prefill }
+        let isLast =
+            prefills.last?.name == record.name && prefills.allSatisfy { $0.pairing.dueEnd != nil }
+        let hasOthers = state.plan?.groups.contains {
+            $0.role == .prefill && $0.name != record.name && state.isWanted($0.name)
+        }
+        return isLast && hasOthers == true && serving.contains { $0.name.role == .decode }
+            ? nil : reason
     }
 
     /// Why a generation must end before all its ranks have started: a node no longer has the software that the gate
@@ -133,11 +159,11 @@ struct Dependencies: ClusterReader {
     /// Otherwise rank 0 of the prefill group on the same node, which also tries to open a store, may take the port
     /// first.
     private func storePrerequisite(of group: Assignment?) -> GroupWait? {
-        guard let group, let owner = group.storeOwner else { return nil }
+        guard let group, let owner = group.storeOwner, state.sharesStore else { return nil }
         guard owner == group.name else {
             let store = state.record(of: owner)
             let isThere = owner != Role.store.group(0) || store.servesSince != nil
-            if store.phase == .running, isThere { return nil }
+            if store.phase == .running, store.launched?.store == group.store, isThere { return nil }
             return .store(owner: owner, isStopped: !state.isWanted(owner))
         }
         for sharer in state.sharers(ofStoreIn: owner) {
@@ -158,6 +184,7 @@ struct Dependencies: ClusterReader {
                 let decode = state.record(of: $0.name)
                 return $0.role == .decode && decode.phase == .running
                     && decode.storeGeneration == record.storeGeneration
+                    && decode.pairing.dueEnd == nil
             })
         else { return nil }
         return state.deployment?.profile.decodeHeartbeatTimeout

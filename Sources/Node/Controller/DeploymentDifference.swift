@@ -53,18 +53,20 @@ struct DeploymentPreview: ClusterReader {
 
     private func difference(to new: Deployment) -> DeploymentDifference {
         let nodes = admission.nodes
-        let next = Scheduler.schedule(new, on: nodes.candidates(), keeping: nodes.keptPlan)
+        let next = Scheduler.schedule(new, on: nodes.candidates(), keeping: nodes.holdings)
         let groups = next.groups.map { difference(of: $0, to: new) }
         let restarting = Set(groups.filter { $0.change == .restarts }.map(\.group))
         let ended = (state.plan?.names ?? []).filter { !next.contains($0) }
         let also = next.groups.filter {
-            !restarting.contains($0.name) && !restarting.isDisjoint(with: $0.needs)
+            state.sharesStore && !restarting.contains($0.name)
+                && !restarting.isDisjoint(with: $0.needs)
         }
         return DeploymentDifference(
             profile: new.profile.name, from: state.deployment?.profile.name,
             settings: state.deployment.map(new.changes) ?? [],
             groups: groups + ended.map { .init(group: $0, change: .ends) },
-            restartWithTheStore: also.map(\.name), storeOwner: next.storeOwner)
+            restartWithTheStore: also.map(\.name),
+            storeOwner: state.sharesStore ? next.storeOwner : nil)
     }
 
     private func difference(

@@ -154,6 +154,7 @@ struct GateReconciler: Sendable {
         var findings = examination.gate(accepting: accepted)
         if gate.subject.isRunning { findings.removeAll(where: rules.isOfRunningEngine) }
         gate.sglang = group.nodes.first.flatMap { examination.software[$0]?.version }
+        gate.memfabric = group.nodes.compactMap { examination.software[$0]?.memfabricVersion }.min()
         findings = rules.unsupportedSettings(of: group, for: gate.sglang) + findings
         gate.round = nil
         gate.findings = Array(findings.prefix(Self.findingsLimit))

@@ -86,7 +86,8 @@ struct GateRules: ClusterReader {
                 let node = other.ranks.first?.node
             else { return [] }
             // A store that will move does not listen at its new address yet.
-            let hasStore = other.name == state.plan?.storeOwner && other == planned
+            let hasStore =
+                other.name == state.plan?.storeOwner && other == planned && state.sharesStore
             let bootstrap = group.role == .decode ? other.bootstrap : nil
             return [hasStore ? group.store : nil, bootstrap].compactMap { $0 }
                 .map { DialTarget(node: node, endpoint: $0) }
@@ -114,6 +115,6 @@ struct GateRules: ClusterReader {
 
 extension GroupRecord {
     fileprivate func runsEngine(on node: NodeID) -> Bool {
-        phase == .running && launched?.role.isEngine == true && launched?.rank(of: node) != nil
+        launched?.role.isEngine == true && runningRank(on: node) != nil
     }
 }

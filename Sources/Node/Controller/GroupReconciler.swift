@@ -1,6 +1,7 @@
 // The next step of every group: a launch, an end, or nothing. `GroupMachine` decides, and `GroupObserver` collects its
 // input.
 
+import Profiles
 import Base
 import ClusterState
 import Consensus
@@ -135,6 +136,7 @@ struct GroupReconciler: Sendable {
             }
             return .launch(
                 group, record.generation.next, sglang: gate?.sglang,
+                transfer: transferRule(of: group, gate, cluster),
                 stoppedAt: stoppedAt(record, cluster))
         case .end(var cause, let isTerminal):
             // The next plan may take the change back.
@@ -150,6 +152,19 @@ struct GroupReconciler: Sendable {
             }
             return .serves(name, record.generation)
         }
+    }
+
+    /// The rehearsal engine imitates the MemFabric that its environment names. Nil if the version is unknown.
+    private func transferRule(
+        of group: Assignment, _ gate: LaunchGate?, _ cluster: ClusterKnowledge
+    ) -> TransferRule? {
+        guard group.store != nil, let deployment = cluster.state.deployment,
+            let role = deployment.profile.role(group.role)
+        else { return nil }
+        guard deployment.engine == .rehearsal else { return gate?.memfabric.map(TransferRule.init) }
+        return TransferRule(
+            MemFabric.rehearsed(
+                deployment.profile.environment(of: role)[MemFabric.rehearsalVariable]))
     }
 
     /// When the last shard of the previous generation was gone, as far as this leader knows.

@@ -44,9 +44,13 @@ struct OrderAdmission: ClusterReader {
     /// Refuses a deployment whose plan is invalid, or in which a group does not fit that is new or fits now.
     func mismatch(of deployment: Deployment) -> Refusal? {
         guard let plan = state.plan else { return nil }
-        let next = Scheduler.schedule(deployment, on: nodes.candidates(), keeping: nodes.keptPlan)
+        let next = Scheduler.schedule(deployment, on: nodes.candidates(), keeping: nodes.holdings)
         if let error = Command.Action.plan(next).validationError { return .state(.invalid(error)) }
-        return next.unplaced.first { plan.unplaced($0.name) == nil }.map {
+        // A fallback may end for any deployment that can serve.
+        let missing = nodes.holdings.missingRoles(in: next, of: deployment.profile)
+        return next.unplaced.first {
+            state.isFallback ? missing.contains($0.role) : plan.unplaced($0.name) == nil
+        }.map {
             .doesNotFit($0.name, $0.reason)
         }
     }
@@ -59,17 +63,20 @@ struct OrderAdmission: ClusterReader {
 
     /// The next plan if a node is drained, provided that some of its ranks cannot move. Nil if all can move.
     private func planWithUnmoved(from node: NodeID) -> Plan? {
-        guard let deployment = state.deployment, let plan = state.plan else { return nil }
+        guard let deployment = state.deployment, state.plan != nil else { return nil }
         let next = Scheduler.schedule(
-            deployment, on: nodes.candidates(assuming: [node: .draining]), keeping: plan)
+            deployment, on: nodes.candidates(assuming: [node: .draining]), keeping: nodes.holdings)
         return next.groups.contains { $0.rank(of: node) != nil } ? next : nil
     }
 
     /// The groups that lose a rank without replacement if this node is drained by force. Nil for every other order.
     func unmoved(by action: Command.Action) -> [GroupName]? {
-        guard case .cordon(let node, .force) = action else { return nil }
-        let groups = planWithUnmoved(from: node)?.groups ?? []
-        return groups.filter { $0.rank(of: node) != nil }.map(\.name)
+        guard case .cordon(let node, .force) = action, let deployment = state.deployment else {
+            return nil
+        }
+        let next = Scheduler.schedule(
+            deployment, on: nodes.candidates(assuming: [node: .unusable]), keeping: nodes.holdings)
+        return state.ranks(of: node).map(\.group).filter { next.group($0) == nil }
     }
 
     /// Refuses a drain before anything moves if no other node can take a rank.

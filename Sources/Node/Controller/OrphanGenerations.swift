@@ -70,9 +70,6 @@ struct OrphanGenerations: ClusterReader {
         return names.filter { known.contains($0) || admitted.contains($0) }
     }
 
-    /// A rank on no candidate. The scheduler finds a node for it.
-    private static let openRank = PlannedRank(node: NodeID(""), address: "")
-
     /// Reports add no group to the agreed state once it has this many.
     static let groupLimit = 1000
 
@@ -83,44 +80,22 @@ struct OrphanGenerations: ClusterReader {
         return Set(engines.compactMap(orphanGeneration).flatMap(\.holders.values))
     }
 
-    /// The current plan, changed so that every orphan group has its ranks where they run. The next plan then leaves
-    /// them there.
-    func planWithOrphans(_ plan: Plan?, _ profile: Profile) -> Plan? {
-        var kept = plan ?? Plan(epoch: .none, groups: [], spares: [])
+    /// Gives every orphan group the nodes on which it runs. The next plan then leaves its ranks there.
+    func hold(in holdings: inout Holdings) {
+        let names = orphanGroups
+        guard !names.isEmpty, let profile = state.deployment?.profile else { return }
         // A group that does not run gives way to an engine that runs on its node.
         let holders = engineHolders
-        for (index, group) in kept.groups.enumerated()
-        where group.role.isEngine && state.record(of: group.name).phase != .running {
-            kept.groups[index].ranks = group.ranks.map {
-                holders.contains($0.node) ? Self.openRank : $0
+        for (index, held) in holdings.groups.enumerated()
+        where held.group.role?.isEngine == true && state.record(of: held.group).phase != .running {
+            holdings.groups[index].nodes = held.nodes.map {
+                $0.flatMap { holders.contains($0) ? nil : $0 }
             }
         }
-        var shapes = profile.groupShapes.map { ($0.name, $0.role, $0.index, $0.nodes) }
-        shapes += (0..<profile.groups(of: .router)).map { (Role.router.group($0), .router, $0, 1) }
-        if profile.store?.process == .standalone {
-            shapes.append((Role.store.group(0), .store, 0, 1))
+        for name in names {
+            guard let orphan = orphanGeneration(of: name), let role = name.role else { continue }
+            holdings.hold(orphan.holders, for: name, size: profile.role(role)?.nodes ?? 1)
         }
-        for (name, role, index, nodes) in shapes {
-            guard let orphan = orphanGeneration(of: name) else { continue }
-            let held = kept.groups.firstIndex { $0.name == name }
-            let ranks = (0..<nodes).map { index in
-                let node = orphan.holders[NodeRank(index)]
-                let planned = kept.nodes(of: name).dropFirst(index).first
-                return (node ?? planned).map { PlannedRank(node: $0, address: "") } ?? Self.openRank
-            }
-            kept.unplaced.removeAll { $0.name == name }
-            if let held {
-                kept.groups[held].ranks = ranks
-            } else {
-                // The scheduler reads only the nodes of the ranks here.
-                kept.groups.append(
-                    Assignment(
-                        name: name, role: role, index: index, ranks: ranks,
-                        distInit: nil, http: Endpoint(host: "", port: 0), bootstrap: nil,
-                        store: nil))
-            }
-        }
-        return kept.groups.isEmpty ? plan : kept
     }
 
     /// Why the first plan waits although enough nodes are present. Engines run that the agreed state does not know, so

@@ -22,11 +22,9 @@ struct PlanReconciler: Sendable {
                 .seed(cluster.configuration.deployment, from: cluster.local), about: .deployment)
         }
         guard let deployment = cluster.state.deployment else { return }
-        let orphans = OrphanGenerations(cluster: cluster)
-        let kept =
-            orphans.orphanGroups.isEmpty
-            ? nodes.keptPlan : orphans.planWithOrphans(nodes.keptPlan, deployment.profile)
-        var next = plans.schedule(deployment, on: nodes.candidates(), keeping: kept)
+        let (candidates, holdings) = (nodes.candidates(), nodes.holdings)
+        var next = plans.schedule(deployment, on: candidates, keeping: holdings)
+
         next.revision = cluster.state.revision
         if cluster.state.plan == nil, let first = waitBeforeFirstPlan(next, cluster) {
             (wait, nextDeadline) = first
@@ -37,6 +35,11 @@ struct PlanReconciler: Sendable {
             $0 + cluster.timing.stableView
         }
         (wait, nextDeadline) = (nil, limits.filter { $0 > cluster.now }.min())
+        if needsFallback(holdings.missingRoles(in: next, of: deployment.profile), cluster),
+            let index = firstFallback(of: deployment, on: candidates, keeping: holdings)
+        {
+            steps.propose(.fallBack(from: cluster.state.revision, to: index), about: .deployment)
+        }
         if let plan = cluster.state.plan,
             (plan.revision, plan.groups, plan.unplaced) == (
                 next.revision, next.groups, next.unplaced
@@ -46,6 +49,32 @@ struct PlanReconciler: Sendable {
         }
         wait = Command.Action.plan(next).validationError.map { .invalid($0) }
         steps.propose(.plan(next), about: .plan)
+    }
+
+    /// Only an operator ends a fallback, so it must not begin while the nodes are only late. A role must have lost its
+    /// groups. If no engine runs, as after a power cut, the other nodes get the same time as for the first plan.
+    private func needsFallback(_ missing: [Role], _ cluster: ClusterKnowledge) -> Bool {
+        let records = cluster.state.groups.filter {
+            $0.name.role.map(missing.contains) == true && $0.launched != nil
+        }
+        guard !records.isEmpty, !records.contains(where: { $0.phase == .running }),
+            OrphanGenerations(cluster: cluster).orphanGroups.isEmpty
+        else { return false }
+        let runsEngine = cluster.reports.all.values.contains {
+            $0.shards.contains { $0.shard.group.role?.isEngine == true && $0.state == .ready }
+        }
+        return runsEngine || cluster.now >= cluster.reportTimes.since + cluster.timing.planGrace
+    }
+
+    /// The index of the first fallback of which one group of each role fits.
+    private mutating func firstFallback(
+        of deployment: Deployment, on candidates: [Candidate], keeping holdings: Holdings
+    ) -> Int? {
+        deployment.fallbacks.indices.first { index in
+            guard let fallback = deployment.fallingBack(to: index) else { return false }
+            let plan = plans.schedule(fallback, on: candidates, keeping: holdings)
+            return holdings.missingRoles(in: plan, of: fallback.profile).isEmpty
+        }
     }
 
     /// Why the first plan must wait, and when to look again. Nil if it can be made now.
@@ -80,13 +109,12 @@ struct PlanReconciler: Sendable {
         let node = planned.ranks[lost].node
         // The node keeps its ranks while another group runs on it.
         let holdsAnother = cluster.state.groups.contains { other in
-            other.phase == .running && other.name != record.name
-                && other.launched?.rank(of: node) != nil
+            other.name != record.name && other.runningRank(on: node) != nil
         }
         guard !holdsAnother else { return nil }
         let plan = plans.schedule(
             deployment, on: nodes.candidates(assuming: [node: .unusable]),
-            keeping: cluster.state.plan)
+            keeping: nodes.holdings)
         guard let ranks = plan.group(planned.name)?.ranks, ranks.indices.contains(lost),
             ranks[lost].node != node
         else { return .noSpare(nodes.rejectedSpares(for: node, in: plan)) }

@@ -22,7 +22,12 @@ struct RolloutOrder: ClusterReader {
     func change(of record: GroupRecord) -> EndReason? {
         guard record.phase == .running, let launched = record.launched else { return nil }
         guard let planned = state.plan?.group(record.name) else {
-            return state.plan?.contains(record.name) == true ? .planChanged : .removed
+            guard state.plan?.contains(record.name) == true else { return .removed }
+            let taker = state.plan?.groups.first {
+                $0.role.isEngine && $0.nodes.contains(where: launched.nodes.contains)
+            }
+            return launched.role.isEngine
+                ? taker.map { .preempted(by: $0.name) } ?? .planChanged : .planChanged
         }
         guard planned != launched else { return hasStaleWorkers(record) ? .workersChanged : nil }
         for (index, (before, after)) in zip(launched.ranks, planned.ranks).enumerated()
@@ -55,7 +60,8 @@ struct RolloutOrder: ClusterReader {
             !isInTheWay(record)
         else { return nil }
         guard let role = plan.group(record.name)?.role else {
-            // It has lost the spare to which it was to move, or `recover` has removed a node. An end would gain nothing.
+            if case .preempted = change(of: record) { return nil }
+            // `recover` has removed one of its nodes. An end would gain nothing.
             return plan.unplaced(record.name).map { .unplaced($0.reason, []) }
         }
         let isRollout = record.revision != plan.revision
@@ -65,15 +71,15 @@ struct RolloutOrder: ClusterReader {
         let isRouter = role == .router
         if isRouter, !isRollout, let worker = stayingWorker(in: plan) { return worker }
         var isEarlier = true
-        for (name, otherRole) in plan.wanted where state.isWanted(name) {
+        // A group without nodes may be away for hours, so no group waits for it.
+        for (name, otherRole) in plan.groups.map({ ($0.name, $0.role) }) where state.isWanted(name)
+        {
             if name == record.name {
                 isEarlier = false
                 continue
             }
             // Only routers wait for routers. Outside of a rollout, they wait for nothing else.
-            guard
-                otherRole == .router ? isRouter && plan.group(name) != nil : !isRouter || isRollout
-            else { continue }
+            guard otherRole == .router ? isRouter : !isRouter || isRollout else { continue }
             let theirs = state.record(of: name)
             let hasTurn = isEarlier || !theirs.hasServed || isInTheWay(theirs)
             if hasTurn, change(of: theirs) != nil { return .turn(of: name) }
@@ -106,7 +112,7 @@ struct RolloutOrder: ClusterReader {
     private func isInTheWay(_ record: GroupRecord) -> Bool {
         if holdsNeededPort(record) { return true }
         let planned = state.plan?.group(record.name)
-        let hasStore = state.plan?.storeOwner == record.name
+        let hasStore = state.plan?.storeOwner == record.name && state.sharesStore
         for other in state.plan?.groups ?? []
         where other.name != record.name && other.role.isEngine {
             guard state.isWanted(other.name), state.record(of: other.name).phase != .running else {

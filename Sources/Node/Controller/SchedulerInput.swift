@@ -1,5 +1,6 @@
 // Which nodes may get a rank, and why the others may not.
 
+import Profiles
 import Base
 import ClusterState
 import Planning
@@ -13,9 +14,40 @@ struct SchedulerInput: ClusterReader {
 
     private var orphans: OrphanGenerations { OrphanGenerations(cluster: cluster) }
 
-    /// The assignments that the next plan keeps if it can.
-    var keptPlan: Plan? {
-        state.planWithoutNeedlessMoves { absentSince($0) == nil && view.contacts.isMember($0) }
+    /// The nodes that the groups keep in the next plan if they can.
+    var holdings: Holdings {
+        var holdings = Holdings(
+            state.planWithoutNeedlessMoves { absentSince($0) == nil && view.contacts.isMember($0) })
+        holdings.isStoreShared = state.sharesStore
+        for index in holdings.groups.indices {
+            let record = state.record(of: holdings.groups[index].group)
+            holdings.groups[index].activity = activity(of: record)
+            guard record.phase == .running, holdings.groups[index].isAssigned,
+                let launched = record.launched
+            else { continue }
+            // A rank that was to move stays where it runs if its new node is lost.
+            for case (let rank, (let planned?, let node)) in zip(
+                holdings.groups[index].nodes, launched.nodes
+            ).enumerated()
+            where planned != node && !isUsable(planned) && isUsable(node) {
+                holdings.groups[index].nodes[rank] = node
+            }
+        }
+        orphans.hold(in: &holdings)
+        return holdings
+    }
+
+    private func activity(of record: GroupRecord) -> Holding.Activity {
+        switch record.phase {
+        case _ where !state.isWanted || record.isStoppedByOperator: .stopped
+        case .failed: .stopped
+        case .running: record.hasServed ? .serving : .loading
+        case .idle, .ended: .waiting
+        }
+    }
+
+    private func isUsable(_ node: NodeID) -> Bool {
+        view.contacts.isMember(node) && eligibility(of: node) != .unusable
     }
 
     /// The nodes of the cluster as input for the scheduler. `assumed` overrides what is known about some of them.
@@ -33,10 +65,10 @@ struct SchedulerInput: ClusterReader {
     func eligibility(of node: NodeID) -> Candidate.Eligibility {
         let ordered = state.eligibility(of: node)
         let isBlocked = isUnfit(node) || orphans.isOccupied(node)
-        guard ordered != .unusable, isBlocked || absentSince(node) != nil else { return ordered }
-        let running = state.groups.filter {
-            $0.phase == .running && $0.launched?.rank(of: node) != nil
+        guard ordered != .unusable, isBlocked || absentSince(node) != nil else {
+            return ordered == .eligible && isRecovering(node) ? .recovering : ordered
         }
+        let running = state.groups.filter { $0.runningRank(on: node) != nil }
         let closed = ordered == .eligible ? .ineligible : ordered
         if let since = absentSince(node) {
             let isRecent = now - since < timing.stableView && !state.ranks(of: node).isEmpty
@@ -45,6 +77,17 @@ struct SchedulerInput: ClusterReader {
         // A router starts within seconds, so it does not keep the ranks of other groups on a blocked node.
         guard running.allSatisfy({ $0.launched?.role == .router }) else { return closed }
         return ordered == .eligible && !orphans.isOccupied(node) ? .avoided : .draining
+    }
+
+    /// Whether a node has not stayed long enough since a loss. After a single short loss it keeps the ranks that it has.
+    private func isRecovering(_ node: NodeID) -> Bool {
+        guard let lost = state.recovery(of: node, at: wall), !orphans.engineHolders.contains(node),
+            !state.groups.contains(where: {
+                $0.name.role?.isEngine == true && $0.runningRank(on: node) != nil
+            })
+        else { return false }
+        return lost.losses > 1
+            || !state.ranks(of: node).contains { $0.group.role?.isEngine == true }
     }
 
     /// How long a node stays unfit after its last examination.
@@ -82,6 +125,7 @@ struct SchedulerInput: ClusterReader {
     private func reasonAgainst(_ node: NodeID) -> RejectedSpare.Reason {
         if absentSince(node) != nil { return .absent }
         if isUnfit(node) { return .unfit }
-        return state.cordon(of: node) != nil ? .cordoned : .noRoom
+        if state.cordon(of: node) != nil { return .cordoned }
+        return isRecovering(node) ? .recovering : .noRoom
     }
 }

@@ -17,7 +17,8 @@ extension Directory {
 
     /// Compares the deployment in the file with the agreed one. This takes milliseconds.
     mutating func compareDeployments() {
-        let changes = state.deployment.map(configuration.deployment.changes(from:)) ?? []
+        let changes =
+            state.wantedRevision.map { configuration.deployment.changes(from: $0.deployment) } ?? []
         let named = changes.prefix(4).map(\.setting)
         deploymentDifference =
             changes.isEmpty

@@ -250,7 +250,7 @@ extension ClusterStatus.Rank.State {
             case .waiting, .backoff: .waiting
             case .starting: .starting
             case .ready: .ready
-            case .degraded: .unresponsive
+            case .degraded, .down: .unresponsive
             case .stopping: .stopping
             case .failed: .exited
             case .stopped: .stopped

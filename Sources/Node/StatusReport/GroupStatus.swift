@@ -77,7 +77,8 @@ extension StatusReport {
             // Only rank 0 can show that the engine serves. The other ranks stay in the state `loading`.
             let takesPart =
                 report.state == .loading
-                && (condition == .ready || condition == .degraded && record.hasServed)
+                && (condition == .ready
+                    || [.degraded, .down].contains(condition) && record.hasServed)
             // A restarted agent only knows when it found the engine again. The ledger knows since when the group
             // serves.
             let isReady = takesPart || report.state == .ready
@@ -85,7 +86,7 @@ extension StatusReport {
             let since = served.map { takesPart ? $0 : min($0, report.since) } ?? report.since
             // If rank 0 does not answer, this rank has the reason.
             let hinders =
-                takesPart && condition == .degraded && report.reason != nil
+                takesPart && condition != .ready && report.reason != nil
                 && leaderView[record.name]?.serves != true
             let state = hinders ? .unresponsive : takesPart ? .ready : report.state
             let progress = takesPart ? nil : report.progress

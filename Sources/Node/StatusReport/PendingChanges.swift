@@ -38,7 +38,7 @@ extension StatusReport {
 
         }
         guard !pending.isEmpty else { return nil }
-        let down = plan.names.first { name in
+        let down = plan.groups.map(\.name).first { name in
             state.isWanted(name) && !pending.contains(name) && !state.record(of: name).hasServed
         }
         return RolloutProgress(

@@ -63,7 +63,7 @@ extension StatusReport {
     private func urgency(_ state: GroupCondition) -> Int {
         switch state {
         case .failed: 0
-        case .backoff, .degraded: 1
+        case .backoff, .degraded, .down: 1
         case .stopped: 3
         default: 2
         }

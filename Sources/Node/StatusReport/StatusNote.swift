@@ -14,6 +14,9 @@ enum StatusNote: Hashable {
     /// No deployment is agreed yet. The file of that node names this profile.
     case unagreed(profile: String, on: NodeID)
     case rollout(RolloutProgress)
+    /// A fallback runs in place of the wanted revision.
+    case fallback(profile: String, wanted: Revision)
+    case jointRestarts(FailedLoneRestart)
     /// The files of these nodes differ from that revision. The note describes the file of one of them.
     case differingFiles([NodeID], revision: UInt64, NodeNote, of: NodeID)
     /// These nodes could not be asked for their logs, so orders may be lost.
@@ -36,12 +39,27 @@ extension StatusReport {
         let single: [StatusNote?] = [
             state.deployment == nil
                 ? .unagreed(profile: configuration.deployment.profile.name, on: local) : nil,
-            rollout.map { .rollout($0) }, differingFiles,
+            fallback, rollout.map { .rollout($0) }, differingFiles,
             unasked.isEmpty ? nil : .unasked(unasked),
             consensus.onProbation.isEmpty ? nil : .onProbation(consensus.onProbation),
         ]
-        return single.compactMap { $0 } + nodeNotes + gateNotes + routerNotes + clockNotes
+        return single.compactMap { $0 } + jointRestarts + nodeNotes + gateNotes + routerNotes
+            + clockNotes
             + connectionProblems.map { .connection($0) }
+    }
+
+    private var fallback: StatusNote? {
+        guard state.isFallback, let wanted = state.wantedRevision, let running = state.deployment
+        else { return nil }
+        return .fallback(profile: running.profile.name, wanted: wanted)
+    }
+
+    private var jointRestarts: [StatusNote] {
+        state.failedLoneRestarts.filter { failed in
+            state.groups.contains {
+                $0.phase == .running && $0.pairing.rule?.version == failed.memfabric
+            }
+        }.map { .jointRestarts($0) }
     }
 
     func notes(of node: NodeID) -> [NodeNote] { report(of: node)?.notes ?? [] }
@@ -54,7 +72,9 @@ extension StatusReport {
                 .map { (node: node, note: $0) }
         }
         return (files.first { $0.node == local } ?? files.first).map {
-            .differingFiles(files.map(\.node), revision: state.revision, $0.note, of: $0.node)
+            .differingFiles(
+                files.map(\.node), revision: state.wantedRevision?.number ?? 0, $0.note, of: $0.node
+            )
         }
     }
 

@@ -1,5 +1,7 @@
 // The sentences of the status: why the cluster is not ready, and its notes.
 
+import Planning
+import Profiles
 import Base
 import ClusterState
 import Doctor
@@ -59,6 +61,12 @@ extension StatusNote {
             "nothing is agreed yet; the file of \(node) names \(profile); the file of the first leader decides "
                 + "the deployment"
         case .rollout(let rollout): rollout.text
+        case .fallback(let profile, let wanted):
+            "the fallback \(profile) runs, because \(wanted.deployment.profile.name) did not fit on the usable nodes. "
+                + "When the nodes are back, return with `glm-agent apply --revision \(wanted.number)`; this interrupts the service"
+        case .jointRestarts(let failed):
+            "all groups restart when a \(failed.role.rawValue) group does, because a lone restart with MemFabric "
+                + "\(failed.memfabric) failed at \(failed.time.secondText). `glm-agent start` allows lone restarts again"
         case .differingFiles(let nodes, let revision, let note, let node):
             "\(nodes.names) started with a file that has no effect, because it differs "
                 + "from revision \(revision): \(note.text(on: node))"

@@ -89,6 +89,6 @@ extension Worker {
         if report.state == .unresponsive || (report.state == .ready && !report.isHealthy) {
             return true
         }
-        return leaderView[shard.group]?.condition == .degraded
+        return [.degraded, .down].contains(leaderView[shard.group]?.condition)
     }
 }

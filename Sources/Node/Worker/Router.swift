@@ -32,8 +32,12 @@ extension Worker {
                 shard: running, http: group.http, machine: RouterMachine(at: now))
         }
         let engines = state.groups.filter { $0.launched?.role.isEngine == true }
-        let workers = engines.filter { $0.phase == .running }.compactMap(\.launched).map(
-            PlannedWorker.init)
+        let launched = engines.filter { $0.phase == .running }
+        // The last group of a role stays in the list, because the leader may be wrong about it.
+        let workers = launched.filter { record in
+            summary(of: record)?.condition != .down
+                || !launched.contains { $0.name.role == record.name.role && isServing($0.name) }
+        }.compactMap(\.launched).map(PlannedWorker.init)
         let serving = workers.filter { isServing($0.group) }.map {
             RouterWorker(url: $0.url, role: $0.role, bootstrapPort: $0.bootstrapPort)
         }

@@ -122,7 +122,7 @@ struct AgreedLog {
         let state = applied.state
         var plan = Scheduler.schedule(
             state.deployment ?? configuration.deployment,
-            on: configuration.nodes.map { $0.candidate() }, keeping: state.plan)
+            on: configuration.nodes.map { $0.candidate() }, keeping: Holdings(state.plan))
         plan.revision = state.revision
         agree(.plan(plan))
         return plan

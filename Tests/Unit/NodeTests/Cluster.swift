@@ -1,6 +1,7 @@
 // A simulated cluster for tests. A test waits until the cluster serves, causes an event, and then checks the status and
 // the running engines.
 
+import Profiles
 import Base
 import ClusterState
 import Consensus
@@ -214,4 +215,11 @@ extension PeerAnswer {
 extension ClusterSimulation {
     /// Cuts the connections between a node and all others.
     mutating func isolate(_ index: Int) { partition([index]) }
+}
+
+extension SimulationConfiguration {
+    /// The rehearsal engines have a MemFabric with which all groups share the transfer store.
+    mutating func sharesStore() {
+        deployment.profile.environment.append(NamedValue(MemFabric.rehearsalVariable, "1.0.8"))
+    }
 }

@@ -26,7 +26,7 @@ import WireProtocol
     }
 
     @Test func `groups that share a store restart after its owner, with that reason`() throws {
-        var cluster = try Cluster(.twoPrefills, nodes: 6)
+        var cluster = try Cluster(.twoPrefills, nodes: 6) { $0.sharesStore() }
         cluster.settle()
         try cluster.killShard("prefill-0", rank: 1)
         for name in ["prefill-0", "prefill-1", "decode-0"] {
@@ -49,7 +49,7 @@ import WireProtocol
     }
 
     @Test func `the failure of a group without a store restarts no other group`() throws {
-        var cluster = try Cluster(.fourPrefills, nodes: 6)
+        var cluster = try Cluster(.fourPrefills, nodes: 6) { $0.sharesStore() }
         cluster.settle()
         let others = cluster.processes(outside: "prefill-3")
         try cluster.killShard("prefill-3", rank: 0)
@@ -61,7 +61,7 @@ import WireProtocol
     @Test func `the answer to a restart of the store's owner names the groups that restart too`()
         throws
     {
-        var cluster = try Cluster(.twoPrefills, nodes: 6)
+        var cluster = try Cluster(.twoPrefills, nodes: 6) { $0.sharesStore() }
         cluster.settle()
         let answer = try cluster.ask(3, .propose(.restart(GroupName("prefill-0"))))
         #expect(
@@ -79,7 +79,7 @@ import WireProtocol
     @Test func `groups keep running while the store's owner is stopped, and restart with it`()
         throws
     {
-        var cluster = try Cluster(.twoPrefills, nodes: 6)
+        var cluster = try Cluster(.twoPrefills, nodes: 6) { $0.sharesStore() }
         cluster.settle()
         let others = cluster.processes(outside: "prefill-0")
         #expect(try cluster.ask(2, .propose(.stop(GroupName("prefill-0")))).isAccepted)
@@ -101,7 +101,7 @@ import WireProtocol
     }
 
     @Test func `a prefill group restarts only after decode has noticed its failure`() throws {
-        var cluster = try Cluster(.twoPrefills, nodes: 6)
+        var cluster = try Cluster(.twoPrefills, nodes: 6) { $0.sharesStore() }
         cluster.settle()
         try cluster.killShard("prefill-1", rank: 0)
         cluster.wait { cluster in
@@ -115,7 +115,10 @@ import WireProtocol
     }
 
     @Test func `a prefill group does not wait for a decode group that restarts too`() throws {
-        var cluster = try Cluster(.onePrefill, nodes: 4) { $0.hangChance = 0 }
+        var cluster = try Cluster(.onePrefill, nodes: 4) {
+            $0.hangChance = 0
+            $0.sharesStore()
+        }
         cluster.settle()
         try cluster.killShard("prefill-0", rank: 0)
         cluster.wait(.seconds(60)) { (try? $0.group("prefill-0", by: 0).generation) == 2 }
@@ -124,7 +127,10 @@ import WireProtocol
     }
 
     @Test func `groups are launched after their separate transfer store serves`() throws {
-        var cluster = try Cluster(.onePrefill, nodes: 4) { $0.givesStoreAProcess() }
+        var cluster = try Cluster(.onePrefill, nodes: 4) {
+            $0.givesStoreAProcess()
+            $0.sharesStore()
+        }
         cluster.settle()
         let serves = try #require(
             events(cluster, of: "store").first { $0.kind == .ready }, "the store serves")
@@ -136,7 +142,10 @@ import WireProtocol
     }
 
     @Test func `a separate store survives its users, but they restart with it`() throws {
-        var cluster = try Cluster(.onePrefill, nodes: 4) { $0.givesStoreAProcess() }
+        var cluster = try Cluster(.onePrefill, nodes: 4) {
+            $0.givesStoreAProcess()
+            $0.sharesStore()
+        }
         cluster.settle()
         let store = cluster.processes(of: "store")
         #expect(store.map(\.node) == [cluster.name(try cluster.nodes(of: "prefill-0")[0])])

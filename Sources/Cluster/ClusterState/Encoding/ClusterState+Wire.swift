@@ -10,7 +10,8 @@ extension ReplicatedState: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
             revisions, isWanted, plan, epoch, groups, ledger, nextSequence,
-            electedTerm, present, unasked, restartLedger, cordons, isRolloutAtOnce, roster)
+            electedTerm, present, unasked, restartLedger, cordons, isRolloutAtOnce, roster,
+            lostNodes, failedLoneRestarts)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -19,7 +20,8 @@ extension ReplicatedState: CBORRecord {
             plan: fields.next(), epoch: fields.next(), groups: fields.next(), ledger: fields.next(),
             nextSequence: fields.next(), electedTerm: fields.next(), present: fields.next(),
             unasked: fields.next(), restartLedger: fields.next(), cordons: fields.next(),
-            isRolloutAtOnce: fields.next(), roster: fields.next())
+            isRolloutAtOnce: fields.next(), roster: fields.next(),
+            lostNodes: fields.next(), failedLoneRestarts: fields.next())
     }
 }
 
@@ -33,7 +35,7 @@ extension GroupRecord: CBORRecord {
         output.record(
             name, generation, phase, launched, revision, failures, restarts,
             isStoppedByOperator, launchedAt, servesSince, lastFailure, storeGeneration,
-            formerCluster, sglang, workers)
+            formerCluster, sglang, workers, pairing)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -52,6 +54,7 @@ extension GroupRecord: CBORRecord {
         formerCluster = try fields.next()
         sglang = try fields.next()
         workers = try fields.next()
+        pairing = try fields.next()
     }
 }
 
@@ -146,6 +149,7 @@ extension Revision.Author: CBORRecord {
         switch self {
         case .file(let node): output.record(1, node)
         case .order(let requester): output.record(2, requester)
+        case .fallback(let revision): output.record(3, revision)
         }
     }
 
@@ -153,6 +157,7 @@ extension Revision.Author: CBORRecord {
         switch try fields.choice() {
         case 1: self = try .file(of: fields.next())
         case 2: self = try .order(fields.next())
+        case 3: self = try .fallback(of: fields.next())
         default: throw fields.invalid(Self.self)
         }
     }
@@ -181,5 +186,44 @@ extension Roster.Departure: CBORRecord {
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(fields.next(), serial: fields.next())
         credential = try fields.next()
+    }
+}
+
+extension Pairing: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        output.record(rule, partners, decodeRanks, isUnchecked, dueEnd)
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(
+            rule: fields.next(), partners: fields.next(), decodeRanks: fields.next(),
+            isUnchecked: fields.next(), dueEnd: fields.next())
+    }
+}
+
+extension TransferRule: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        output.record(version, sharesStore, decodeRankLimit)
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(
+            version: fields.next(), sharesStore: fields.next(), decodeRankLimit: fields.next())
+    }
+}
+
+extension FailedLoneRestart: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(role, memfabric, time) }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(role: fields.next(), memfabric: fields.next(), time: fields.next())
+    }
+}
+
+extension LostNode: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(node, losses, returnedAt) }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(node: fields.next(), losses: fields.next(), returnedAt: fields.next())
     }
 }

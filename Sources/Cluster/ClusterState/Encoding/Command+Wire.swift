@@ -28,8 +28,8 @@ extension Command.Action: CBORRecord {
         switch self {
         case .seed(let deployment, let node): output.record(1, deployment, node)
         case .plan(let plan): output.record(2, plan)
-        case .launch(let group, let generation, let sglang, let stoppedAt):
-            output.record(3, group, generation, sglang, stoppedAt)
+        case .launch(let group, let generation, let sglang, let transfer, let stoppedAt):
+            output.record(3, group, generation, sglang, transfer, stoppedAt)
         case .end(let group, let generation, let cause, let isTerminal, let failedAt):
             output.record(4, group, generation, cause, isTerminal, failedAt)
         case .settle(let group, let generation): output.record(5, group, generation)
@@ -56,6 +56,9 @@ extension Command.Action: CBORRecord {
         case .identify(let nodes): output.record(24, nodes)
         case .invite(let node, let token): output.record(25, node, token)
         case .revoke(let node): output.record(26, node)
+        case .fallBack(let revision, let index): output.record(27, revision, index)
+        case .pairsChecked(let group, let generation, let failure):
+            output.record(28, group, generation, failure)
         }
     }
 
@@ -65,7 +68,8 @@ extension Command.Action: CBORRecord {
         case 2: self = try .plan(fields.next())
         case 3:
             self = try .launch(
-                fields.next(), fields.next(), sglang: fields.next(), stoppedAt: fields.next())
+                fields.next(), fields.next(), sglang: fields.next(), transfer: fields.next(),
+                stoppedAt: fields.next())
         case 4:
             self = try .end(
                 fields.next(), fields.next(), fields.next(), isTerminal: fields.next(),
@@ -92,6 +96,8 @@ extension Command.Action: CBORRecord {
         case 24: self = try .identify(fields.next())
         case 25: self = try .invite(fields.next(), fields.next())
         case 26: self = try .revoke(fields.next())
+        case 27: self = try .fallBack(from: fields.next(), to: fields.next())
+        case 28: self = try .pairsChecked(fields.next(), fields.next(), failure: fields.next())
         default: throw fields.invalid(Self.self)
         }
     }

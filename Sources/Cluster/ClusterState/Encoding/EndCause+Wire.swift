@@ -54,6 +54,10 @@ extension EndReason: CBORRecord {
         case .forcedOut(let place): output.record(13, place)
         case .revoked(let place): output.record(14, place)
         case .storeLost(let owner, let ended): output.record(15, owner, ended)
+        case .preempted(let group): output.record(19, group)
+        case .jointRestart(let group, let version, let failure):
+            output.record(20, group, version, failure)
+        case .decodeRankLimit(let limit, let version): output.record(21, limit, version)
         }
     }
 
@@ -82,6 +86,11 @@ extension EndReason: CBORRecord {
         case 13: self = try .forcedOut(fields.next())
         case 14: self = try .revoked(fields.next())
         case 15: self = try .storeLost(owner: fields.next(), ended: fields.next())
+        case 19: self = try .preempted(by: fields.next())
+        case 20:
+            self = try .jointRestart(
+                with: fields.next(), memfabric: fields.next(), failure: fields.next())
+        case 21: self = try .decodeRankLimit(fields.next(), memfabric: fields.next())
         default: throw fields.invalid(Self.self)
         }
         // A deep reason could be read in a command, and then be too deep to be read in a snapshot.

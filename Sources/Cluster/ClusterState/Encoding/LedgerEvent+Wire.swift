@@ -25,6 +25,8 @@ extension LedgerEvent.Content: CBORRecord {
         case .deployed(let revision, let profile, let atOnce):
             output.record(1, revision, profile, atOnce)
         case .rolloutAtOnce(let profile): output.record(2, profile)
+        case .fellBack(let revision, let profile, let wanted):
+            output.record(25, revision, profile, wanted)
         case .planned(let epoch, let groups): output.record(3, epoch, groups)
         case .launched(let group, let generation, let lastEnd):
             output.record(4, group, generation, lastEnd)
@@ -87,6 +89,9 @@ extension LedgerEvent.Content: CBORRecord {
         case 22: self = try .revoked(fields.next())
         case 23: self = try .ordered(fields.next())
         case 24: self = try .skipped(fields.next(), leader: fields.next())
+        case 25:
+            self = try .fellBack(
+                revision: fields.next(), profile: fields.next(), wanted: fields.next())
         default: throw fields.invalid(Self.self)
         }
     }

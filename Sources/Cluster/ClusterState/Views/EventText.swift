@@ -9,6 +9,8 @@ extension LedgerEvent {
         switch content {
         case .deployed(let revision, let profile, let atOnce):
             "deployment \(profile), revision \(revision)" + (atOnce ? ", all groups at once" : "")
+        case .fellBack(let revision, let profile, let wanted):
+            "fallback \(profile), revision \(revision), because revision \(wanted) does not fit on the usable nodes"
         case .rolloutAtOnce(let profile):
             "deployment \(profile): all remaining groups change at once"
         case .planned(let epoch, let groups):

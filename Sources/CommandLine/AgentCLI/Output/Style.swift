@@ -34,7 +34,7 @@ enum Style: Sendable {
         switch state {
         case .ready: self = .good
         case .waiting, .starting, .stopping, .degraded, .backoff: self = .attention
-        case .failed: self = .bad
+        case .down, .failed: self = .bad
         case .stopped: self = .plain
         }
     }

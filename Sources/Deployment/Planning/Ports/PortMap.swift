@@ -39,13 +39,15 @@ public struct PortMap: Hashable, Sendable {
             claims.filter(\.isSearched)
             + (profile.store == nil
                 ? [] : [PortClaim(memfabricPorts, "memfabric", isSearched: true)])
-        // A separate store already uses its port when the engines start.
-        let taken = profile.store?.process == .standalone ? shape?.storePort : nil
-        mustBeFree = claims.filter {
-            !$0.isSearched && $0.ports.lowerBound != taken
-        }.flatMap(\.ports).compactMap { port in
-            UInt16(exactly: port).map { Endpoint(host: address, port: $0) }
-        }
+        // Only the owner needs the port of the store. Another group on its node must not wait for that port.
+        let store = rank == .master && group.storeOwner == group.name ? group.store : nil
+        mustBeFree =
+            claims.filter {
+                !$0.isSearched && $0.ports.lowerBound != shape?.storePort
+
+            }.flatMap(\.ports).compactMap { port in
+                UInt16(exactly: port).map { Endpoint(host: address, port: $0) }
+            } + [store].compactMap { $0 }.filter { $0.host == address }
     }
 }
 

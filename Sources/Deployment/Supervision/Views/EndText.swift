@@ -42,6 +42,15 @@ extension EndReason {
         case .restarted: "restarted by the operator"
         case .forcedOut(let place): "\(place.holder), is drained by force, and no spare can take it"
         case .revoked(let place): "\(place.holder), is revoked"
+        case .preempted(let group):
+            "\(group) takes its place, because no other group of that role has nodes"
+        case .jointRestart(let group, let version, let failure?):
+            "\(group) restarted alone, and then \(failure.requestsText). With MemFabric \(version), "
+                + "all groups now restart together"
+        case .jointRestart(let group, let version, nil):
+            "\(group) restarts, and such a group could not restart alone with MemFabric \(version)"
+        case .decodeRankLimit(let limit, let version):
+            "decode restarts, and with MemFabric \(version) a prefill rank can meet only \(limit) decode ranks in its life"
         case .storeLost(let owner, let ended):
             "shares the transfer store\(owner.isStore ? "" : " of \(owner)"), "
                 + (ended.map { "whose generation \($0) ended" } ?? "which has lost its content")
@@ -74,15 +83,22 @@ extension GroupName {
 }
 
 extension CanaryFinding {
+    private var through: String { "through \(route.map(\.name).joined(separator: " and ")) failed" }
+
+    private var seen: String {
+        switch symptom {
+        case .error(let group, let response): "(\(group): \(response))"
+        case .timeout(let limit): "(no answer within \(limit.wholeSeconds))"
+        }
+    }
+
+    fileprivate var requestsText: String {
+        "\(Canary.missLimit) test requests \(through) in a row \(seen)"
+    }
+
     var text: String {
-        let through = "through \(route.map(\.name).joined(separator: " and ")) failed"
-        let seen =
-            switch symptom {
-            case .error(let group, let response): "(\(group): \(response))"
-            case .timeout(let limit): "(no answer within \(limit.wholeSeconds))"
-            }
-        let one = "a test request \(through) \(seen)"
-        let all = "\(Canary.missLimit) test requests \(through) in a row \(seen)"
+        let (one, all) = ("a test request \(through) \(seen)", requestsText)
+
         return switch verdict {
         case .counted(let count): "\(one); failures in a row: \(count)"
         case .excused(let group, let excuse):

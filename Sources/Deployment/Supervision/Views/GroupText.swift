@@ -128,6 +128,8 @@ extension [RejectedSpare] {
             case .absent: "\(spare.node) is out of reach"
             case .unfit: "\(spare.node) cannot run a rank (see `glm-agent doctor`)"
             case .cordoned: "\(spare.node) is cordoned"
+            case .recovering:
+                "\(spare.node) has just returned, and is used when it stays (or at once after `glm-agent uncordon \(spare.node)`)"
             case .noRoom: "\(spare.node) has no room, or is of another super pod"
             }
         }

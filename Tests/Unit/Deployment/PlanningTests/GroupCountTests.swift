@@ -19,7 +19,7 @@ import Testing
         var deployment = Deployment(profile: four, modelPath: "/w", engine: .sglang)
         let before = Scheduler.schedule(deployment, on: nodes(8))
         try edit(&deployment)
-        let after = Scheduler.schedule(deployment, on: nodes(8), keeping: before)
+        let after = Scheduler.schedule(deployment, on: nodes(8), keeping: Holdings(before))
         return after.groups.filter { before.group($0.name) ?? $0 != $0 }.map(\.name.name)
     }
 

@@ -67,7 +67,7 @@ func plan(_ profile: Profile, _ candidates: [Candidate], after previous: Plan? =
 {
     Scheduler.schedule(
         Deployment(profile: profile, modelPath: "/w", engine: .sglang), on: candidates,
-        keeping: previous)
+        keeping: Holdings(previous))
 }
 
 /// Why the first group without nodes does not fit.

@@ -1,0 +1,80 @@
+// A request needs one group of every role. If a role has no group that can start and no node is free, it takes nodes from
+// a role that has several groups. The groups that lose their nodes start again when nodes return.
+
+import Base
+import Profiles
+
+/// Gives each role one group, at the cost of others.
+struct Preemption {
+    let search: PlacementSearch
+    let holdings: Holdings
+    /// The ranks that could stay on their nodes.
+    let kept: Placement
+
+    func apply(to placement: inout Placement) {
+        for role in search.shapes.map(\.role).uniqued {
+            let wanted = groups(of: role).filter { activity(of: $0) != .stopped }
+            guard !wanted.contains(where: { search.canStart($0, in: placement) }),
+                let group = wanted.max(by: { keptRanks(of: $0) < keptRanks(of: $1) })
+            else { continue }
+            // A node with errors is better than no node, because the launch gate examines it again.
+            let hasNodes = wanted.contains(where: placement.isPlaced)
+            let searches = [search.withoutAvoidedNodes] + (hasNodes ? [] : [search])
+            if let found = searches.lazy.compactMap({ [placement] in
+                place(group, in: placement, with: $0)
+            }).first {
+                placement = found
+            }
+        }
+    }
+
+    /// The placement in which the group has nodes. Only groups whose nodes it takes lose theirs.
+    private func place(_ group: Int, in before: Placement, with search: PlacementSearch)
+        -> Placement?
+    {
+        let own = kept.holders[group].map { $0.flatMap { search.isUsable($0) ? $0 : nil } }
+        var freed = before
+        freed.release(group)
+        let victims = victims(for: group, in: before)
+        for count in 0...victims.count {
+            if count > 0 { freed.release(victims[count - 1]) }
+            var placement = freed
+            guard search.place(group, on: own, in: &placement) else { continue }
+            for victim in victims.prefix(count).reversed() {
+                self.search.place(victim, on: before.holders[victim], in: &placement)
+            }
+
+            return placement
+        }
+        return nil
+    }
+
+    /// The groups that may give up their nodes, the smallest loss first. Every other role keeps its best group.
+    private func victims(for group: Int, in placement: Placement) -> [Int] {
+        func worth(_ other: Int) -> (Int, Holding.Activity, Int, Int) {
+            let ownsStore =
+                holdings.isStoreShared && holdings.storeOwner == search.shapes[other].name
+            return (
+                search.canStart(other, in: placement) ? 1 : 0, activity(of: other),
+                ownsStore ? 1 : 0, -other
+            )
+        }
+        let others = search.shapes.indices.filter { $0 != group && placement.isPlaced($0) }
+        var seen: Set<Role> = []
+        let spared = others.sorted { worth($0) > worth($1) }.filter {
+            let role = search.shapes[$0].role
+            return role != search.shapes[group].role && seen.insert(role).inserted
+        }
+        return others.filter { !spared.contains($0) }.sorted { worth($0) < worth($1) }
+    }
+
+    private func groups(of role: Role) -> [Int] {
+        search.shapes.indices.filter { search.shapes[$0].role == role }
+    }
+
+    private func activity(of group: Int) -> Holding.Activity {
+        holdings[search.shapes[group].name]?.activity ?? .waiting
+    }
+
+    private func keptRanks(of group: Int) -> Int { kept.holders[group].count { $0 != nil } }
+}

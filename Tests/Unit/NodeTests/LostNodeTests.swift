@@ -1,0 +1,122 @@
+// Tests that the cluster serves with the nodes that are left, and what happens when nodes return.
+
+import Base
+import ClusterState
+import Planning
+import Profiles
+import Supervision
+import Testing
+
+@testable import Node
+@testable import Simulation
+
+@Suite struct LostNodeTests {
+    private func serving(_ cluster: Cluster) -> [String] {
+        ((try? cluster.status(1))?.groups ?? []).filter { $0.state == .ready }.map(\.name)
+    }
+
+    private func fourPrefills() throws -> Cluster {
+        var cluster = try Cluster(.fourPrefills, nodes: 6) {
+            $0.deployment.policy.timing.returnHold = .seconds(20)
+        }
+        cluster.settle()
+        return cluster
+    }
+
+    @Test
+    func
+        `decode takes the node of a prefill group, which starts again when the lost node has stayed`()
+        throws
+    {
+        var cluster = try fourPrefills()
+        let untouched = cluster.processes.filter {
+            !["decode-0", "prefill-3"].contains($0.shard.group.name)
+        }
+        cluster.simulation.crashHost(5)
+        cluster.wait(.seconds(60)) {
+            serving($0) == ["prefill-0", "prefill-1", "prefill-2", "decode-0"]
+        }
+        let ended = try cluster.machine(0).state.record(of: GroupName("prefill-3")).phase
+        #expect(ended == .ended(EndCause(.preempted(by: GroupName("decode-0")))))
+        let reduced = cluster.processes
+        #expect(untouched.isSubset(of: reduced))
+        cluster.simulation.boot(5)
+        cluster.pass(.seconds(18))
+        #expect(cluster.processes == reduced)
+        #expect(try cluster.group("prefill-3", by: 1).why.contains("node-6 has just returned"))
+        cluster.settle()
+        #expect(reduced.isSubset(of: cluster.processes))
+    }
+
+    @Test func `the loss of the node of prefill-0 restarts no other engine`() throws {
+        var cluster = try fourPrefills()
+        let others = cluster.processes.filter { $0.node != "node-1" }
+        cluster.simulation.crashHost(0)
+        cluster.wait(.seconds(60)) {
+            (try? $0.status(1).routers.first?.node) == "node-2"
+                && (try? $0.status(1).serving) == true
+        }
+        cluster.pass(.seconds(20))
+        #expect(others.isSubset(of: cluster.processes))
+    }
+
+    @Test func `a node that flaps gets one more load, and then must stay longer`() throws {
+        var cluster = try fourPrefills()
+        for _ in 1...4 {
+            cluster.simulation.crashHost(3)
+            cluster.pass(.seconds(15))
+            cluster.simulation.boot(3)
+            cluster.pass(.seconds(45))
+        }
+        #expect(try cluster.group("prefill-3", by: 0).generation == 2)
+        // The operator knows that the node is repaired.
+        #expect(try cluster.ask(0, .propose(.uncordon(NodeID("node-4")))).isAccepted)
+        cluster.settle(within: .seconds(20))
+    }
+
+    @Test func `a group with a dead node is down within seconds, and leaves the routers`() throws {
+        var cluster = try Cluster(.twoPrefills, nodes: 6) {
+            $0.hangChance = 1
+            $0.deployment.policy.timing.stableView = .seconds(15)
+            $0.deployment.policy.timing.unresponsiveAfter = .seconds(60)
+        }
+        cluster.settle()
+        cluster.simulation.crashHost(3)
+        cluster.wait(.seconds(8)) { (try? $0.group("prefill-1", by: 0).state) == .down }
+        #expect(try cluster.group("prefill-1", by: 0).availability.serving == false)
+        cluster.wait(.seconds(2)) { $0.engine("router", rank: 0)?.workers.count == 2 }
+        cluster.wait(.seconds(20)) {
+            (try? $0.machine(0).state.record(of: GroupName("prefill-1")).phase) != .running
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `a fallback runs only if it is written, and stays until the operator ends it`(
+        hasFallback: Bool
+    ) throws {
+        let mixed = try ProfileCatalog.profile(named: Shape.mixed.rawValue).scaled(to: [.router: 1])
+        var cluster = try Cluster(.onePrefill, nodes: 4) {
+            $0.deployment.fallbacks = hasFallback ? [mixed] : []
+        }
+        cluster.settle()
+        let wanted = try #require(cluster.machine(0).state.deployment)
+        cluster.simulation.invariants.orderedDeployments = [wanted.fallingBack(to: 0)].compactMap {
+            $0
+        }
+        cluster.simulation.invariants.isApplyOrdered = true
+        cluster.simulation.crashHost(3)
+        cluster.pass(.seconds(40))
+        #expect(serving(cluster) == [hasFallback ? "mixed-0" : "prefill-0"])
+        guard hasFallback else { return }
+        #expect(try cluster.ask(0, .propose(.apply(wanted, atOnce: false))).refusal != nil)
+        let running = cluster.processes
+        cluster.simulation.boot(3)
+        cluster.pass(.seconds(90))
+        #expect(cluster.processes == running)
+        let notes = try cluster.status(0).notes
+        #expect(notes.count == 1 && notes[0].contains("`glm-agent apply --revision 1`"), "\(notes)")
+        #expect(try cluster.ask(0, .propose(.apply(wanted, atOnce: false))).isAccepted)
+        cluster.wait(.seconds(60)) { serving($0) == ["prefill-0", "decode-0"] }
+        cluster.settle()
+    }
+}
