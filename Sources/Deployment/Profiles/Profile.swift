@@ -134,7 +134,14 @@ public struct StoreProfile: Hashable, Sendable {
     /// The command of the separate process.
     public var command = standardCommand
 
-    public static let standardCommand = ["python3", "-m", "mf_adapter.launch_ascend_mf_store"]
+    /// Opens the store and waits for a signal. The launcher in the wheel is not used, because its name and its variable
+    /// differ between versions. MemFabric reports a failure only by its result.
+    public static let standardCommand = [
+        "python3", "-c",
+        "import os, signal, sys, memfabric_hybrid; url = os.environ['ASCEND_MF_STORE_URL']; "
+            + "memfabric_hybrid.create_config_store(url) "
+            + "and sys.exit('the transfer store cannot listen at ' + url); signal.pause()",
+    ]
 }
 
 /// The template of the routers, and their number. Each router runs on another node.

@@ -2,12 +2,13 @@
 //
 //     glm-agent rehearsal-engine python3 -m sglang.launch_server …
 //     glm-agent rehearsal-engine python3 -m sglang_router.launch_router …
-//     glm-agent rehearsal-engine python3 -m mf_adapter.launch_ascend_mf_store
+//     glm-agent rehearsal-engine python3 -c …    (the command of a standalone transfer store)
 
 import Base
 import CSystem
 import EventLoop
 import Glibc
+import Profiles
 
 /// Runs an engine or a router until it ends.
 public enum RehearsalProgram {
@@ -21,13 +22,15 @@ public enum RehearsalProgram {
             return LeftoverChild.holdPort(Array(arguments.dropFirst()))
         }
         do {
-            let (module, argv) = try PythonCommand.split(arguments)
             let loop = try Loop()
             defer { loop.close() }
+            if arguments.dropFirst() == StoreProfile.standardCommand.dropFirst() {
+                return try runStore(loop, environment)
+            }
+            let (module, argv) = try PythonCommand.split(arguments)
             switch module {
             case PythonCommand.engine: return try runEngine(loop, argv, environment)
             case PythonCommand.router: return try runRouter(loop, argv)
-            case PythonCommand.store: return try runStore(loop, environment)
             default:
                 writeLine("/usr/bin/python3: No module named \(module) in the rehearsal")
                 return 1

@@ -42,7 +42,7 @@ import Testing
         let spec = LaunchSpec.make(
             profile: profile, modelPath: "/m", plan: made, group: store.name, rank: .master,
             interface: "eth0")
-        #expect(spec.argv == ["python3", "-m", "mf_adapter.launch_ascend_mf_store"])
+        #expect(spec.argv == StoreProfile.standardCommand)
         #expect(
             spec.environment
                 == [NamedValue("ASCEND_MF_STORE_URL", "tcp://\(store.http)")])
