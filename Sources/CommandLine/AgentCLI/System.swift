@@ -69,9 +69,10 @@ func findSGLang(for profile: Profile, in container: Container?, environment: [St
 {
     let loop = try Loop()
     defer { loop.close() }
-    return try loop.result {
+    return try loop.result { done in
         SGLangFinder(loop, environment: environment, in: container).find(
             python: profile.command.first ?? "python3", source: profile.source,
-            within: .seconds(30), completion: $0)
+            within: .seconds(30)
+        ) { done($0.map(\.sglang)) }
     }
 }

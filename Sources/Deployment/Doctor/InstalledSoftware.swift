@@ -38,6 +38,28 @@ public struct InstalledSoftware: Codable, Hashable, Sendable {
     public var lacksRouter: Bool { router?.gap?.kind == .notInstalled }
 }
 
+/// An SGLang that is too old for its MemFabric. It is only a warning, because an image may have a patched SGLang.
+public struct TransferMismatch: Hashable, Sendable {
+    let sglang, memfabric, needed: Version
+
+    /// Nil if the versions fit, or if one of them is unknown.
+    public init?(sglang: Version?, memfabric: Version?) {
+        guard let sglang, let memfabric,
+            let needed = MemFabric.behaviour(of: memfabric).oldestSGLang, sglang < needed
+        else { return nil }
+        (self.sglang, self.memfabric, self.needed) = (sglang, memfabric, needed)
+    }
+
+    public var evidence: String {
+        "SGLang \(sglang) announces the transfer port 0 with MemFabric \(memfabric), so that "
+            + "prefill probably cannot send a cache to decode"
+    }
+
+    public var remedy: String {
+        "install SGLang \(needed) or later, or memfabric-hybrid 1.0.8"
+    }
+}
+
 extension Checker {
     /// Part of check 7. Nobody knows which arguments an SGLang without a version understands. If the search for a
     /// router fails, the published one is launched, and its own error message tells more.
@@ -57,6 +79,26 @@ extension Checker {
             } else if let gap = software.router?.gap {
                 report(.unknown, node, "the installed router is unknown: \(gap.detail)")
             }
+        }
+        checkInstalledMemFabric()
+    }
+
+    /// Part of check 7. A MemFabric that shares a store and one that does not never find each other.
+    private mutating func checkInstalledMemFabric() {
+        let versions = cluster.installed.compactMap { node, found in
+            found.memfabricVersion.map { (node: node, value: $0) }
+        }
+        compare(
+            .error, "memfabric-hybrid",
+            versions.map { ($0.node, MemFabric.behaviour(of: $0.value).sharesStore) },
+            shown: { "a version \($0 ? "with" : "without") a shared store" },
+            remedy: "install one version on all prefill and decode nodes")
+        for (node, version) in versions {
+            guard
+                let mismatch = TransferMismatch(
+                    sglang: cluster.software[node]?.version, memfabric: version)
+            else { continue }
+            report(.warning, node, mismatch.evidence, remedy: mismatch.remedy)
         }
     }
 

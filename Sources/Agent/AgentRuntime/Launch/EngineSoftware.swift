@@ -103,11 +103,12 @@ final class EngineSoftware {
             completion(
                 InstalledSoftware(
                     sglang: found.compactMap(\.sglang).first,
-                    router: found.compactMap(\.router).first))
+                    router: found.compactMap(\.router).first,
+                    memfabric: found.compactMap(\.memfabric).first))
         }
     }
 
-    /// Finds the version of SGLang for an engine, or the installed router for a router.
+    /// Finds the versions of SGLang and MemFabric for an engine, or the installed router for a router.
     func find(
         for spec: LaunchSpec, _ engine: EngineKind,
         completion: @escaping (InstalledSoftware) -> Void
@@ -119,7 +120,14 @@ final class EngineSoftware {
         if spec.role.isEngine {
             let python = spec.argv.first ?? "python3"
             finder.find(python: python, source: source, within: Self.searchLimit) {
-                completion(InstalledSoftware(sglang: Self.fact($0, from: python)))
+                var software = InstalledSoftware(sglang: Self.fact($0.map(\.sglang), from: python))
+                if case .success(let found) = $0,
+                    spec.environment.contains(where: { $0.name == "ASCEND_MF_STORE_URL" })
+                {
+                    let missing = Gap(.notInstalled, SGLangFinder.memfabric, "")
+                    software.memfabric = found.memfabric.map { .known($0) } ?? .unknown(missing)
+                }
+                completion(software)
             }
         } else if let python = spec.routerPython, let own = RouterProgram(command: spec.argv) {
             let others = SGLang.known.routers.filter { $0.name != own.name }

@@ -1,4 +1,4 @@
-// Finds the installed version of SGLang, and the installed router. It runs the same Python as the
+// Finds the installed versions of SGLang and MemFabric, and the installed router. It runs the same Python as the
 // engines, with the environment from the vendor's scripts, as both decide where Python looks for packages.
 
 import Ascend
@@ -17,19 +17,23 @@ public final class SGLangFinder {
         runner = CommandRunner(loop, root: HostRoot(), environment: environment)
     }
 
-    /// Finds the version of SGLang.
+    /// Finds the version of SGLang, and that of MemFabric if it is installed.
     /// - Parameters:
     ///   - python: the interpreter: a path, or a name on the `PATH` of the sourced environment.
     ///   - source: shell scripts to source first. Their output and exit codes are ignored.
     ///   - limit: the timeout.
-    ///   - completion: called once with the version, after this call has returned.
+    ///   - completion: called once with the versions, after this call has returned.
     public func find(
         python: String, source: [String], within limit: Duration,
-        completion: @escaping (Result<String, PlainError>) -> Void
+        completion: @escaping (Result<(sglang: String, memfabric: String?), PlainError>) -> Void
     ) {
         ask(python, Self.question, source, limit, completion) { result in
             guard result.exit == .exited(code: 0) else { return nil }
-            return result.text.split(separator: "\n").first.map(String.init)
+            let lines = result.text.split(separator: "\n")
+            let memfabric = lines.first { $0.hasPrefix("\(Self.memfabric) ") }?.split(
+                separator: " "
+            ).last
+            return lines.first.map { (String($0), memfabric.map(String.init)) }
         }
     }
 
@@ -81,8 +85,14 @@ public final class SGLangFinder {
         }
     }
 
-    private static let question =
-        "import importlib.metadata as m; print(m.version(\"sglang\"))"
+    /// The name of MemFabric's wheel.
+    public static let memfabric = "memfabric-hybrid"
+
+    private static let question = """
+        import importlib.metadata as m
+        print(m.version("sglang"))
+        for wheel in m.distributions(name="\(memfabric)"): print("\(memfabric)", wheel.version)
+        """
 
     /// Python uses this exit code for nothing else.
     private static let missingCode: Int32 = 3

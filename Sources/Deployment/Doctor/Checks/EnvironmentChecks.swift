@@ -193,13 +193,16 @@ extension Checker {
         return first
     }
 
-    /// Reports an error if the address of the transfer store does not belong to a prefill node. It uses the address
-    /// that each node reports about itself.
+    /// Reports an error if the address of a shared transfer store does not belong to a node that can run it. It uses
+    /// the address that each node reports about itself.
     private mutating func checkStoreOwner(
         _ url: String, at address: String
     ) {
         let prefills = answered.filter { $0.found.shards.contains { $0.role == .prefill } }
-        guard !prefills.contains(where: { $0.found.address == address }) else { return }
+        let owners = prefills + answered.filter { $0.found.shards.contains { $0.role == .store } }
+        guard prefills.allSatisfy(sharesStore),
+            !owners.contains(where: { $0.found.address == address })
+        else { return }
         let silent = cluster.silent
         if !silent.isEmpty, !answered.contains(where: { $0.found.address == address }) {
             report(
@@ -209,8 +212,18 @@ extension Checker {
         } else if !prefills.isEmpty {
             report(
                 .error, nil, "\(url) is not on a prefill node",
-                remedy: "the store runs in the first prefill group: name its node")
+                remedy: "the store runs in a prefill group: name the node of its rank 0")
         }
+    }
+
+    private func sharesStore(_ node: NodeID, _ found: NodeExamination) -> Bool {
+        let rehearsed = found.shards.compactMap {
+            found.value(of: MemFabric.rehearsalVariable, in: $0)
+        }
+        let version =
+            found.engine == .rehearsal
+            ? MemFabric.rehearsed(rehearsed.first) : cluster.software[node]?.memfabricVersion
+        return MemFabric.behaviour(of: version).sharesStore
     }
 }
 

@@ -31,7 +31,7 @@ extension Checker {
                 }
             }
             compare(
-                name == "python" ? .warning : .error, name, values,
+                ["python", "memfabric-hybrid"].contains(name) ? .warning : .error, name, values,
                 remedy: "install the version of the other nodes; driver and firmware must match")
             if !values.isEmpty, values.allSatisfy({ $0.value == Self.notInstalled }) {
                 missing.append(name)

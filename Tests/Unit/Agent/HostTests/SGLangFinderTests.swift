@@ -14,7 +14,7 @@ import Testing
         let finder = SGLangFinder(loop, environment: ["PATH": "/usr/bin:/bin"])
         var answer: Result<String, PlainError>?
         finder.find(python: python, source: ["/nonexistent/set_env.sh"], within: limit) {
-            answer = $0
+            answer = $0.map(\.sglang)
         }
         #expect(loop.run(within: .seconds(30)) { answer != nil })
         return answer
@@ -23,6 +23,26 @@ import Testing
     @Test func `the output of the interpreter is the version`() throws {
         // Here `echo` replaces Python and prints its own arguments.
         #expect(try answer(of: "echo")?.get().hasPrefix("-c import importlib.metadata") == true)
+    }
+
+    @Test(arguments: [nil, "1.1.4"])
+    func `a real Python names MemFabric if its wheel is installed`(memfabric: String?) throws {
+        let directory = "/tmp/glm-finder-\(getpid())-\(memfabric ?? "none")"
+        defer { try? Files.removeTree(directory) }
+        for case let (name, version?) in [("sglang", "0.5.23"), ("memfabric_hybrid", memfabric)] {
+            let wheel = "\(directory)/\(name)-\(version).dist-info"
+            try Files.makeDirectories(wheel, permissions: 0o700)
+            let metadata = "Name: \(name)\nVersion: \(version)\n"
+            try Files.replace("\(wheel)/METADATA", with: Array(metadata.utf8))
+        }
+        let loop = try Loop()
+        var answer: [String?]?
+        SGLangFinder(loop, environment: ["PATH": "/usr/bin:/bin", "PYTHONPATH": directory])
+            .find(python: "python3", source: [], within: .seconds(20)) {
+                answer = try? $0.map { [$0.sglang, $0.memfabric] }.get()
+            }
+        #expect(loop.run(within: .seconds(30)) { answer != nil })
+        #expect(answer == ["0.5.23", memfabric])
     }
 
     @Test func `a failure of the interpreter is reported with its exit code`() throws {

@@ -78,6 +78,31 @@ import Testing
         #expect(group.worst(of: .store) == .ok)
     }
 
+    @Test func `a transfer store that is not shared needs no node`() throws {
+        var cluster = ClusterExamination(nodes: Array(try Healthy.cluster().nodes.suffix(2)))
+        for node in cluster.nodes {
+            cluster.software[node.node] = InstalledSoftware(memfabric: .known("1.1.3"))
+        }
+        #expect(DoctorReport(of: cluster).worst(of: .store) == .ok)
+    }
+
+    @Test(arguments: [
+        ("0.5.16", ["1.0.8", "1.1.2"], Severity.ok), ("0.5.16", ["1.1.3", "1.1.3"], .warning),
+        ("0.5.17", ["1.1.3", "1.3.0"], .ok), ("0.5.17", ["1.1.2", "1.1.3"], .error),
+    ])
+    func `only versions of MemFabric that cannot find each other prevent a launch`(
+        sglang: String, memfabric: [String], severity: Severity
+    ) throws {
+        var cluster = ClusterExamination(nodes: try Healthy.cluster().nodes)
+        for (node, version) in zip(cluster.nodes, memfabric) {
+            cluster.software[node.node] = InstalledSoftware(
+                sglang: .known(sglang), memfabric: .known(version))
+        }
+        #expect(DoctorReport(of: cluster).worst(of: .versions) == severity)
+        #expect(
+            cluster.gate(accepting: []).contains { $0.effect == .blocks } == (severity == .error))
+    }
+
     @Test func `a command that SGLang refuses prevents the launch, but an unread one does not`()
         throws
     {
