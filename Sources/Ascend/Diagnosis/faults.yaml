@@ -1127,6 +1127,21 @@ bootstrap-unreachable:
     [2026-05-29 11:56:51 TP0 EP0] Error fetching prefill parallel info from bootstrap: HTTPConnectionPool(host='192.0.2.31', port=8998): Max retries exceeded
   source: sg#19900, sg#9266 (confirmed on other accelerators)
 
+transfer-slots:
+  title: the prefill rank has met too many decode ranks
+  role: cause
+  survives: true
+  alive: true
+  meaning: >-
+    MemFabric 1.3.0 connects a prefill rank to at most 64 decode ranks in its life, and it does not forget those that have ended
+  remedy: >-
+    restart the prefill group. If the decode groups have more than 64 dies together, install memfabric-hybrid 1.1.4
+  finds: |
+    invalid id: 64 valid range: [0, 64)
+  samples: |
+    [2026-05-06 07:08:09 TP0] ERROR invalid id: 64 valid range: [0, 64)
+  source: memfabric-hybrid 1.3.0 without an NPU (confirmed)
+
 cache-transfer:
   title: the KV cache of a request did not arrive from the prefill
   role: witness

@@ -92,11 +92,17 @@ public struct LaunchSpec: Codable, Hashable, Sendable {
     }
 
     /// Makes the rehearsal engine imitate the SGLang for which the profile is written. Changes nothing if the profile
-    /// sets the variable itself, or if its range does not select exactly one of the known parsers.
+    /// sets the variable itself, if its range does not select exactly one of the known parsers, or if it selects a
+    /// MemFabric with which that SGLang cannot transfer.
     public mutating func selectRehearsedVersion(of profile: Profile) {
         let name = "GLM_REHEARSAL_SGLANG"
         let known = CommandGrammar.engines.filter { profile.sglang?.contains($0.version) ?? false }
         guard role.isEngine, known.count == 1, !environment.contains(where: { $0.name == name })
+        else { return }
+        let memfabric = environment.last { $0.name == MemFabric.rehearsalVariable }?.value
+        guard
+            MemFabric.behaviour(of: memfabric.flatMap { Version($0) }).transfers(
+                withSGLang: known[0].version)
         else { return }
         environment.append(NamedValue(name, known[0].version.description))
     }

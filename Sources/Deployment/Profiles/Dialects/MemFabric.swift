@@ -27,6 +27,12 @@ public struct MemFabric: Hashable, Sendable {
         value.flatMap { Version($0) } ?? known[known.count - 1].since
     }
 
+    /// Whether a cache can be sent with that version of SGLang. An unknown version counts as new enough.
+    public func transfers(withSGLang sglang: Version?) -> Bool {
+        guard let sglang, let oldestSGLang else { return true }
+        return sglang >= oldestSGLang
+    }
+
     /// The oldest comes first.
     public static let known: [MemFabric] = {
         do {

@@ -7,6 +7,7 @@ import HTTP
 /// The processed prompt that a prefill engine offers for a room.
 struct HandOver: Codable {
     let cache: SequenceCache
+    let sender: TransferPartner
     /// The transfer stores in which the prefill engine has been registered. Empty if it needs none.
     let stores: [String]
 
@@ -26,22 +27,22 @@ struct RankRegistration: Codable {
 final class BootstrapServer {
     private let shape: WorldShape
     private var registered: [Int: Int] = [:]
-    private var offers: [Int64: () -> Void] = [:]
-    private var waiting: [Int64: HTTPResponder] = [:]
+    private var offers: [Int64: (TransferPartner) -> Void] = [:]
+    private var waiting: [Int64: (decode: TransferPartner, responder: HTTPResponder)] = [:]
 
     init(_ shape: WorldShape) {
         self.shape = shape
     }
 
     /// Calls `onAsked` as soon as decode asks for this room.
-    func offer(room: Int64, onAsked: @escaping () -> Void) {
+    func offer(room: Int64, onAsked: @escaping (TransferPartner) -> Void) {
         offers[room] = onAsked
         match(room)
     }
 
     /// Answers the decode engine that has asked for this room.
-    func send(_ handOver: HandOver, room: Int64) {
-        waiting.removeValue(forKey: room)?.respond(.json(handOver.json))
+    func send(_ response: HTTPResponse, room: Int64) {
+        waiting.removeValue(forKey: room)?.responder.respond(response)
     }
 
     /// Removes a prompt that no decode engine fetched.
@@ -54,7 +55,7 @@ final class BootstrapServer {
         case (.get, "/health"): responder.respond(.text("OK"))
         case (.put, "/route"): responder.respond(register(request))
         case (.get, "/route"): responder.respond(route(request))
-        case (.get, "/kv"): fetch(request, responder)
+        case (.post, "/kv"): fetch(request, responder)
         default: responder.respond(.text("404: Not Found", status: .notFound))
         }
     }
@@ -86,15 +87,15 @@ final class BootstrapServer {
     }
 
     private func fetch(_ request: HTTPRequest, _ responder: HTTPResponder) {
-        guard let room = request.parameter("room").flatMap({ Int64($0) }) else {
-            return responder.respond(.text("Missing room", status: .badRequest))
-        }
-        waiting[room] = responder
+        guard let room = request.parameter("room").flatMap({ Int64($0) }),
+            let decode = try? TransferPartner(json: JSONValue(parsing: request.body))
+        else { return responder.respond(.text("Missing room or sender", status: .badRequest)) }
+        waiting[room] = (decode, responder)
         responder.onClosed { [weak self] in self?.waiting[room] = nil }
         match(room)
     }
 
     private func match(_ room: Int64) {
-        if waiting[room] != nil { offers.removeValue(forKey: room)?() }
+        if let decode = waiting[room]?.decode { offers.removeValue(forKey: room)?(decode) }
     }
 }

@@ -1,6 +1,6 @@
-// MemFabric's config store, as an engine sees it. Rank 0 of the first prefill group listens on the address in
-// ASCEND_MF_STORE_URL. After loading, every rank of all prefill and decode groups registers there. A rank that cannot
-// register fails. Each store has an ID, so a decode engine notices if a prompt comes from a prefill engine that
+// The shared config store of an old MemFabric, as an engine sees it. Rank 0 of one prefill group listens on the address
+// in ASCEND_MF_STORE_URL. After loading, every rank of all prefill and decode groups registers there. A rank that
+// cannot register fails. Each store has an ID, so a decode engine notices if a prompt comes from a prefill engine that
 // registered in another store.
 //
 // The store is only needed to find other ranks. While it is down, registered ranks keep the addresses of the others, so

@@ -9,6 +9,7 @@ import Base
 public import EventLoop
 import Glibc
 import HTTP
+import Profiles
 
 /// A running engine. Several engines can share one event loop, so a test can run a whole deployment.
 public final class EngineInstance {
@@ -31,6 +32,7 @@ public final class EngineInstance {
 
     private let client: HTTPClient
     private let bootstrap: BootstrapServer
+    private let partners: TransferPartners
     private var meeting: WorldMeeting?
     private var fabric: ForwardFabric?
     private var registration: TransferRegistration?
@@ -65,6 +67,7 @@ public final class EngineInstance {
         client = try HTTPClient(loop)
         bootstrap = BootstrapServer(arguments.shape)
         settings = try EngineSettings(environment)
+        partners = TransferPartners(arguments, settings, startedAt: loop.now)
         let speaker = "\(arguments.role.rawValue)-node\(arguments.nodeRank)"
         log = EngineLog(loop: loop, speaker: speaker, raw: output)
         self.spawn = spawn
@@ -161,6 +164,7 @@ public final class EngineInstance {
             log("told to wedge: alive, but no forward pass completes")
         case .hangRequests, .busy: surface?.holdRequests(isBusy: fault == .busy)
         case .fail(let error, let delay): after(delay) { $0.fail(with: error) }
+        case .stalePartners: partners.refusesRestartedPartners = true
         case .leakChild: spawn(["leaked-child"])
         case .holdPort: spawn(["port-holder", arguments.host, String(arguments.port)])
         }
@@ -170,7 +174,7 @@ public final class EngineInstance {
     private func canTakeWhileRunning(_ fault: Fault) -> Bool {
         switch fault {
         case .crashAtStart, .hangInLoad: false
-        case .hangRequests, .busy: surface != nil
+        case .hangRequests, .busy, .stalePartners: surface != nil
         default: true
         }
     }
@@ -335,6 +339,7 @@ public final class EngineInstance {
         guard let endpoint = Endpoint(url: url, scheme: "tcp") else {
             return die("\(failure) ASCEND_MF_STORE_URL is '\(url)', not tcp://host:port")
         }
+        guard settings.memfabric.sharesStore else { return registered() }
         registration = TransferRegistration(
             loop, at: endpoint, attempts: settings.storeAttempts, log: log
         ) { [weak self] isRegistered in
@@ -382,7 +387,8 @@ public final class EngineInstance {
         let inference = Inference(loop, fabric, settings)
         let service = GenerationService(
             loop: loop, arguments: arguments, settings: settings, client: client,
-            inference: inference, bootstrap: bootstrap, load: LoadModel(loop, arguments, settings)
+            inference: inference, bootstrap: bootstrap, load: LoadModel(loop, arguments, settings),
+            partners: partners, log: log
         ) { [weak self] in self?.registration?.stores ?? [] }
         surface = EngineSurface(service)
         log("Uvicorn running on http://\(arguments.host):\(arguments.port)")

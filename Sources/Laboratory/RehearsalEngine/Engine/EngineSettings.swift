@@ -45,6 +45,9 @@ struct EngineSettings: Sendable {
     let endsInOrder: Bool
     /// Whether the selected version of SGLang is at least 1.0.
     let isAtLeastVersion1: Bool
+    let memfabric: MemFabric
+    /// Whether both versions are selected, and this SGLang cannot transfer with this MemFabric.
+    let announcesPortZero: Bool
 
     /// - Throws: a check error if a value is invalid.
     init(_ environment: [String: String]) throws(ArgumentError) {
@@ -79,6 +82,12 @@ struct EngineSettings: Sendable {
         let version = environment["GLM_REHEARSAL_SGLANG"].flatMap { Version($0) }
         endsInOrder = version.flatMap { VersionRange(">=0.5.21")?.contains($0) } ?? true
         isAtLeastVersion1 = version.flatMap { VersionRange(">=1.0")?.contains($0) } ?? false
+        let selected = environment[MemFabric.rehearsalVariable]
+        if let selected, Version(selected) == nil {
+            throw .check("\(MemFabric.rehearsalVariable) is '\(selected)', which is no version")
+        }
+        memfabric = .behaviour(of: MemFabric.rehearsed(selected))
+        announcesPortZero = selected != nil && !memfabric.transfers(withSGLang: version)
     }
 }
 

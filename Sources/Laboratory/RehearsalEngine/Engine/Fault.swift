@@ -17,6 +17,9 @@ enum Fault: Hashable, Sendable {
     case hangRequests
     /// The engine computes a request without an end. All other requests wait in its queue.
     case busy
+    /// The engine passes its health checks, but cannot transfer with a partner that has restarted since their last
+    /// transfer.
+    case stalePartners
     /// The engine leaves a child process that has its own session and ignores SIGTERM.
     case leakChild
     /// After this time, the engine logs an error with the original text of SGLang or HCCL and ends as they do.
@@ -29,7 +32,7 @@ enum Fault: Hashable, Sendable {
         let plain: [Substring: Fault] = [
             "crash-at-start": .crashAtStart, "hang-in-load": .hangInLoad, "wedge": .wedge,
             "leak-child": .leakChild, "hold-port": .holdPort, "hang-requests": .hangRequests,
-            "busy": .busy,
+            "busy": .busy, "stale-partners": .stalePartners,
         ]
         let (name, value) = text.cut(at: ":")
         let (error, delay) = (value ?? "").cut(at: "+")

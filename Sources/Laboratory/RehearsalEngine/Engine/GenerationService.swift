@@ -13,6 +13,8 @@ struct GenerationService {
     let inference: Inference
     let bootstrap: BootstrapServer
     let load: LoadModel
+    let partners: TransferPartners
+    let log: EngineLog
     /// The transfer stores in which this engine has been registered. Empty if it needs none.
     let stores: () -> [String]
 
@@ -66,13 +68,18 @@ struct GenerationService {
             reply.fail("Prefill bootstrap failed: no decode came for room \(room)")
         }
         reply.onEnd += [limit.cancel, { bootstrap.withdraw(room: room) }]
-        let handOver = HandOver(cache: sequence.cache, stores: stores())
+        let handOver = HandOver(cache: sequence.cache, sender: partners.own, stores: stores())
         // As in SGLang, a prompt enters the queue of prefill only after decode has reserved room for it.
-        bootstrap.offer(room: room) {
+        bootstrap.offer(room: room) { decode in
             limit.cancel()
+            if let error = partners.meet(decode) {
+                log("ERROR \(error)")
+                bootstrap.send(.text(error, status: .internalServerError), room: room)
+                return reply.fail("Prefill transfer failed: \(error)")
+            }
             load.compute(reply) {
                 load.transfer(reply) {
-                    bootstrap.send(handOver, room: room)
+                    bootstrap.send(.json(handOver.json), room: room)
                     reply.add(sequence)
                 }
             }
@@ -82,19 +89,21 @@ struct GenerationService {
     /// Asks for the ranks of the prefill engine, then for the prompt of the room.
     private func decode(_ reply: GenerationReply, _ address: BootstrapAddress) {
         func fail(_ why: String) { reply.fail("Decode transfer failed: \(why)") }
-        func get(_ path: String, within limit: Duration, then next: @escaping ([UInt8]) -> Void) {
-            let url = "http://\(address.endpoint)\(path)"
-            client.send(HTTPClientRequest(.get, url, timeout: limit)) { result in
+        func send(_ request: HTTPClientRequest, then next: @escaping ([UInt8]) -> Void) {
+            client.send(request) { result in
                 switch result {
                 case .success(let response) where response.status.isSuccess: next(response.body)
-                case .success(let response): fail("\(url) answered \(response.status)")
+                case .success(let response):
+                    fail("\(request.url) answered \(response.status): \(response.bodyText)")
                 case .failure(let error): fail(error.description)
                 }
             }
         }
+        let server = "http://\(address.endpoint)"
         let anyRank = "prefill_dp_rank=-1&prefill_cp_rank=-1&target_tp_rank=-1&target_pp_rank=-1"
-        get("/route?\(anyRank)", within: .seconds(5)) { _ in
-            get("/kv?room=\(address.room)", within: settings.waitingTimeout) { body in
+        send(HTTPClientRequest(.get, "\(server)/route?\(anyRank)", timeout: .seconds(5))) { _ in
+            let url = "\(server)/kv?room=\(address.room)"
+            send(.json(.post, url, partners.own.json, timeout: settings.waitingTimeout)) { body in
                 guard let prompt = try? HandOver(json: JSONValue(parsing: body)),
                     prompt.cache.isValid
                 else { return fail("the prompt cannot be read") }
@@ -104,6 +113,7 @@ struct GenerationService {
                         "prefill is registered in the transfer store \(theirs), this decode in \(ours)"
                     )
                 }
+                if let error = partners.meet(prompt.sender) { return fail(error) }
                 let sequence = ToySequence(
                     continuing: prompt.cache, tokenLimit: reply.request.tokenLimit)
                 // The client has not yet got the token that came with the cache.

@@ -27,6 +27,8 @@ import Testing
     @Test(arguments: [
         ("sglang: '>=0.5.22 <1'", ["0.5.23"]), ("sglang: '>=0.5.9'", []), ("sglang: null", []),
         ("environment: {GLM_REHEARSAL_SGLANG: 0.5.23}", ["0.5.23"]),
+        ("environment: {GLM_REHEARSAL_MEMFABRIC: 1.0.8}", ["0.5.12.post1"]),
+        ("environment: {GLM_REHEARSAL_MEMFABRIC: 1.3.0}", []),
     ])
     func `the profile selects the version`(change: String, expected: [String]) throws {
         let profile = try ProfileCatalog.published[0].applying(ProfileOverrides(change, file: "o"))

@@ -30,7 +30,7 @@ import Testing
     }
 
     @Test func `an engine without its transfer store ends`() throws {
-        let deployment = try LiveDeployment(subnet: 71)
+        let deployment = try LiveDeployment(subnet: 71, memfabric: "1.0.8")
         let nodes = deployment.hosts(1...2)
         for rank in 0...1 {
             try deployment.launch(Published.decode(nodes, rank: rank, store: deployment.host(9)))
@@ -40,7 +40,7 @@ import Testing
     }
 
     @Test func `a request without a bootstrap room, or with a wrong room or store, fails`() throws {
-        let deployment = try LiveDeployment(subnet: 72)
+        let deployment = try LiveDeployment(subnet: 72, memfabric: "1.0.8")
         let (prefill, other, decodes) = (
             deployment.host(1), deployment.host(2), deployment.hosts(3...4)
         )
@@ -139,7 +139,7 @@ import Testing
     @Test func `without the transfer store, known engines keep working, and new ones must wait`()
         throws
     {
-        let deployment = try LiveDeployment(subnet: 76)
+        let deployment = try LiveDeployment(subnet: 76, memfabric: "1.0.8")
         let (prefills, decodes) = (deployment.hosts(1...3), deployment.hosts(4...5))
         func launchPrefill(_ index: Int) throws {
             try deployment.launch(

@@ -183,7 +183,7 @@ private func expected(prefill: WorldShape?, _ decodeOrMixed: WorldShape) -> Stri
 
     @Test(arguments: Mistake.allCases)
     func `a single wrong argument always prevents the expected answer`(mistake: Mistake) throws {
-        let deployment = try LiveDeployment(subnet: mistake.subnet)
+        let deployment = try LiveDeployment(subnet: mistake.subnet, memfabric: "1.0.8")
         let (prefills, decodes) = (deployment.hosts(1...2), deployment.hosts(3...4))
         let store = prefills[0]
         var shards = [

@@ -10,6 +10,7 @@ import Testing
 final class LiveDeployment {
     let loop: Loop
     let subnet: Int
+    private let memfabric: String?
     private let client: HTTPClient
     private(set) var engines: [EngineInstance] = []
     /// The exits of the engines, by engine number.
@@ -19,8 +20,10 @@ final class LiveDeployment {
     private(set) var lines: [String] = []
     private(set) var spawned: [[String]] = []
 
-    init(subnet: Int) throws {
+    /// `memfabric` is the version that the engines imitate; nil is the newest.
+    init(subnet: Int, memfabric: String? = nil) throws {
         self.subnet = subnet
+        self.memfabric = memfabric
         loop = try Loop()
         client = try HTTPClient(loop)
     }
@@ -48,6 +51,7 @@ final class LiveDeployment {
             "GLM_REHEARSAL_STORE_ATTEMPTS": "2", "SGLANG_WAIT_PORT_TIMEOUT": "0.5",
             "SGLANG_DISAGGREGATION_WAITING_TIMEOUT": "1.5",
         ]
+        environment["GLM_REHEARSAL_MEMFABRIC"] = memfabric
         environment.merge(shard.environment) { $1 }
         let engine = try EngineInstance(
             loop, argv: shard.argv, environment: environment,
