@@ -21,7 +21,7 @@ extension GroupMachine {
         let nodes = absent.map(\.node)
         var answers = GroupDecision(.degraded, .agentsAbsent(nodes))
         answers.serves = true
-        let silent = view.hasServed ? absent.first { !$0.hostAnswers(at: now) } : nil
+        let silent = view.hasServed ? absent.first { $0.isHostSilent(at: now) } : nil
         doubtedSince = silent == nil ? nil : doubtedSince ?? now
         if let master, master.absentSince == nil, let report = master.report, report.state == .ready
         {
@@ -67,23 +67,29 @@ extension GroupMachine {
     ) -> GroupDecision? {
         let doubted = doubtedSince ?? now
         let silent = max(doubted, masterAnswered ?? doubted)
-        let hasAnswered = masterAnswered.map { $0 >= doubted } == true
+
         // After this time, the agent of rank 0 has the result of a probe that began after the loss.
         let isReportNew = now >= doubted + policy.livenessInterval + policy.probeLimit
-        if isHealthy, hasAnswered || isReportNew { return nil }
+        if isHealthy, hasAnsweredSinceDoubt || isReportNew { return nil }
         let limit = silent + policy.stableView
         guard isHealthy || now < limit || !hasProbeFailed else {
             return end(view, EndCause(.nodeLost(lost.place)))
         }
         if now < limit { decideAgain(at: limit) }
-        return waiting(view, for: lost, hasProbeFailed ? .engineSilent : .probing, at: now)
+        return waiting(
+            view, for: lost, hasProbeFailed || !isHealthy ? .engineSilent : .probing, at: now)
+    }
+
+    private var hasAnsweredSinceDoubt: Bool {
+        guard let masterAnswered, let doubtedSince else { return false }
+        return masterAnswered >= doubtedSince
     }
 
     /// A group that has served is down if a probe has failed, or if a host is silent and no probe answers soon.
     private mutating func waiting(
         _ view: GroupView, for lost: RankView, _ kind: AbsenceWait, at now: Instant
     ) -> GroupDecision {
-        let limit = doubtedSince.map { $0 + policy.doubtLimit }
+        let limit = hasAnsweredSinceDoubt ? nil : doubtedSince.map { $0 + policy.doubtLimit }
         if let limit, now < limit { decideAgain(at: limit) }
         let mayServe = !hasProbeFailed && limit.map { now < $0 } != false
         var decision = GroupDecision(

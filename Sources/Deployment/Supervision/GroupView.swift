@@ -93,6 +93,11 @@ public struct RankView: Hashable, Sendable {
         return hostAnsweredAt >= absentSince && now - hostAnsweredAt < Self.hostAnswerLifetime
     }
 
+    /// Whether the host has not answered recently. Its last answer may be what showed that the agent is gone.
+    func isHostSilent(at now: Instant) -> Bool {
+        hostAnsweredAt.map { now - $0 >= Self.hostAnswerLifetime } ?? true
+    }
+
     /// Whether its process ended without an order.
     var hasEnded: Bool {
         absentSince == nil && report?.state.isOver == true

@@ -271,7 +271,8 @@ import Testing
     }
 
     @Test func `a restart because of the transfer store is not shown as a failure`() throws {
-        var cluster = try settled(.twoPrefills, nodes: 6)
+        var cluster = try Cluster(.twoPrefills, nodes: 6) { $0.sharesStore() }
+        cluster.settle()
         try cluster.killShard("prefill-0", rank: 1)
         cluster.wait(.seconds(60)) { (try? $0.group("decode-0", by: 0).generation) == 2 }
         let group = try cluster.group("decode-0", by: 0)

@@ -85,8 +85,8 @@ import WireProtocol
         #expect(try cluster.ask(0, .propose(.cordon(drained, .drain))).isAccepted)
         cluster.pass(.seconds(1))
         cluster.simulation.crashHost(spare)
-        cluster.wait(.seconds(120)) { (try? $0.machine(0).state.plan?.unplaced.isEmpty) == false }
-        cluster.pass(.seconds(10))
+        cluster.pass(.seconds(60))
+        #expect(try cluster.machine(0).state.plan?.unplaced == [])
         #expect(cluster.processes == before)
     }
 

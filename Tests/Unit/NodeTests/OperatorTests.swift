@@ -52,7 +52,7 @@ import WireProtocol
     }
 
     @Test func `an operator can stop, start and restart a group through any node`() throws {
-        var cluster = try Cluster(.onePrefill, nodes: 4)
+        var cluster = try Cluster(.onePrefill, nodes: 4) { $0.sharesStore() }
         cluster.settle()
         let group = GroupName("decode-0")
         let prefill = cluster.processes(of: "prefill-0")

@@ -259,7 +259,7 @@ import WireProtocol
     @Test func `the answer to a rollout names the groups that restart with the store's owner`()
         throws
     {
-        var cluster = try Cluster(.onePrefill, nodes: 4)
+        var cluster = try Cluster(.onePrefill, nodes: 4) { $0.sharesStore() }
         cluster.settle()
         let new = try changed(cluster, "environment: {GLM_TEST: \"1\"}")
         let text = try apply(&cluster, new).text

@@ -80,15 +80,25 @@ import Testing
         let usable = Set(candidates.filter { $0.eligibility == .eligible }.map(\.node))
         for before in previous.groups where before.role != .router {
             guard let after = next.group(before.name) else {
-                #expect(before.ranks.contains { !usable.contains($0.node) }, "\(context)")
+                // Only the sole group of a role may take the nodes, and the other role keeps a group.
+                let isPreempted = next.groups.contains { taker in
+                    taker.role != before.role && taker.role.isEngine
+                        && next.groups.count { $0.role == taker.role } == 1
+                        && before.ranks.contains { taker.rank(of: $0.node) != nil }
+                }
+                #expect(
+                    before.ranks.contains { !usable.contains($0.node) }
+                        || isPreempted && next.groups.contains { $0.role == before.role },
+                    "\(context)")
                 continue
             }
             if before.ranks.allSatisfy({ usable.contains($0.node) }) {
                 var expected = before
-                // The transfer store runs on the node of the first group and moves with it.
+                // The transfer store runs on the node of its owner and moves with it.
                 if before.store != after.store {
                     (expected.store, expected.launchHash) = (after.store, after.launchHash)
                 }
+                if before.storeOwner != after.storeOwner { expected.needs = after.needs }
                 #expect(after == expected, "\(before.name) was not affected; \(context)")
             }
             for (held, holds) in zip(before.ranks, after.ranks) where held != holds {

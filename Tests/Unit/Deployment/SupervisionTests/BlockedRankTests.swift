@@ -119,7 +119,7 @@ import Testing
     @Test func `with one node unreachable, the report still says that the engine does not answer`()
     {
         var group = GroupDriver.serving()
-        group.lose(1)
+        group.lose(1, hostAnswers: true)
         let answering = group.decide()
         #expect(answering.reason == .agentsAbsent([NodeID("node-2")]) && answering.serves)
         group.set(0, .ready, reason: .silence)

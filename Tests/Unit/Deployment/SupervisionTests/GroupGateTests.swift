@@ -11,13 +11,35 @@ import Testing
     @Test func `an unreachable node ends no generation while rank 0 reports a working engine`() {
         var group = GroupDriver.serving()
         group.lose(1)
+        #expect(group.decide().probesMaster)
         for _ in 0..<100 {
             let decision = group.decide(after: .seconds(60))
+
             #expect(decision.condition == .degraded && decision.proposal == nil)
             #expect(!decision.probesMaster)
         }
         group.set(1, .loading)
         #expect(group.decide().condition == .ready)
+    }
+
+    @Test func `a group with a silent host is down until its engine answers again`() {
+        var group = GroupDriver.serving()
+        group.lose(1)
+        let first = group.decide()
+        #expect(first.probesMaster && first.mayServe && !first.serves)
+        #expect(group.decide(after: GroupDriver.policy.doubtLimit).condition == .down)
+        group.engineAnswers(.answers)
+        #expect(group.decide().serves)
+    }
+
+    @Test func `a group with a silent host ends when the leader and rank 0 both get no answer`() {
+        var group = GroupDriver.serving()
+        group.lose(1)
+        _ = group.decide()
+        group.engineAnswers(.erring("HTTP 503"))
+        #expect(group.decide(after: stableView).proposal == nil)
+        group.set(0, .ready, reason: .silence)
+        #expect(group.decide().end?.kind == .nodeLost)
     }
 
     @Test func `a leader that was suspended probes the engine again before it ends a generation`() {
@@ -114,7 +136,7 @@ import Testing
         for _ in 0..<10 {
             for _ in 0..<24 {
                 let decision = group.decide(after: .seconds(1))
-                #expect(decision.condition == .degraded && decision.proposal == nil)
+                #expect(decision.proposal == nil)
                 #expect(!decision.probesMaster, "one question at a time")
             }
             group.engineAnswers(.answers)
@@ -172,7 +194,9 @@ import Testing
         #expect(group.decide().proposal == nil)
         #expect(group.decide(after: .seconds(2)).proposal == nil)
         group.set(0, .ready)
-        #expect(group.decide(after: .seconds(1)).condition == .degraded)
+        #expect(group.decide(after: .seconds(1)).proposal == nil)
+        group.engineAnswers(.answers)
+        #expect(group.decide().serves)
     }
 
     @Test func `an adopted engine has time to answer, even if another node was absent for long`() {
@@ -204,6 +228,7 @@ import Testing
     {
         var group = GroupDriver.serving(ranks: 3)
         group.lose(1)
+        _ = group.decide()
         _ = group.decide(after: .seconds(3600))
         group.lose(0)
         let decision = group.decide()
