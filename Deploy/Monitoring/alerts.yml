@@ -9,7 +9,15 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Cluster {{ $labels.cluster }} answers no requests.
-          description: Run `glm-agent status`. It names the group that does not serve, and shows the progress of a load.
+          description: Run `glm-agent status`. Its first line says why, and when the service is expected back.
+
+      - alert: GlmReduced
+        expr: max by (cluster) (glm_agent_reduced{planned="false"} and on (instance) glm_agent_quorum == 1) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Cluster {{ $labels.cluster }} serves with fewer groups than are wanted, or with a fallback.
+          description: Run `glm-agent status`. Its first line says what is missing, why, and when it is expected back.
 
       - alert: GlmNoLeader
         expr: max by (cluster) (glm_agent_quorum) == 0

@@ -96,16 +96,24 @@ extension NodeMachine {
 }
 
 extension NodeMachine {
-    /// The shards on this node whose groups have served, with the addresses of their metrics.
-    public var servingEngines: [ShardID: Endpoint] {
-        var engines: [ShardID: Endpoint] = [:]
-        for record in state.groups where record.hasServed {
-            guard let group = record.launched, group.role.isEngine,
-                let rank = group.rank(of: configuration.local)
+    /// The engines of this node that serve, and its routers. Each has the addresses at which its metrics may be.
+    public var metricsSources: [ShardID: [Endpoint]] {
+        var sources: [ShardID: [Endpoint]] = [:]
+        for record in state.groups where record.phase == .running {
+            guard let group = record.launched, let rank = group.rank(of: configuration.local)
             else { continue }
-            let shard = ShardID(group: group.name, generation: record.generation, rank: rank)
-            engines[shard] = Endpoint(host: group.ranks[rank.value].address, port: group.http.port)
+            if group.role.isEngine, record.hasServed {
+                let address = group.ranks[rank.value].address
+                sources[record.shard(rank)] = [Endpoint(host: address, port: group.http.port)]
+            } else if group.role == .router,
+                let router = state.deployment(ofRevision: record.revision)?.profile.router
+            {
+                // sglang_router has a port for its metrics, and sgl-router has them on its main port.
+                let own = Endpoint(
+                    host: group.http.host, port: UInt16(clamping: router.metricsPort))
+                sources[record.shard(rank)] = [own, group.http]
+            }
         }
-        return engines
+        return sources
     }
 }

@@ -255,6 +255,6 @@ extension NodePart {
 
 /// The subject of a proposal. Each subject has at most one proposal under way.
 enum ProposalSubject: Hashable, Sendable {
-    case deployment, plan, election, members, roster, keys, participants, succession
+    case deployment, plan, election, members, roster, keys, participants, succession, service
     case group(GroupName)
 }

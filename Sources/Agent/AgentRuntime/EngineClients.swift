@@ -32,7 +32,7 @@ final class EngineClients {
 
     func watchMetrics() {
         metrics.start(
-            engines: { [driver] in driver.machine.servingEngines },
+            engines: { [driver] in driver.machine.metricsSources },
             onChange: { [driver] in driver.give(.measured($0)) })
     }
 

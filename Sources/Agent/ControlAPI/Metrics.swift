@@ -17,6 +17,7 @@ struct Metrics {
 
     init(_ status: ClusterStatus, _ state: ReplicatedState, _ webhooks: [WebhookStatus]) {
         addAgent(status)
+        addService(status.service)
         addMembers(status, state)
         addGroups(status.allGroups, state)
         if let traffic = status.traffic { addTraffic(traffic) }
@@ -44,6 +45,26 @@ struct Metrics {
         gauge("quorum_needed_voters", "The voters that are needed.", Double(status.quorum.need))
         if let age = status.ageSeconds {
             gauge("view_age_seconds", "Since the leader last confirmed what is shown.", age)
+        }
+    }
+
+    private mutating func addService(_ service: ServiceStatus) {
+        let causes = Service.Cause.allCases.map {
+            ([("cause", $0.rawValue), ("planned", "\($0.isPlanned)")], $0)
+        }
+        table(causes, "reduced", "Whether less serves than is wanted, by cause.") { cause in
+            service.level.map { $0 == .reduced && service.cause == cause ? 1 : 0 }
+        }
+        table(causes, "downtime_seconds", "The time without service in 30 days.") { cause in
+            service.downtimeSeconds.elements.first { $0.name == cause.rawValue }?.value
+        }
+        if let time = service.expectedAt {
+            gauge(
+                "expected_timestamp_seconds", "When the service or its capacity is expected back.",
+                Double(time.millisecondsSinceEpoch) / 1000)
+        }
+        if let count = service.failedRequests {
+            gauge("failed_requests", "Server errors of the running routers.", Double(count))
         }
     }
 

@@ -69,6 +69,19 @@ struct MetricsPage: Sendable {
     }
 }
 
+extension MetricsPage {
+    /// The answers of a router with a server error. A router that is not ready answers its health checks with 503.
+    /// sglang_router gives these answers no `error_code`, and sgl-router shows them as `GET`.
+    var failedRequests: UInt64 {
+        let failed = self[.routerResponses].filter {
+            let isCheck =
+                $0["method"] == "GET" || $0["status_code"] == "503" && $0["error_code"] == ""
+            return $0["status_code"]?.first == "5" && !isCheck
+        }
+        return UInt64(exactly: failed.map(\.value).reduce(0, +)) ?? 0
+    }
+}
+
 extension MetricsPage.Sample {
     /// Reads the part of a line after the name: `{label="text"} 1`.
     fileprivate init?(_ text: UnsafeBufferPointer<UInt8>) {

@@ -1,4 +1,4 @@
-// Reads the metrics of the engines on this node. Every rank has its own page, with only the schedulers of its node.
+// Reads the metrics of the engines and routers on this node. Every rank has its own page, with only the schedulers of its node.
 
 public import Base
 public import EventLoop
@@ -10,6 +10,8 @@ public final class MetricsWatch {
     private struct Watched {
         var window = MetricsWindow()
         var reading: ShardMetrics.Reading?
+        /// The readings without a page. After each of them, the next address is tried.
+        var misses = 0
     }
 
     private let loop: Loop
@@ -26,10 +28,10 @@ public final class MetricsWatch {
     }
 
     /// - Parameters:
-    ///   - engines: returns the shards that serve now, with their HTTP addresses.
+    ///   - engines: returns the shards to read, each with the addresses at which its metrics may be.
     ///   - onChange: gets the results for all shards, sorted by shard.
     public func start(
-        engines: @escaping () -> [ShardID: Endpoint], onChange: @escaping ([ShardMetrics]) -> Void
+        engines: @escaping () -> [ShardID: [Endpoint]], onChange: @escaping ([ShardMetrics]) -> Void
     ) {
         self.onChange = onChange
         timer = loop.every(MetricsWindow.interval) { [weak self] in self?.read(engines()) }
@@ -38,13 +40,14 @@ public final class MetricsWatch {
     /// Begins no further reading.
     public func close() { timer = nil }
 
-    func read(_ engines: [ShardID: Endpoint]) {
+    func read(_ engines: [ShardID: [Endpoint]]) {
         watched = watched.filter { engines[$0.key] != nil }
         publish()
-        for (shard, endpoint) in engines {
+        for (shard, addresses) in engines {
             let known = watched[shard] ?? Watched()
             watched[shard] = known
             guard known.reading != .off, known.window.isDue(at: loop.now) else { continue }
+            let endpoint = addresses[known.misses % addresses.count]
             client.get(SGLang.Endpoint.metrics.paths, of: endpoint) { [weak self] in
                 self?.take($0, of: shard)
             }
@@ -53,7 +56,11 @@ public final class MetricsWatch {
 
     private func take(_ result: Result<HTTPResponse, HTTPClientError>, of shard: ShardID) {
         guard var known = watched[shard] else { return }
+        let isRouter = shard.group.role == .router
         switch result {
+        case .success(let response) where response.status == .ok && isRouter:
+            known.reading = .failedRequests(MetricsPage(response.body).failedRequests)
+        case _ where isRouter: (known.reading, known.misses) = (nil, known.misses + 1)
         case .success(let response) where response.status == .ok:
             known.window.add(EngineMetrics(MetricsPage(response.body)), at: loop.now)
             known.reading = known.window.summary.map { .summary($0) }

@@ -74,6 +74,8 @@ public struct Command: Hashable, Sendable {
         case invite(ConfiguredNode, JoinToken)
         /// The operator removes a node, and its key never counts again.
         case revoke(NodeID)
+        /// The service has another level or cause since that time.
+        case service(Service, [RoleCapacity], since: WallTime)
     }
 
     public let action: Action

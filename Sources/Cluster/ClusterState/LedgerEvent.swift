@@ -41,6 +41,11 @@ public struct LedgerEvent: Hashable, Sendable {
         case ordered(RecordedOrder)
         /// `leader` is the leader of the newest known term.
         case skipped(ValidationError, leader: NodeID?)
+        case notServing(Service.Cause?, [RoleCapacity])
+        case reduced(Service.Cause?, [RoleCapacity])
+        /// `after`: how long the outage or the reduction lasted.
+        case serving(after: Duration?)
+        case restored(after: Duration?)
     }
 
     /// The nodes of a planned group, by rank.
@@ -73,8 +78,17 @@ public struct LedgerEvent: Hashable, Sendable {
         /// A committed entry could not be applied.
         case skipped
 
+        /// No request is answered, or requests are answered again.
+        case notServing = "not-serving"
+        case serving
+        /// Requests are answered by less than what is wanted, or by all of it again.
+        case reduced, restored
+
         /// Whether events of this kind may repeat often without an operator's action.
-        var isFrequent: Bool { [.elected, .joined, .lost, .skipped].contains(self) }
+        var isFrequent: Bool {
+            [.elected, .joined, .lost, .skipped, .notServing, .serving, .reduced, .restored]
+                .contains(self)
+        }
     }
 
     public let sequence: UInt64
@@ -110,6 +124,10 @@ public struct LedgerEvent: Hashable, Sendable {
         case .revoked: .revoked
         case .ordered: .ordered
         case .skipped: .skipped
+        case .notServing: .notServing
+        case .serving: .serving
+        case .reduced: .reduced
+        case .restored: .restored
         }
     }
 

@@ -84,7 +84,8 @@ extension ReplicatedState {
         case .revoke(let node): .revoke(node)
         case .seed, .plan, .launch, .adopt, .end, .settle, .elected, .joined, .lost, .serves,
             .amend,
-            .initializeRoster, .recoverAlone, .record, .identify, .fallBack, .pairsChecked:
+            .initializeRoster, .recoverAlone, .record, .identify, .fallBack, .pairsChecked,
+            .service:
             .done
         }
     }

@@ -55,6 +55,8 @@ extension ReplicatedState {
         case .identify(let nodes): return identify(command, nodes)
         case .invite(let node, let token): return invite(command, node, token)
         case .revoke(let node): return revoke(command, node)
+        case .service(let new, let capacity, let since):
+            return recordService(command, new, capacity, since: since)
         case .record(let order):
             note(command, .ordered(order))
             return nil
@@ -247,11 +249,12 @@ extension ReplicatedState {
         var record = record(of: group)
         if let refusal = record.refusal(unlessRunning: generation) { return refusal }
         guard record.servesSince == nil else { return .redundant }
+        let load = RestartRecord.time(from: record.launchedAt, to: command.time)
         record.servesSince = command.time
+        record.lastLoad = load ?? record.lastLoad
         groups.put(record, sortedBy: \.name)
         pairServes(group)
         restartLedger.serves(group, generation, at: command.time)
-        let load = RestartRecord.time(from: record.launchedAt, to: command.time)
         let restart = restartLedger.record(of: group, launched: generation)
         note(command, .ready(group, generation, load: load, restart: restart))
         return nil

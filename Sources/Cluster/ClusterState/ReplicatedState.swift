@@ -38,6 +38,7 @@ public struct ReplicatedState: Hashable, Sendable {
     public internal(set) var lostNodes: [LostNode] = []
     /// The oldest comes first.
     public internal(set) var failedLoneRestarts: [FailedLoneRestart] = []
+    public internal(set) var service = ServiceRecord()
 
     /// The number of events that are kept.
     public static let ledgerLimit = 500
@@ -105,6 +106,8 @@ public struct GroupRecord: Hashable, Sendable {
     public var formerCluster: ClusterNumber?
     /// The latest failure or node loss.
     public var lastFailure: GroupFailure?
+    /// How long the last generation that served took from its launch until it served.
+    public var lastLoad: Duration?
 
     public init(name: GroupName) {
         self.name = name

@@ -14,6 +14,7 @@ extension ShardMetrics: CBORRecord {
             output.record(1, shard, metrics.firstRank, UInt16(clamping: metrics.caches), millionths)
         case .off: output.record(2, shard)
         case .failed(let why): output.record(3, shard, why)
+        case .failedRequests(let count): output.record(4, shard, count)
         }
     }
 
@@ -32,6 +33,7 @@ extension ShardMetrics: CBORRecord {
             self.init(shard: shard, reading: .summary(metrics))
         case 2: try self.init(shard: fields.next(), reading: .off)
         case 3: try self.init(shard: fields.next(), reading: .failed(fields.next()))
+        case 4: try self.init(shard: fields.next(), reading: .failedRequests(fields.next()))
         default: throw fields.invalid(Self.self)
         }
     }

@@ -90,6 +90,7 @@ extension ClusterSimulation {
         [
             "agreed.state.ledger": ReplicatedState.ledgerLimit,
             "agreed.state.restartLedger.records": RestartLedger.limit,
+            "agreed.state.service.downtimes": ServiceRecord.limit,
             "agreed.state.roster.departures": Roster.departureLimit,
             // The content of the snapshot is also counted separately.
             "consensus.log.snapshot.state":

@@ -23,6 +23,7 @@ struct Controller: Sendable {
     private var gates = GateReconciler()
     private var groups = GroupReconciler()
     private var canary = CanaryReconciler()
+    private var service = ServiceReconciler()
     private(set) var publisher: ViewPublisher
     private var generator: SeededGenerator
     private var basis: Basis?
@@ -59,6 +60,7 @@ struct Controller: Sendable {
         groups.reconcile(
             cluster, plan: &plan, gates: &gates, canary: canary, steps: &steps, using: &generator)
         canary.reconcile(cluster, conditions: groups.conditions, steps: &steps)
+        service.reconcile(cluster, conditions: groups.conditions, steps: &steps)
         publisher.reconcile(cluster, conditions: groups.conditions, steps: &steps)
         basis = Basis(self)
     }
@@ -72,7 +74,8 @@ struct Controller: Sendable {
     var nextDeadline: Instant? {
         guard cluster.knowsWhatIsAgreed else { return nil }
         let next = earlier(publisher.nextDeadline, earlier(plan.nextDeadline, roster.nextDeadline))
-        return earlier(next, earlier(groups.nextDeadline, gates.nextDeadline))
+        return earlier(
+            next, earlier(service.nextDeadline, earlier(groups.nextDeadline, gates.nextDeadline)))
     }
 
     /// Everything that the next step depends on, except the time. Most inputs change none of it.

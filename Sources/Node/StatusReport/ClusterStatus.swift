@@ -34,6 +34,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var ready: Bool
     /// Whether requests are answered, as far as is known, even if something else is wrong. Nil if this is not known.
     public var serving: Bool?
+    public var service = ServiceStatus()
     /// Why the cluster is not ready, most important first.
     public var reasons: [String]
     /// Facts that an operator should know, although they do not prevent serving.

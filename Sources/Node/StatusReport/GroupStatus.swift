@@ -173,34 +173,10 @@ extension StatusReport {
             judgement.why = "\(why)seen \(age) ago, not checked now"
         }
     }
-
-    /// Whether requests are answered. This needs one group of every role, and one of the routers. A store does not answer
-    /// requests. A restarted agent does not know the groups until a leader has contacted it.
-    func serving(_ groups: [ClusterStatus.Group]) -> Bool? {
-        guard view.agreed.isCaughtUp else { return nil }
-        let engines = groups.filter { $0.role != .store }
-        guard !engines.isEmpty else {
-            // After the loss of all disks, engines may serve that no plan contains yet.
-            let reported = view.knownReports.flatMap(\.shards)
-            return reported.contains { !$0.state.isOver } ? nil : false
-        }
-        let ofRoles = engines.map { group in
-            engines.filter { $0.role == group.role }.map(\.availability.serving).anyHolds
-        }
-        return ofRoles.allHold
-    }
 }
 
 extension GroupSummary {
     fileprivate var text: String { reason?.text(until: until, then: then) ?? "" }
-}
-
-extension [Bool?] {
-    /// True if any element is true. Otherwise nil if any element is unknown.
-    fileprivate var anyHolds: Bool? { contains(true) ? true : contains(nil) ? nil : false }
-
-    /// False if any element is false. Otherwise nil if any element is unknown.
-    fileprivate var allHold: Bool? { contains(false) ? false : contains(nil) ? nil : true }
 }
 
 extension ClusterStatus.Failure {

@@ -37,6 +37,10 @@ struct StatusReport: NodePart {
         let engines = groups.filter { $0.role != .router }.map { status(of: $0.name, $0.role) }
         let routers = groups.filter { $0.role == .router }.map { routerStatus($0.name) }
         let reasons = reasons(engines, routers: routers.map(\.group))
+        let all = engines + routers.map(\.group)
+        let judge = ServiceJudge(view) { name in
+            all.first { $0.name == name.name }?.availability.serving
+        }
         return ClusterStatus(
             node: local.name, cluster: configuration.cluster,
             version: configuration.version, page: agent.page, term: consensus.term.value,
@@ -45,7 +49,7 @@ struct StatusReport: NodePart {
             profile: state.deployment?.profile.name,
             wanted: state.isWanted ? .running : .stopped,
             members: memberStatus, groups: engines, routers: routers,
-            ready: reasons.isEmpty, serving: serving(engines + routers.map(\.group)),
+            ready: reasons.isEmpty, serving: serving(judge), service: serviceStatus(judge),
             reasons: reasons.map(\.text),
             notes: notes.map(\.text), rollout: rollout.map { ClusterStatus.Rollout($0) },
             traffic: traffic)

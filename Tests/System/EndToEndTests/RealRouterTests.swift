@@ -132,6 +132,26 @@ extension EndToEnd {
             }
         }
 
+        @Test(arguments: [true, false])
+        func `the real router and the rehearsal router count the same failed requests`(isReal: Bool)
+            throws
+        {
+            func check(_ cluster: TestCluster) throws {
+                let ready = try cluster.waitUntilReady()
+                let failed = { (status: Status) in status.json["service"]?["failed_requests"] }
+                try cluster.wait(for: "the first reading") { failed($0) == 0 }
+                #expect(try cluster.ask(cluster.nodes[0], ["stop", "decode-0", "--yes"]).code == 0)
+                // The agent's own health checks fail too from now on.
+                try cluster.wait(for: "the router to miss decode") {
+                    $0.router?.state == "degraded"
+                }
+                for _ in 0..<3 { #expect(cluster.complete(ready).hasPrefix("HTTP 503")) }
+                try cluster.wait(for: "three failed requests") { failed($0) == 3 }
+            }
+            guard isReal else { return try TestCluster.run(ClusterSettings()) { try check($0) } }
+            try run(.onePrefill) { cluster, _ in try check(cluster) }
+        }
+
         /// A cluster with rehearsal engines and the real router.
         private func run(
             _ topology: Topology, spares: Int = 0, apiKey: String? = nil,

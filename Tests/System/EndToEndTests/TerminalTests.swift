@@ -21,15 +21,15 @@ extension EndToEnd {
                 let small = terminal.screen {
                     $0.contains("more lines: scroll with the arrow keys")
                 }
-                #expect(small.hasPrefix("cluster   end-to-end"), "\(small)")
+                #expect(small.hasPrefix("serving   yes"), "\(small)")
                 // The addresses are complete, so nothing was written over the last column.
                 for url in urls { #expect(small.contains("\(url),"), "\(small)") }
                 #expect(!small.contains("\(cluster.nodes[3].address)  alive"), "\(small)")
                 terminal.press("NPage NPage")
-                _ = terminal.screen { !$0.hasPrefix("cluster") && $0.contains("MEMBERS") }
+                _ = terminal.screen { !$0.hasPrefix("serving") && $0.contains("MEMBERS") }
                 terminal.resize(columns: 200, rows: 60)
                 let large = terminal.screen { $0.contains("MEMBERS") && !$0.contains("more lines") }
-                #expect(large.hasPrefix("cluster   end-to-end"), "\(large)")
+                #expect(large.hasPrefix("serving   yes"), "\(large)")
                 for node in cluster.nodes {
                     #expect(large.contains("  \(node.name)  \(node.address)  alive"), "\(large)")
                 }

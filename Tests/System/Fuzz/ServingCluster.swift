@@ -75,7 +75,7 @@ struct ServingCluster {
             _ = RestartsAnswer(machine.state.restartLedger)
             _ = machine.planExplanation?.sentences
             _ = machine.hostPlan()
-            _ = machine.servingEngines
+            _ = machine.metricsSources
         }
     }
 }

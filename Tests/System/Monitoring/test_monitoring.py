@@ -192,7 +192,26 @@ class Prometheus(Lab):
             with self.raises(name):
                 for node in nodes:
                     self.end(node)
-        self.assertEqual(self.fired, set(re.findall(r"- alert: (\w+)", (SHIPPED / "alerts.yml").read_text())))
+        self.assertEqual(self.fired | {"GlmReduced"}, set(re.findall(r"- alert: (\w+)", (SHIPPED / "alerts.yml").read_text())))
+
+    def test_a_missing_group_reaches_an_alert_and_a_webhook(self):
+        self.fired = set()
+        self.receive(8080)
+        self.settings |= {
+            "profile": "glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms", "groups": {"prefill": 3},
+            "timing": {"restart_budget": 1}, "notify": [{"url": "http://127.0.0.1:8080/all"}]}
+        for node in NODES:
+            self.start(node)
+        self.wait_until_ready()
+        self.start_prometheus()
+        wait_for("the first start", lambda: self.received("all", kind="serving"))
+        with self.raises("GlmReduced"):
+            self.glm("drill", "kill-shard", "prefill-2/0", "--yes", check=False)
+        wait_for("the message", lambda: self.received(
+            "all", kind="reduced", text="the service is reduced, because of a failure: 2 of 3 prefill groups"))
+        before = self.received("all", kind="restored")
+        self.glm("restart", "prefill-2", "--yes")
+        wait_for("the next message", lambda: self.received("all", kind="restored") != before)
 
 
 if __name__ == "__main__":

@@ -123,6 +123,7 @@ class Page(unittest.TestCase):
     def test_a_busy_cluster_is_shown_by_a_follower(self):
         self.open(next(node for node in NODES if node != self.status["leader"]))
         expect(self.find("#verdict")).to_have_text("✓ Serving")
+        expect(self.find("#service")).to_contain_text(re.compile("1 of 1 prefill group.*Outages: .*failed requests: "))
         expect(self.find("#group-router")).to_contain_text(self.status["routers"][0]["url"])
         expect(self.find("#group-decode-0 .node b")).to_have_text(["node-3", "node-4"])
         expect(self.find("#spares .die")).to_have_count(16)
@@ -161,8 +162,9 @@ class Page(unittest.TestCase):
         expect(self.find("#group-decode-0 .sentence")).to_have_text([sentences[0]] * 2)
         expect(self.find("#node-node-3-decode-0 .die.error")).to_have_text("✕")
         expect(self.find("#verdict")).to_have_text("✕ Not serving")
+        expect(self.find("#service")).to_contain_text(re.compile("no decode group answers.*a failure; service waits for an operator"))
         self.assertEqual(self.probes("node-1"), [200, 503, 503])
-        expect(self.find("#events .warning").first).to_have_text("▲ failed")
+        expect(self.find("#events .warning", has_text="▲ failed")).to_have_count(1)
         self.look("failure")
         for sentence in sentences:
             self.assertIn(sentence, self.cluster.run("why").replace("`", ""))

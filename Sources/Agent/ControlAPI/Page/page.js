@@ -9,7 +9,7 @@ const EVENTS_SHOWN = 8;
 const PROBLEMS_SHOWN = 4;
 const DENSE_ABOVE_NODES = 24;
 const DIES_PER_NODE = 16;
-const BAD_EVENTS = ["failed", "lost"];
+const BAD_EVENTS = ["failed", "lost", "not-serving", "reduced"];
 const SYMBOLS = { good: "✓", warning: "▲", error: "✕", neutral: "○" };
 // The hues of the groups of each role. Red and amber are reserved for problems.
 const HUES = { prefill: ["blue", "violet"], decode: ["teal", "green"], mixed: ["blue", "teal", "violet", "green"] };
@@ -95,6 +95,7 @@ function sentence(text) {
 
 function verdict({ status, problems }, isOld) {
   if (isOld || status.serving === null) return ["warning", "State unknown"];
+  if (status.service.level === "reduced") return ["warning", "Serving, reduced"];
   if (status.serving && problems.length) return ["warning", "Serving, with problems"];
   if (status.serving) return status.traffic?.bottleneck.stage ? ["warning", "Serving, but slow"] : ["good", "Serving"];
   if (status.wanted === "stopped") return ["neutral", "Stopped"];
@@ -118,6 +119,11 @@ function head(data, isOld) {
       remark(list(status.profile, `glm-agent ${status.version}`))),
     element("dl", {}, Object.entries(facts).map(([name, value]) =>
       element("div", {}, element("dt", {}, name), element("dd", {}, value)))));
+}
+
+function servicePanel({ status: { service } }) {
+  return section("service", "Service", "", element("div.card", {},
+    service.summary && sentence(service.summary), remark(`Outages: ${service.history}`)));
 }
 
 function problemList({ problems }) {
@@ -309,7 +315,7 @@ function render() {
   patch(document.getElementById("outdated"), [warning && badge("warning", warning)]);
   if (!latest) return;
   document.title = list(verdict(latest, warning)[1], latest.status.cluster, "glm-agent");
-  const parts = [problemList, noteList, trafficPanel, groupList, eventList].map((part) => part({ ...latest, isOld: warning }));
+  const parts = [servicePanel, problemList, noteList, trafficPanel, groupList, eventList].map((part) => part({ ...latest, isOld: warning }));
   patch(document.getElementById("cluster"), [head(latest, warning), ...parts]);
 }
 

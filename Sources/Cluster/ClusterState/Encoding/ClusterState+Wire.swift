@@ -11,7 +11,7 @@ extension ReplicatedState: CBORRecord {
         output.record(
             revisions, isWanted, plan, epoch, groups, ledger, nextSequence,
             electedTerm, present, unasked, restartLedger, cordons, isRolloutAtOnce, roster,
-            lostNodes, failedLoneRestarts)
+            lostNodes, failedLoneRestarts, service)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -21,7 +21,7 @@ extension ReplicatedState: CBORRecord {
             nextSequence: fields.next(), electedTerm: fields.next(), present: fields.next(),
             unasked: fields.next(), restartLedger: fields.next(), cordons: fields.next(),
             isRolloutAtOnce: fields.next(), roster: fields.next(),
-            lostNodes: fields.next(), failedLoneRestarts: fields.next())
+            lostNodes: fields.next(), failedLoneRestarts: fields.next(), service: fields.next())
     }
 }
 
@@ -35,7 +35,7 @@ extension GroupRecord: CBORRecord {
         output.record(
             name, generation, phase, launched, revision, failures, restarts,
             isStoppedByOperator, launchedAt, servesSince, lastFailure, storeGeneration,
-            formerCluster, sglang, workers, pairing)
+            formerCluster, sglang, workers, pairing, lastLoad)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -55,6 +55,7 @@ extension GroupRecord: CBORRecord {
         sglang = try fields.next()
         workers = try fields.next()
         pairing = try fields.next()
+        lastLoad = try fields.next()
     }
 }
 

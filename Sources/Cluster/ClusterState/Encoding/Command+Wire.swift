@@ -59,6 +59,8 @@ extension Command.Action: CBORRecord {
         case .fallBack(let revision, let index): output.record(27, revision, index)
         case .pairsChecked(let group, let generation, let failure):
             output.record(28, group, generation, failure)
+        case .service(let service, let capacity, let since):
+            output.record(29, service, capacity, since)
         }
     }
 
@@ -98,6 +100,7 @@ extension Command.Action: CBORRecord {
         case 26: self = try .revoke(fields.next())
         case 27: self = try .fallBack(from: fields.next(), to: fields.next())
         case 28: self = try .pairsChecked(fields.next(), fields.next(), failure: fields.next())
+        case 29: self = try .service(fields.next(), fields.next(), since: fields.next())
         default: throw fields.invalid(Self.self)
         }
     }

@@ -54,6 +54,10 @@ extension LedgerEvent.Content: CBORRecord {
         case .revoked(let node): output.record(22, node)
         case .ordered(let order): output.record(23, order)
         case .skipped(let error, let leader): output.record(24, error, leader)
+        case .reduced(let cause, let capacity): output.record(26, cause, capacity)
+        case .serving(let outage): output.record(27, outage)
+        case .restored(let reduction): output.record(28, reduction)
+        case .notServing(let cause, let capacity): output.record(29, cause, capacity)
         }
     }
 
@@ -92,6 +96,10 @@ extension LedgerEvent.Content: CBORRecord {
         case 25:
             self = try .fellBack(
                 revision: fields.next(), profile: fields.next(), wanted: fields.next())
+        case 26: self = try .reduced(fields.next(), fields.next())
+        case 27: self = try .serving(after: fields.next())
+        case 28: self = try .restored(after: fields.next())
+        case 29: self = try .notServing(fields.next(), fields.next())
         default: throw fields.invalid(Self.self)
         }
     }

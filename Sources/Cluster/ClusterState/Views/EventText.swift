@@ -60,6 +60,16 @@ extension LedgerEvent {
             "the operator orders the drill \(fault) \(target)"
         case .ordered(.external(let words)): "the operator orders \(words)"
         case .skipped(let error, _): "an entry of the log was skipped: \(error.text)"
+        case .notServing(let cause, let capacity):
+            "no request is answered\(cause.clause): \(capacity.outageText)"
+        case .reduced(let cause, let capacity):
+            "the service is reduced\(cause.clause): \(capacity.text)"
+        case .serving(let outage):
+            "requests are answered"
+                + (outage.map { ", after \(shortDuration($0)) without service" } ?? "")
+        case .restored(let reduction):
+            "all wanted groups serve"
+                + (reduction.map { ", after \(shortDuration($0)) with less" } ?? "")
         }
     }
 
@@ -67,6 +77,11 @@ extension LedgerEvent {
     public var logTail: [String] {
         if case .ended(_, _, let cause, _) = content { cause.logTail } else { [] }
     }
+}
+
+extension Service.Cause? {
+    /// For example `, because of a lost node`.
+    public var clause: String { map { ", because of \($0.text)" } ?? "" }
 }
 
 extension LedgerEvent.GroupNodes {

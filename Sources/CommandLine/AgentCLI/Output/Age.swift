@@ -1,19 +1,5 @@
 // Formats numbers, times and missing values for people.
 
-import Base
-
-/// A short duration, such as `3 s`, `12 min`, `5 h` or `4 d`. Negative durations are shown as zero, as the nodes'
-/// clocks differ a little.
-func shortDuration(_ duration: Duration) -> String {
-    let seconds = max(0, duration.inSeconds)
-    return switch seconds {
-    case ..<60: "\(Int(seconds)) s"
-    case ..<7200: "\(Int(seconds / 60)) min"
-    case ..<172_800: "\(Int(seconds / 3600)) h"
-    default: "\(Int(seconds / 86_400)) d"
-    }
-}
-
 extension Optional where Wrapped: CustomStringConvertible {
     /// The text of the value; empty if there is none.
     var shown: String { map(\.description) ?? "" }

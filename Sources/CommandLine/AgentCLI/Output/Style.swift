@@ -2,6 +2,7 @@
 // (https://no-color.org).
 
 import Base
+import ClusterState
 import Membership
 import Node
 import Supervision

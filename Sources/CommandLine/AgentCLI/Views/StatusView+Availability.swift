@@ -7,33 +7,26 @@ import Node
 import Supervision
 
 extension StatusView {
-    /// Whether the cluster answers requests, even if it has other problems.
+    /// Whether the cluster answers requests. If not, or not in full: why, and until when.
     var serving: String {
-        switch status.serving {
-        case true?: screen.styled("yes", .good)
-        case false?: "\(screen.styled("no", .bad)) (\(silent(where: false)))"
-        case nil: "\(screen.styled("unknown", .attention)) (\(silent(where: nil)))"
-        }
+        let summary = status.service.summary.printable
+        let (word, detail) =
+            switch status.serving {
+            case true? where status.service.level == .reduced:
+                (screen.styled("yes, reduced", .attention), summary)
+            case true?: (screen.styled("yes", .good), summary)
+            case false?: (screen.styled("no", .bad), summary.or("no group is planned"))
+            case nil: (screen.styled("unknown", .attention), unknownRoles)
+            }
+        return detail.isEmpty ? word : "\(word) (\(detail))"
     }
 
-    /// Names the roles in which no group answers. If `serving` is nil, names those for which this is unknown.
-    private func silent(where serving: Bool?) -> String {
-        let groups = status.allGroups.filter { $0.role != .store }
-        let noView = "\(status.node) has not heard yet from the leader what runs"
-        guard !groups.isEmpty else { return serving == nil ? noView : "no group is planned" }
-        let ofRole = Dictionary(grouping: groups, by: \.role)
-        let roles = groups.map(\.role).uniqued.filter { role in
-            let answers = (ofRole[role] ?? []).map(\.availability.serving)
-            return !answers.contains(true) && answers.contains(nil) == (serving == nil)
-        }
-        guard !roles.isEmpty else { return noView }
-        return roles.map { role in
-            let isRouter = role == .router
-            guard serving == false else {
-                return "no data on \(isRouter ? "the router" : "a \(role) group")"
-            }
-            return isRouter ? "the router does not answer" : "no \(role) group answers"
-        }.joined(separator: ", ")
+    /// Names the roles of which it is not known whether a group answers.
+    private var unknownRoles: String {
+        status.service.capacity.filter { $0.serving == 0 }
+            .map { "no data on \($0.role == .router ? "the router" : "a \($0.role) group")" }
+            .joined(separator: ", ")
+            .or("\(status.node) has not heard yet from the leader what runs")
     }
 
     /// The time of the next launch, if there is one, and the current problem or the address of the group.

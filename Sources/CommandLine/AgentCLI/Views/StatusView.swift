@@ -36,13 +36,14 @@ struct StatusView {
 
     private var summary: [String] {
         let rows: [(String, String)] = [
+            ("serving", serving),
+            ("ready", ready),
+            ("outages", status.service.history.printable),
             ("cluster", "\(status.cluster) (asked \(status.node), version \(status.version))"),
             ("leader", (status.leader ?? screen.styled("none", .bad)) + ", term \(status.term)"),
             ("quorum", quorum),
             ("profile", profile),
             ("as of", age),
-            ("serving", serving),
-            ("ready", ready),
         ]
         return rows.map { "\($0.0.padded(to: 8))  \($0.1)" }
     }

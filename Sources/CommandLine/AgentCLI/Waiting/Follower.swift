@@ -2,6 +2,7 @@
 // calls it.
 
 import Base
+import ClusterState
 
 /// How a wait has ended.
 enum Ending: Hashable {

@@ -108,6 +108,8 @@ public struct ShardMetrics: Hashable, Sendable {
         /// The engine has no metrics endpoint.
         case off
         case failed(String)
+        /// The requests that a router has answered with a server error since its start.
+        case failedRequests(UInt64)
     }
 
     public let shard: ShardID

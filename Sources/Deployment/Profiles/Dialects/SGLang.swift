@@ -75,6 +75,7 @@ extension SGLang {
     /// A Prometheus metric of an engine or a router. sglang.yaml has its names and its meaning.
     public enum Metric: String, CaseIterable, Sendable {
         case routerWorkerHealth = "router_worker_health"
+        case routerResponses = "router_responses"
         case running, queued, requests, retractions
         case awaitingRoom = "awaiting_room"
         case sending

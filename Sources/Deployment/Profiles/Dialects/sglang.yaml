@@ -16,6 +16,8 @@ endpoints:
 # Sources: sgl-router/monitoring/README.md, and the folder srt/observability of SGLang 1.0.1.
 metrics:
   router_worker_health: sgl_router_worker_health
+  # The answers of a router, by `status_code`. They include those to health checks. sglang_router 0.3.2 has the first name.
+  router_responses: smg_http_responses_total sgl_router_responses_total
   # Gauges of the schedulers. In decode, a request first awaits room, and then the cache that prefill sends.
   running: sglang:num_running_reqs
   queued: sglang:num_queue_reqs

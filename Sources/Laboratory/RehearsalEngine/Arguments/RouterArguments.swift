@@ -30,6 +30,8 @@ enum WorkerKind: String, Hashable, Sendable {
 
 struct RouterArguments: Hashable, Sendable {
     let listen: Endpoint
+    /// The real router opens this port on all addresses. Rehearsals share a host, so each takes only its own address.
+    let metrics: Endpoint
     let isDisaggregated: Bool
     private(set) var workers: [WorkerAddress] = []
     let startupTimeout: Duration
@@ -43,6 +45,9 @@ struct RouterArguments: Hashable, Sendable {
         listen = Endpoint(
             host: try flags.text("--host") ?? "0.0.0.0",
             port: try flags.port("--port") ?? 30000)
+        metrics = Endpoint(
+            host: try flags.text("--prometheus-host") ?? listen.host,
+            port: try flags.port("--prometheus-port") ?? 29000)
         let policies = ["random", "round_robin", "cache_aware", "power_of_two", "manual", "bucket"]
         for name in ["--policy", "--prefill-policy", "--decode-policy"] {
             _ = try flags.choice(name, of: policies)

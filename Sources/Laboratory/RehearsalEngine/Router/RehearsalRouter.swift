@@ -13,6 +13,7 @@ public final class RehearsalRouter {
     let workers = RouterWorkers()
     let client: HTTPClient
     private var server: HTTPServer?
+    private var metrics: RouterMetrics?
     private var checks: LoopTimer?
     private var openCount = 0
     private var isDraining = false
@@ -53,6 +54,11 @@ public final class RehearsalRouter {
             log("ERROR cannot listen on \(arguments.listen): \(error)")
             return end(1)
         }
+        do throws(UVError) {
+            metrics = try RouterMetrics(loop, listen: arguments.metrics)
+        } catch {
+            log("WARN no metrics, because it cannot listen on \(arguments.metrics): \(error)")
+        }
         log("router listens on \(arguments.listen) with \(workers.all.count) workers")
         checks = loop.every(Self.tickInterval) { [weak self] in self?.checkAll() }
         checkAll()
@@ -70,6 +76,7 @@ public final class RehearsalRouter {
         checks = nil
         client.close()
         server = nil
+        metrics = nil
     }
 
     private func end(_ code: Int32) {
@@ -138,6 +145,7 @@ public final class RehearsalRouter {
     private var readiness: HTTPResponse {
         let healthy = workers.all.count { $0.isHealthy }
         guard isReady, !isDraining else {
+            metrics?.count(.serviceUnavailable, errorCode: "")
             return .json(
                 ["status": "not ready", "reason": "insufficient healthy workers"],
                 status: .serviceUnavailable)
@@ -211,7 +219,12 @@ public final class RehearsalRouter {
         RouterProxy(self, path: request.path, body: body, responder: responder).start()
     }
 
-    func requestEnded() {
+    /// `error` is nil if the client got no error, or got it after the status of a stream.
+    func requestEnded(with error: HTTPResponse?) {
+        if let error {
+            let code = (try? JSONValue(parsing: error.body))?["error"]?["code"]?.stringValue
+            metrics?.count(error.status, errorCode: code ?? "worker_error")
+        }
         openCount -= 1
         if isDraining, openCount == 0 {
             loop.soon { [weak self] in self?.end(0) }

@@ -106,9 +106,10 @@ final class RouterProxy {
 
     /// If the client has already received a part of a stream, the stream is cut off and the response is not sent.
     private func end(_ response: HTTPResponse? = nil) {
-        if stream.take() == nil, let response { responder.respond(response.forwarded) }
+        let sent = stream.take() == nil ? response : nil
+        if let sent { responder.respond(sent.forwarded) }
         cancelCalls()
-        router.take()?.requestEnded()
+        router.take()?.requestEnded(with: sent?.status.isSuccess == false ? sent : nil)
     }
 
     private func cancelCalls() {

@@ -21,6 +21,20 @@ import Testing
         #expect(read([line, line])[.requests] == 1e18)
     }
 
+    @Test(arguments: [
+        (#"smg_http_responses_total{status_code="503",error_code="server_selection_failed"} 3"#, 3),
+        (#"smg_http_responses_total{status_code="500",error_code=""} 3"#, 3),
+        (#"smg_http_responses_total{status_code="503",error_code=""} 3"#, 0),
+        (#"smg_http_responses_total{status_code="400",error_code="decode_bad_request"} 3"#, 0),
+        (#"sgl_router_responses_total{route="/generate",method="POST",status_code="503"} 3"#, 3),
+        (#"sgl_router_responses_total{route="/readyz",method="GET",status_code="503"} 3"#, 0),
+    ])
+    func `a server error of a router is a failed request, unless it answers a health check`(
+        line: String, count: Int
+    ) {
+        #expect(Int(MetricsPage(Array(line.utf8)).failedRequests) == count)
+    }
+
     @Test func `a metric is read with its labels, and a page may end at any byte`() {
         let text = #"""
             # TYPE sgl_router_worker_health gauge

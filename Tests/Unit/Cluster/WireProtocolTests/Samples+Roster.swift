@@ -94,6 +94,11 @@ extension Sample {
         Sample("request to revoke a node", .request(RequestID(1), .members(.revoke(first.node)))),
         Sample("identify a node", .identify([KeyedNode(first.node, key: key)])),
         Sample("invite a node", .invite(second, token)),
+        Sample(
+            "record the service",
+            .service(
+                Service(.reduced, because: .noNodes),
+                [RoleCapacity(.prefill, serving: 3, wanted: 4)], since: time)),
         Sample("revoke a key", Command.Action.revoke(first.node)),
         Sample("state with keys and a token", withToken),
     ]

@@ -275,6 +275,15 @@ extension Sample {
             let asker = index % 2 == 0 ? nil : Requester(name: "token ci", node: node)
             state.note(Command(.joined([]), at: time, askedBy: asker), content)
         }
+        let services = [
+            Service(.reduced, because: .noNodes), Service(.notServing, because: .failure),
+            Service(.full),
+        ]
+        for (index, service) in services.enumerated() {
+            let capacity = [RoleCapacity(.prefill, serving: 3, wanted: 4)]
+            state.apply(
+                Command(.service(service, capacity, since: time + .seconds(index)), at: time))
+        }
         return state
     }()
 

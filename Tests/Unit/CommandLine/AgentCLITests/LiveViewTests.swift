@@ -116,7 +116,7 @@ import Testing
             seen.append(screen.text)
         }
         #expect(screen.overwritten == 0 && screen.scrolledAway == 0)
-        #expect(seen[0].hasPrefix("cluster   glm") && seen[2] == seen[0], "\(seen)")
+        #expect(seen[0].hasPrefix("serving   ") && seen[2] == seen[0], "\(seen)")
     }
 
     @Test func `the text is replaced correctly after the terminal has become narrower`() {

@@ -1,6 +1,7 @@
 // Tests tables, ages and numbers in text output.
 
 import Base
+import ClusterState
 import Testing
 
 @testable import AgentCLI

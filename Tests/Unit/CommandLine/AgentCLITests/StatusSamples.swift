@@ -30,8 +30,25 @@ enum StatusSamples {
         status.serving = true
         for index in status.groups.indices { status.groups[index].availability = serves }
         status.routers[0].availability = serves
+        status.service = service(.full)
         return status
     }()
+
+    /// `down` is the role in which no group serves.
+    private static func service(
+        _ level: Service.Level?, _ cause: Service.Cause? = nil, down: Role? = nil,
+        expectedAt: WallTime? = nil, waitsFor: ServiceStatus.Wait? = nil
+    ) -> ServiceStatus {
+        var service = ServiceStatus(
+            level: level, cause: cause, since: level.map { _ in start },
+            capacity: [Role.prefill, .decode, .router].map {
+                RoleCapacity($0, serving: level == nil || $0 == down ? 0 : 1, wanted: 1)
+            }, expectedAt: expectedAt, waitsFor: waitsFor, failedRequests: cause == nil ? 0 : 12,
+            downtimeSeconds: NamedValues(
+                (cause.map { [($0.rawValue, 90.0)] } ?? []) + [("firstStart", 380.0)]))
+        service.describe(at: now)
+        return service
+    }
 
     private static let idle = ClusterStatus(
         node: "node-2", cluster: "glm", version: "0.1.0", term: 3, leader: "node-1",
@@ -63,6 +80,8 @@ enum StatusSamples {
             "prefill-0 is down until its next launch: rank 1 on node-2 ended: exit code 1"
         ]
         status.serving = false
+        status.service = service(
+            .notServing, .failure, down: .prefill, expectedAt: now + .seconds(387))
         return status
     }()
 
@@ -111,6 +130,7 @@ enum StatusSamples {
         status.ready = false
         status.groups[0].availability = down
         status.serving = false
+        status.service = service(.notServing, .change, down: .prefill, waitsFor: .decision)
         status.reasons = ["prefill-0 is waiting: \(group.why); no prefill group serves"]
         status.notes = ["accepted by launch_gate: die 7 health is Alarm (node-1)"]
         return status
@@ -164,6 +184,7 @@ enum StatusSamples {
         status.ready = false
         status.groups[1].availability = down
         status.serving = false
+        status.service = service(.notServing, .stopped, down: .decode, waitsFor: .operator)
         status.reasons = ["decode-0 is stopped by the operator; no decode group serves"]
         return status
     }()
@@ -184,6 +205,7 @@ enum StatusSamples {
         status.ready = false
         status.reasons = ["no quorum: \(status.quorum.why ?? ""); what runs goes on"]
         status.serving = nil
+        status.service = service(nil)
         for index in status.groups.indices {
             status.groups[index].availability = unknown
             status.groups[index].why = "it answered 42 s ago, not checked now"
@@ -206,7 +228,8 @@ enum StatusSamples {
         ageSeconds: nil, epoch: 0,
         profile: nil,
         wanted: .running, members: members([.alive, .alive, .alive, .alive]), groups: [],
-        routers: [], ready: false, reasons: ["no leader is elected yet"])
+        routers: [], ready: false, service: ServiceStatus(history: "none unplanned in 30 days"),
+        reasons: ["no leader is elected yet"])
 
     private static func members(_ states: [MemberState]) -> [ClusterStatus.Member] {
         states.enumerated().map { index, state in

@@ -56,6 +56,7 @@ import Testing
         let pairs: [(JSONValue?, JSONValue?)] = [
             (schema, status),
             (schema["properties"]?["quorum"], status["quorum"]),
+            (schema["properties"]?["service"], status["service"]),
             (definitions?["member"], status["members"]?[0]),
             (definitions?["inventory"], status["members"]?[0]?["inventory"]),
             (definitions?["group"], status["groups"]?[0]),

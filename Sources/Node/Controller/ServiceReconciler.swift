@@ -1,0 +1,61 @@
+// The leader records the level of the service when it changes. While the level is unknown, the record stays as it is.
+
+import Base
+import ClusterState
+import Supervision
+import WireProtocol
+
+/// Compares the service with its record.
+struct ServiceReconciler: Sendable {
+    /// A worse level or another cause is recorded once it has lasted this long. Its begin is recorded correctly all the same.
+    private static let delay = Duration.seconds(2)
+    /// After this many changes within the window, a better level must last too. So a flapping group sends few messages.
+    private static let flapping = (
+        changes: 8, window: Duration.seconds(600), delay: Duration.seconds(60)
+    )
+
+    private(set) var nextDeadline: Instant?
+    /// What is not recorded yet, and when this leader first saw it.
+    private var pending: (service: Service, since: Instant)?
+    /// When this leader last saw the recorded level.
+    private var confirmedAt: Instant?
+    private var changes: [Instant] = []
+
+    mutating func reconcile(
+        _ cluster: ClusterKnowledge, conditions: [GroupName: GroupSummary], steps: inout StepQueue
+    ) {
+        nextDeadline = nil
+        let (now, recorded) = (cluster.now, cluster.state.service.current)
+        let judge = ServiceJudge(cluster.view) { conditions[$0]?.serves }
+        guard let service = judge.service, !steps.inFlight.contains(.service) else { return }
+        let level = recorded?.level ?? .notServing
+        if service.level == level { confirmedAt = now }
+        guard service != recorded else {
+            pending = nil
+            return
+        }
+        let continues =
+            service.level == level
+            ? pending?.service == service : pending?.service.level == service.level
+        let seen = continues ? pending?.since ?? now : now
+        pending = (service, seen)
+        changes.removeAll { now - $0 > Self.flapping.window }
+        let betterDelay = changes.count < Self.flapping.changes ? .zero : Self.flapping.delay
+        let due =
+            seen
+            + (recorded == nil
+                ? .zero : level.isWorse(than: service.level) ? betterDelay : Self.delay)
+        guard due <= now else {
+            nextDeadline = due
+            return
+        }
+        var since = cluster.wall + (seen - now)
+        if service.level.isWorse(than: level), let failedAt = judge.failedAt {
+            // An agent may have been absent for hours while its engine served.
+            let earliest = confirmedAt.map { cluster.wall + ($0 - now - cluster.timing.stableView) }
+            since = min(since, max(failedAt, earliest ?? failedAt))
+        }
+        if service.level != level { changes.append(now) }
+        steps.propose(.service(service, judge.capacity, since: since), about: .service)
+    }
+}

@@ -1,0 +1,117 @@
+// Judges what clients get, from the groups that serve. The leader records the result, and every status shows it.
+
+import Base
+import ClusterState
+import Planning
+import Profiles
+import Supervision
+
+/// The service at one moment.
+struct ServiceJudge: NodePart {
+    let view: NodeView
+    /// The wanted groups of each role, in the plan's order. A store does not answer requests, so it is left out.
+    /// `serves` is nil if it is not known.
+    private let roles: [(role: Role, groups: [(name: GroupName, serves: Bool?)])]
+
+    init(_ view: NodeView, serves: (GroupName) -> Bool?) {
+        self.view = view
+        let wanted = (view.agreed.state.plan?.wanted ?? []).filter { $0.role != .store }
+        roles = wanted.map(\.role).uniqued.map { role in
+            (role, wanted.filter { $0.role == role }.map { ($0.name, serves($0.name)) })
+        }
+    }
+
+    var capacity: [RoleCapacity] {
+        roles.map { role, groups in
+            RoleCapacity(role, serving: groups.count { $0.serves == true }, wanted: groups.count)
+        }
+    }
+
+    /// Whether requests are answered. This needs one group of every role. Nil if it is not known.
+    var answers: Bool? {
+        guard downRoles.isEmpty else { return false }
+        return !roles.isEmpty && capacity.allSatisfy { $0.serving > 0 } ? true : nil
+    }
+
+    /// Nil if it is not known.
+    var service: Service? {
+        guard let answers else { return nil }
+        guard answers else { return Service(.notServing, because: cause(of: .notServing)) }
+        guard missing.isEmpty else { return Service(.reduced, because: cause(of: .reduced)) }
+        if state.isFallback { return Service(.reduced, because: .fallback) }
+        let isKnown = capacity.allSatisfy { !$0.role.isEngine || $0.serving == $0.wanted }
+        return isKnown ? Service(.full) : nil
+    }
+
+    /// What the next better level needs: one group of each list.
+    var missing: [[GroupName]] {
+        guard downRoles.isEmpty else { return downRoles }
+        return roles.filter(\.role.isEngine).flatMap(\.groups).filter { $0.serves == false }
+            .map { [$0.name] }
+    }
+
+    /// The groups of each role in which none serves. The routers count only if they have engines.
+    private var downRoles: [[GroupName]] {
+        let down = roles.filter { $0.groups.allSatisfy { $0.serves == false } }
+        let engines = down.filter(\.role.isEngine)
+        return (engines.isEmpty ? down : engines).map { $0.groups.map(\.name) }
+    }
+
+    // MARK: - Why, and since when
+
+    private func cause(of level: Service.Level) -> Service.Cause {
+        guard state.isWanted else { return .stopped }
+        let recorded = state.service.current ?? Service(.notServing, because: .firstStart)
+        if level == .notServing, recorded == Service(level, because: .firstStart) {
+            return .firstStart
+        }
+        let causes = missing.joined().compactMap(cause(missing:))
+        if let first = Service.Cause.allCases.first(where: causes.contains) { return first }
+        // A group that loads without a cause of its own continues what is recorded, such as the loss of another one.
+        return level.isWorse(than: recorded.level) ? .change : recorded.cause ?? .change
+    }
+
+    private func cause(missing group: GroupName) -> Service.Cause? {
+        let record = state.record(of: group)
+        if record.isStoppedByOperator { return .stopped }
+        if record.hasServed {
+            guard absences(in: record).isEmpty else { return .nodeLost }
+            // After an outage, a router needs a moment to find its engines again.
+            return group.role == .router && state.service.current?.level == .notServing
+                ? nil : .failure
+        }
+        var last = restarts(of: group).first
+        switch last?.reason {
+        case .storeLost(let other, _), .jointRestart(let other, _, _):
+            last = state.restartLedger.last(of: other)
+        default: break
+        }
+        if last?.kind == .failure { return .failure }
+        if last?.kind == .nodeLost { return .nodeLost }
+        if last?.isOrdered == true { return last?.reason == .stopped ? .stopped : .change }
+        return state.plan?.unplaced(group) == nil ? nil : .noNodes
+    }
+
+    /// When the failure happened that has led to this level. Nil if it is not known.
+    var failedAt: WallTime? {
+        missing.compactMap { groups -> WallTime? in
+            let times = groups.compactMap { group in
+                let record = state.record(of: group)
+                return record.hasServed
+                    ? absences(in: record).min().flatMap(view.wall(at:))
+                    : restarts(of: group).last.map { $0.failedAt ?? $0.detectedAt }
+            }
+            return times.count == groups.count ? times.max() : nil
+        }.min()
+    }
+
+    /// The ends of a group since it last served, newest first. Those of an earlier deployment explain nothing.
+    private func restarts(of group: GroupName) -> [RestartRecord] {
+        guard let revision = state.revisions.last else { return [] }
+        return state.restartLedger.sinceServed(group).filter { $0.detectedAt >= revision.time }
+    }
+
+    private func absences(in record: GroupRecord) -> [Instant] {
+        (record.launched?.nodes ?? []).compactMap(absentSince)
+    }
+}

@@ -1,0 +1,130 @@
+// The part of the status that says what clients get, and when they will get more.
+
+public import Base
+public import ClusterState
+import Planning
+import Profiles
+import Supervision
+import WireProtocol
+
+/// The service as clients see it.
+public struct ServiceStatus: Codable, Hashable, Sendable {
+    /// Why nobody can tell when the service will be better.
+    public enum Wait: String, Codable, Hashable, Sendable, CaseIterable {
+        case nodes, `operator`
+        /// The leader has not decided yet whether a group restarts, or when.
+        case decision
+        /// No load of this role was measured yet.
+        case firstLoad
+    }
+
+    /// Nil if it is not known.
+    public var level: Service.Level?
+    public var cause: Service.Cause?
+    /// When this level began. Nil until the leader has recorded it.
+    public var since: WallTime?
+    public var capacity: [RoleCapacity] = []
+    /// When the next better level is expected, or else why this is not known.
+    public var expectedAt: WallTime?
+    public var waitsFor: Wait?
+    /// The sum of the running routers, each since its start. Nil if no router tells it.
+    public var failedRequests: UInt64?
+    /// The time without service in the last 30 days, by cause.
+    public var downtimeSeconds = NamedValues<Double>([])
+    /// The present and the past as sentences.
+    public var summary = ""
+    public var history = ""
+}
+
+extension StatusReport {
+    /// Whether requests are answered. A restarted agent does not know the groups until a leader has contacted it.
+    func serving(_ judge: ServiceJudge) -> Bool? {
+        guard view.agreed.isCaughtUp else { return nil }
+        guard judge.capacity.isEmpty else { return judge.answers }
+        // After the loss of all disks, engines may serve that no plan contains yet.
+        return view.knownReports.flatMap(\.shards).contains { !$0.state.isOver } ? nil : false
+    }
+
+    func serviceStatus(_ judge: ServiceJudge) -> ServiceStatus {
+        let (service, record) = (view.agreed.isCaughtUp ? judge.service : nil, state.service)
+        var status = ServiceStatus(
+            level: service?.level, cause: service?.cause,
+            since: service?.level == record.current?.level ? record.since : nil,
+            capacity: judge.capacity, failedRequests: failedRequests,
+            downtimeSeconds: NamedValues(
+                Service.Cause.allCases.map {
+                    ($0.rawValue, record.downtime(by: $0, at: wall).inSeconds)
+                }))
+        if service?.cause != nil {
+            // A fallback lacks no group, and only an operator ends it.
+            let forecasts = judge.missing.compactMap { $0.map(forecast).min() }
+            switch forecasts.max() ?? .waits(.operator) {
+            case .at(let time): status.expectedAt = time
+            case .waits(let wait): status.waitsFor = wait
+            }
+        }
+        status.describe(at: wall)
+        return status
+    }
+
+    private var failedRequests: UInt64? {
+        let counts = state.groups.filter { $0.phase == .running }.compactMap { record -> UInt64? in
+            guard let node = record.launched?.nodes.first, hasCurrentReport(of: node),
+                let own = report(of: node)?.metrics.first(where: {
+                    $0.shard == record.shard(.master)
+                }),
+                case .failedRequests(let count) = own.reading
+            else { return nil }
+            return count
+        }
+        return counts.isEmpty ? nil : counts.reduce(0, &+)
+    }
+
+    /// When a group that does not serve will serve.
+    private func forecast(_ group: GroupName) -> Forecast {
+        switch launch(of: state.record(of: group)) {
+        case .at(let time):
+            state.expectedLoad(of: group).map { .at(time + $0) } ?? .waits(.firstLoad)
+        case let wait: wait
+        }
+    }
+
+    /// When the generation that will serve was launched, or will be.
+    private func launch(of record: GroupRecord) -> Forecast {
+        let summary = summary(of: record)
+        guard state.isWanted(record.name), summary?.condition != .failed,
+            summary?.needsOperator != true
+        else { return .waits(.operator) }
+        guard state.plan?.group(record.name) != nil else { return .waits(.nodes) }
+        if record.phase == .running {
+            // The generation ends at `until` if its node or its progress does not return.
+            if case .noSpare = summary?.then { return .waits(.decision) }
+            let launch = summary?.until ?? (record.hasServed ? nil : record.launchedAt)
+            return launch.map(Forecast.at) ?? .waits(.decision)
+        }
+        switch summary?.reason {
+        case .waits(.absentRank(_, .successor(_, let time)), _): return .at(time ?? wall)
+        case .waits(.absentRank, _): return .waits(.nodes)
+        case .waits(.gateFinding, _), .waits(.lostLaunch, _), .waits(.store, _):
+            return .waits(.decision)
+        case .waits(.decodeTimeout(let silence), _):
+            let ended = state.restartLedger.last(of: record.name)?.detectedAt ?? wall
+            return .at(max(ended + silence, wall))
+        default: return .at(summary?.launchAt ?? wall)
+        }
+    }
+}
+
+/// Every time is earlier than a wait without a known end.
+private enum Forecast: Comparable {
+    case at(WallTime)
+    case waits(ServiceStatus.Wait)
+
+    static func < (left: Forecast, right: Forecast) -> Bool {
+        switch (left, right) {
+        case (.at(let left), .at(let right)): left < right
+        case (.at, .waits): true
+        case (.waits, _): false
+        }
+    }
+}

@@ -1,0 +1,50 @@
+// The sentences about the service. The command line and the page show the same ones.
+
+import Base
+import ClusterState
+
+extension ServiceStatus {
+    /// Fills in the sentences.
+    mutating func describe(at now: WallTime) {
+        let age = since.map { " for \(shortDuration(now - $0))" } ?? ""
+        summary =
+            switch level {
+            case nil: ""
+            case .full: capacity.text
+            case .reduced:
+                "\(capacity.text)\(age)\(cause.clause); \(outlook("full capacity", at: now))"
+            case .notServing:
+                "\(capacity.outageText)\(age)\(cause.clause); \(outlook("service", at: now))"
+            }
+        let (unplanned, planned) = (downtimes(planned: false), downtimes(planned: true))
+        history = [
+            "\(unplanned.isEmpty ? "none unplanned" : unplanned) in \(ServiceRecord.days) days",
+            planned.isEmpty ? nil : "planned: \(planned)",
+            failedRequests.map { "failed requests: \($0)" },
+        ].compactMap { $0 }.joined(separator: "; ")
+    }
+
+    private func outlook(_ what: String, at now: WallTime) -> String {
+        if let expectedAt {
+            return expectedAt > now
+                ? "\(what) is expected in about \(shortDuration(expectedAt - now))"
+                : "\(what) was expected \(shortDuration(now - expectedAt)) ago"
+        }
+        return switch waitsFor {
+        case .nodes: "\(what) waits for nodes"
+        case .operator: "\(what) waits for an operator"
+        case .firstLoad: "no load was measured yet, so its end is unknown"
+        case .decision, nil: "it is not known yet when \(what) returns"
+        }
+    }
+
+    /// For example `7 min by a lost node, 6 min by a failure`.
+    private func downtimes(planned: Bool) -> String {
+        downtimeSeconds.elements.compactMap { entry in
+            guard let cause = Service.Cause(rawValue: entry.name), cause.isPlanned == planned,
+                entry.value >= 1
+            else { return nil }
+            return "\(shortDuration(.seconds(entry.value))) by \(cause.text)"
+        }.joined(separator: ", ")
+    }
+}

@@ -1,0 +1,116 @@
+// Tests what the cluster says about its service, through faults and orders.
+
+import Base
+import ClusterState
+import Consensus
+import Node
+import Supervision
+import Testing
+
+@testable import Simulation
+
+@Suite struct ServiceTests {
+    private func settled(_ shape: Shape, nodes: Int) throws -> Cluster {
+        var cluster = try Cluster(shape, nodes: nodes)
+        cluster.settle()
+        cluster.pass(.seconds(3))
+        return cluster
+    }
+
+    @Test func `a lost decode node is one outage, also if the leader changes meanwhile`() throws {
+        var cluster = try settled(.onePrefill, nodes: 5)
+        let lost = try #require(cluster.nodes(of: "decode-0").first { $0 != cluster.leader })
+        let before = cluster.serviceEvents.count
+        let lostAt = cluster.simulation.wall(of: try #require(cluster.leader))
+        cluster.simulation.crashHost(lost)
+        cluster.wait { $0.serviceEvents.count > before }
+        let leader = try #require(cluster.leader)
+        let service = try cluster.status(leader).service
+        #expect(service.level == .notServing && service.cause == .nodeLost)
+        #expect(service.summary.hasPrefix("no decode group answers for "), "\(service.summary)")
+        #expect(try #require(service.since) - lostAt < .seconds(5))
+        cluster.simulation.crashAgent(leader)
+        cluster.pass(.seconds(3))
+        cluster.simulation.startAgent(leader)
+        cluster.wait(.seconds(120)) { $0.serviceEvents.count > before + 1 }
+        cluster.pass(.seconds(30))
+        #expect(cluster.serviceEvents.dropFirst(before) == [.notServing, .serving])
+        let history = try cluster.status(leader).service.history
+        #expect(history.contains(" s by a lost node in 30 days"), "\(history)")
+    }
+
+    @Test func `a lost prefill node reduces the service until it returns`() throws {
+        var cluster = try settled(.fourPrefills, nodes: 6)
+        let lost = try cluster.nodes(of: "prefill-2")[0]
+        let before = cluster.serviceEvents.count
+        cluster.simulation.crashHost(lost)
+        cluster.pass(.seconds(40))
+        let service = try cluster.status(cluster.follower).service
+        #expect(service.level == .reduced && service.cause == .nodeLost)
+        #expect(service.summary.hasPrefix("3 of 4 prefill groups"), "\(service.summary)")
+        #expect(service.waitsFor == .nodes && service.expectedAt == nil)
+        cluster.simulation.repair { $0.boot(lost) }
+        cluster.settle(within: .seconds(200))
+        cluster.pass(.seconds(3))
+        #expect(cluster.serviceEvents.dropFirst(before) == [.reduced, .restored])
+    }
+
+    @Test func `the service is expected one last load after the launch`() throws {
+        var cluster = try settled(.onePrefill, nodes: 4)
+        let (leader, decode) = (try #require(cluster.leader), GroupName("decode-0"))
+        let load = try #require(cluster.machine(leader).state.record(of: decode).lastLoad)
+        try cluster.killShard("decode-0", rank: 1)
+        cluster.wait { (try? $0.group("decode-0", by: leader).generation) == 2 }
+        let launch = try #require(cluster.machine(leader).state.record(of: decode).launchedAt)
+        let service = try cluster.status(leader).service
+        #expect(service.cause == .failure && service.expectedAt == launch + load)
+    }
+
+    @Test func `the first start and a stop are planned`() throws {
+        var cluster = try settled(.onePrefill, nodes: 4)
+        #expect(cluster.serviceEvents == [.serving])
+        #expect(try cluster.ask(0, .propose(.stop(nil))).isAccepted)
+        cluster.pass(.seconds(30))
+        #expect(try cluster.status(0).service.waitsFor == .operator)
+        #expect(try cluster.ask(0, .propose(.start(nil))).isAccepted)
+        cluster.settle()
+        cluster.pass(.seconds(3))
+        #expect(cluster.serviceEvents == [.serving, .notServing, .serving])
+        let counted = try cluster.status(0).service.downtimeSeconds.elements.filter { $0.value > 0 }
+        #expect(counted.map(\.name) == ["stopped", "firstStart"])
+    }
+
+    @Test func `agents that restart one by one change nothing`() throws {
+        var cluster = try settled(.onePrefill, nodes: 4)
+        for index in cluster.indices {
+            cluster.simulation.crashAgent(index)
+            cluster.pass(.seconds(8))
+            cluster.simulation.startAgent(index)
+            cluster.pass(.seconds(8))
+        }
+        #expect(cluster.serviceEvents == [.serving])
+    }
+
+    @Test func `a service that flaps soon causes no more events`() throws {
+        var cluster = try settled(.onePrefill, nodes: 4)
+        for _ in 0..<8 {
+            #expect(try cluster.ask(0, .propose(.stop(GroupName("router")))).isAccepted)
+            cluster.pass(.seconds(5))
+            #expect(try cluster.ask(0, .propose(.start(GroupName("router")))).isAccepted)
+            cluster.settle()
+            cluster.pass(.seconds(3))
+        }
+        #expect(cluster.serviceEvents.count == 8 && cluster.serviceEvents.last == .notServing)
+        cluster.pass(.seconds(60))
+        #expect(cluster.serviceEvents.last == .serving)
+    }
+}
+
+extension Cluster {
+    /// The events about the service in the ledger of the leader.
+    fileprivate var serviceEvents: [LedgerEvent.Kind] {
+        let ledger = leader.flatMap { simulation.machines[$0]?.state.ledger } ?? []
+        let kinds: [LedgerEvent.Kind] = [.notServing, .serving, .reduced, .restored]
+        return ledger.map(\.kind).filter { kinds.contains($0) }
+    }
+}
