@@ -166,7 +166,7 @@ import WireProtocol
         `a drain by force of the store's owner goes to the spare, and its sharers say why they follow`()
         throws
     {
-        var cluster = try Cluster(.twoPrefills, nodes: 7)
+        var cluster = try Cluster(.twoPrefills, nodes: 7) { $0.sharesStore() }
         cluster.settle()
         let (owner, spare) = (try cluster.nodes(of: "prefill-0")[0], cluster.spare)
         #expect(try order(&cluster, owner, .force, of: cluster.follower).isAccepted)
