@@ -17,6 +17,9 @@ enum StatusNote: Hashable {
     /// A fallback runs in place of the wanted revision.
     case fallback(profile: String, wanted: Revision)
     case jointRestarts(FailedLoneRestart)
+    case transferMismatch(TransferMismatch)
+    /// Only the first groups have a MemFabric that shares a store.
+    case mixedMemFabric(sharing: [GroupName], others: [GroupName])
     /// The files of these nodes differ from that revision. The note describes the file of one of them.
     case differingFiles([NodeID], revision: UInt64, NodeNote, of: NodeID)
     /// These nodes could not be asked for their logs, so orders may be lost.
@@ -43,7 +46,8 @@ extension StatusReport {
             unasked.isEmpty ? nil : .unasked(unasked),
             consensus.onProbation.isEmpty ? nil : .onProbation(consensus.onProbation),
         ]
-        return single.compactMap { $0 } + jointRestarts + nodeNotes + gateNotes + routerNotes
+        return single.compactMap { $0 } + jointRestarts + transferNotes + nodeNotes + gateNotes
+            + routerNotes
             + clockNotes
             + connectionProblems.map { .connection($0) }
     }
@@ -60,6 +64,19 @@ extension StatusReport {
                 $0.phase == .running && $0.pairing.rule?.version == failed.memfabric
             }
         }.map { .jointRestarts($0) }
+    }
+
+    /// The gate sees one group at a time. The launches show the versions of all groups.
+    private var transferNotes: [StatusNote] {
+        let running = state.groups.filter { $0.phase == .running }
+        let mismatches = running.compactMap {
+            TransferMismatch(sglang: $0.sglang, memfabric: $0.pairing.rule?.version)
+        }
+        let sharing = running.filter { $0.pairing.rule?.sharesStore == true }.map(\.name)
+        let others = running.filter { $0.pairing.rule?.sharesStore == false }.map(\.name)
+        return mismatches.uniqued.map { .transferMismatch($0) }
+            + (sharing.isEmpty || others.isEmpty
+                ? [] : [.mixedMemFabric(sharing: sharing, others: others)])
     }
 
     func notes(of node: NodeID) -> [NodeNote] { report(of: node)?.notes ?? [] }

@@ -67,6 +67,11 @@ extension StatusNote {
         case .jointRestarts(let failed):
             "all groups restart when a \(failed.role.rawValue) group does, because a lone restart with MemFabric "
                 + "\(failed.memfabric) failed at \(failed.time.secondText). `glm-agent start` allows lone restarts again"
+        case .transferMismatch(let mismatch): "\(mismatch.evidence): \(mismatch.remedy)"
+        case .mixedMemFabric(let sharing, let others):
+            "the MemFabric of \(sharing.map(\.name).joined(separator: ", ")) shares a transfer store, and that of "
+                + "\(others.map(\.name).joined(separator: ", ")) does not, so they cannot transfer: "
+                + "install one version on all prefill and decode nodes"
         case .differingFiles(let nodes, let revision, let note, let node):
             "\(nodes.names) started with a file that has no effect, because it differs "
                 + "from revision \(revision): \(note.text(on: node))"

@@ -113,9 +113,9 @@ class Test(Watch):
                 return [min((e for e in engines if e.shard == shard), key=lambda e: e.pid)]
 
     def disturbed(self, fault, target):
-        """The groups that the fault may end: those with a rank there, and those that share a transfer
-        store with one whose rank 0 keeps it. The router follows the plan: it may be touched by all
-        that moves a rank, and by nothing that happens to one engine of another group."""
+        """The groups that the fault may end: those with a rank there, and with a decode group the prefill
+        groups, which meet only a limited number of decode ranks. The router follows the plan: it may be
+        touched by all that moves a rank, and by nothing that happens to one engine of another group."""
         if fault.disturbs == "nothing":
             return frozenset()
         plan = self.plan()
@@ -125,11 +125,8 @@ class Test(Watch):
             names = {self.cluster.name(node) for node in target}
             hit = {group["name"] for group in plan["groups"]
                    if any(rank["node"] in names for rank in group["ranks"])}
-        for group in plan["groups"]:
-            host = group["ranks"][0]["address"]
-            if group["name"] in hit and group["store"] and f"//{host}:" in group["store"]:
-                hit |= {other["name"] for other in plan["groups"]
-                        if other["store"] == group["store"]}
+        if any(group["name"] in hit and group["role"] == "decode" for group in plan["groups"]):
+            hit |= {group["name"] for group in plan["groups"] if group["role"] == "prefill"}
         return frozenset(hit if fault.target == "engine" else hit | {"router"})
 
     def draw_faults(self, first, engines):

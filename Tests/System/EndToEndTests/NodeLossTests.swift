@@ -53,8 +53,7 @@ extension EndToEnd {
             }
         }
 
-        /// The first group owns the transfer store, which all groups share.
-        @Test(arguments: ["prefill-1", "prefill-3"])
+        @Test(arguments: ["prefill-0", "prefill-3"])
         func `three prefill groups keep serving when the node of the fourth is lost`(
             name: String
         ) throws {

@@ -64,67 +64,6 @@ extension EndToEnd {
         }
 
         @Test
-        func `if the group with the transfer store fails, the groups that use it restart too`()
-            throws
-        {
-            try TestCluster.run { cluster in
-                let before = try cluster.waitUntilReady()
-                try cluster.kill(before.group("prefill-0")?.pids[1])
-                let after = try cluster.wait(for: "both groups ready again") {
-                    $0.isReady && $0.group("prefill-0")?.generation == 2
-                        && $0.group("decode-0")?.generation == 2
-                }
-                #expect(after.router?.pids == before.router?.pids)
-                let events = try cluster.events(cluster.nodes[0])
-                let ended = events.first {
-                    $0.text("kind") == "ended" && $0.text("group") == "decode-0"
-                }
-                let text = ended?.text("text") ?? ""
-                #expect(text == "shares the transfer store of prefill-0, whose generation 1 ended")
-                let launched = events.filter {
-                    $0.text("kind") == "launched" && $0.number("generation") == 2
-                }
-                #expect(launched.map { $0.text("group") } == ["prefill-0", "decode-0"])
-                let known = try KnownAnswers(cluster, on: cluster.nodes[0])
-                try cluster.wait(for: "the router to follow") {
-                    known.all.contains(cluster.complete(after))
-                }
-            }
-        }
-
-        @Test
-        func `a separate transfer store survives engine failures, but its failure restarts all`()
-            throws
-        {
-            var settings = ClusterSettings()
-            settings.hasOwnStore = true
-            try TestCluster.run(settings) { cluster in
-                let before = try cluster.waitUntilReady()
-                let known = try KnownAnswers(cluster, on: cluster.nodes[0])
-                try cluster.checkAnswers(before, known)
-                try cluster.kill(before.group("prefill-0")?.pids[1])
-                let after = try cluster.wait(for: "prefill-0 ready again") {
-                    $0.isReady && $0.group("prefill-0")?.generation == 2
-                }
-                #expect(after.group("decode-0")?.pids == before.group("decode-0")?.pids)
-                #expect(after.group("store")?.pids == before.group("store")?.pids)
-                try cluster.wait(for: "the router to follow") {
-                    known.all.contains(cluster.complete(after))
-                }
-
-                try cluster.kill(after.group("store")?.pids[0])
-                let again = try cluster.wait(for: "all that shared it ready again") { status in
-                    status.isReady && status.group("store")?.generation == 2
-                        && status.group("prefill-0")?.generation == 3
-                        && status.group("decode-0")?.generation == 2
-                }
-                try cluster.wait(for: "the router to follow again") {
-                    known.all.contains(cluster.complete(again))
-                }
-            }
-        }
-
-        @Test
         func `a killed scheduler restarts its group even though all main processes still run`()
             throws
         {

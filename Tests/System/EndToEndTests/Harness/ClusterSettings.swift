@@ -46,7 +46,9 @@ struct ClusterSettings {
     var hostTuning = "off"
     /// The directory of the weights, within the host roots.
     var weights = Self.modelPath
-    /// The transfer store runs in its own process.
+    /// The version that the rehearsal engine imitates; nil is the newest.
+    var memfabric: String?
+    /// The transfer store runs in its own process. Only an old MemFabric uses it, so that is the default then.
     var hasOwnStore = false
     /// The directory with the tools and files of each node, by position; `/` for nodes beyond the
     /// list.
@@ -84,7 +86,9 @@ extension ClusterSettings {
         let listed = initialNodes.contains(node) ? Array(initialNodes) : nodes
         let list = listed.map { "  - {name: \($0.name), address: \($0.address)}\n" }.joined()
         let timing = Self.usualTiming.merging(timing) { $1 }.lines(indentation: "  ")
-        let environment = Self.usualEnvironment.merging(environment) { $1 }
+        var usual = Self.usualEnvironment
+        usual["GLM_REHEARSAL_MEMFABRIC"] = memfabric ?? (hasOwnStore ? "1.0.8" : nil)
+        let environment = usual.merging(environment) { $1 }
             .mapValues { "\"\($0)\"" }.lines(indentation: "    ")
         let profile =
             profileFile == nil

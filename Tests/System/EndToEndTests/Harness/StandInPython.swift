@@ -30,6 +30,10 @@ struct StandInPython {
     /// The arguments of the last preflight.
     var preflightWords: [String] { words(of: "preflight") }
 
+    func installMemFabric(_ version: String) throws {
+        try Files.replace("\(directory)/wheels", with: Array("memfabric-hybrid \(version)\n".utf8))
+    }
+
     func installRouter() throws {
         try Files.replace("\(directory)/sglang_router", with: [])
     }
@@ -90,7 +94,7 @@ struct StandInPython {
             echo "glm-preflight $(cat "$here/refusal" 2>/dev/null)"
             printf '%s\\n' "$@" "HCCL_BUFFSIZE=${HCCL_BUFFSIZE:-}" > "$here/preflight"
             exit 0 ;;
-        "-c "*) echo 0.5.12 ; exit 0 ;;
+        "-c "*) echo 0.5.12 ; cat "$here/wheels" 2>/dev/null ; exit 0 ;;
         "-m sglang.bench_serving")
             printf '%s\\n' "$@" > "$here/arguments"
             echo "Starting benchmark"
