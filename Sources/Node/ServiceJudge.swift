@@ -11,13 +11,16 @@ struct ServiceJudge: NodePart {
     let view: NodeView
     /// The wanted groups of each role, in the plan's order. A store does not answer requests, so it is left out.
     /// `serves` is nil if it is not known.
-    private let roles: [(role: Role, groups: [(name: GroupName, serves: Bool?)])]
+    private var roles: [(role: Role, groups: [(name: GroupName, serves: Bool?)])] = []
 
     init(_ view: NodeView, serves: (GroupName) -> Bool?) {
         self.view = view
         let wanted = (view.agreed.state.plan?.wanted ?? []).filter { $0.role != .store }
+        // No client reaches a router while nobody holds the floating address.
+        let unreached = isAddressUnheld ? addressReports.map(\.router) : []
         roles = wanted.map(\.role).uniqued.map { role in
-            (role, wanted.filter { $0.role == role }.map { ($0.name, serves($0.name)) })
+            let names = wanted.filter { $0.role == role }.map(\.name)
+            return (role, names.map { ($0, unreached.contains($0) ? false : serves($0)) })
         }
     }
 

@@ -108,6 +108,7 @@ final class ShardRunner {
             driver.give(.shard(shard, .lingers(processIDs: processIDs)))
             noteLingering(shard, processIDs)
         case .schedulers(let finding): driver.give(.shard(shard, .schedulers(finding)))
+        case .address(let state): driver.give(.shard(shard, .address(state)))
         case .exited(let status, let endedAt, let logTail):
             // The log explains why the shard ended, so it is read first.
             logs.watch.follow(shard, processID: nil)

@@ -15,6 +15,8 @@ public enum ShardEvent: Hashable, Sendable {
     case lingers(processIDs: [Int32])
     /// New schedulers were found, or one has ended.
     case schedulers(SchedulerReport)
+    /// The floating address of a router has moved.
+    case address(AddressState)
     /// The shard ended without an order.
     case exited(ExitStatus, at: EndTime? = nil, logTail: [String])
     /// The shard ended after an order to stop.

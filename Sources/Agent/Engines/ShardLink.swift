@@ -48,6 +48,7 @@ final class ShardLink {
     private var seenShim: ProcessIdentity?
     private var wantedGrace: Duration?
     private var lastStatus: ShimStatus?
+    private var address: AddressState?
     private var hasReportedStart = false
     private var hasReportedLingering = false
     private var schedulers: SchedulerWatch?
@@ -230,6 +231,8 @@ final class ShardLink {
     }
 
     private func received(_ status: ShimStatus) {
+        // The start is reported first, because the node knows the shard only from then on.
+        defer { report(status.address) }
         lastStatus = status
         if isEnding { acknowledgeTimer?.cancel() }
         guard status.phase == .running, let engine = status.engine else {
@@ -237,6 +240,12 @@ final class ShardLink {
         }
         reportStart(engine.processID)
         watchSchedulers(of: engine)
+    }
+
+    private func report(_ new: AddressState?) {
+        guard hasReportedStart, let new, new != address else { return }
+        address = new
+        onEvent(.address(new))
     }
 
     private func watchSchedulers(of engine: ProcessIdentity) {

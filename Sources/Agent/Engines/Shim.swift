@@ -14,6 +14,7 @@ import CSystem
 import EventLoop
 import Glibc
 import Host
+import Planning
 import Supervision
 
 /// One engine and its shim.
@@ -38,6 +39,7 @@ final class Shim {
     private var lastComplaint = ""
     private var server: ShimServer?
     private var engine: ChildProcess?
+    private var keeper: AddressKeeper?
     /// If the launch says so, the end of the standard input ends the engine.
     private var input: DescriptorReader?
     private var output: DescriptorReader?
@@ -100,6 +102,7 @@ final class Shim {
 
     private func start() {
         do throws(UVError) {
+            try keepAddress()
             let engine = try spawn()
             self.engine = engine
             status.engine = ProcessIdentity(of: engine.pid)
@@ -107,6 +110,15 @@ final class Shim {
         } catch {
             status.exit = .notStarted(error.description)
             beginSweeping()
+        }
+    }
+
+    private func keepAddress() throws(UVError) {
+        guard let address = launch.spec.floatingAddress else { return }
+        status.address = .vacant
+        keeper = try AddressKeeper(loop, address) { [weak self] in
+            self?.status.address = $0
+            self?.publish()
         }
     }
 
@@ -177,6 +189,7 @@ final class Shim {
     }
 
     private func beginSweeping() {
+        keeper?.close()
         graceTimer?.cancel()
         if status.phase != .ending { enter(.ending) }
         sweep()

@@ -31,6 +31,8 @@ struct ShimStatus: JSONInlined, Hashable, Sendable {
     var remaining: [Int32] = []
     /// When the phase began.
     var since: WallTime
+    /// Nil unless the engine is a router with a floating address.
+    var address: AddressState?
 
     /// Nil if the file is missing or cannot be read.
     static func read(from directory: ShardDirectory) -> ShimStatus? {

@@ -37,7 +37,7 @@ extension ShardReport: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
             shard, state, processID, since, reason, logTail, endedAt, progress, formerCluster,
-            blocked)
+            blocked, address)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -49,6 +49,30 @@ extension ShardReport: CBORRecord {
         logTail = Self.logTail(of: logTail)
         formerCluster = try fields.next()
         blocked = try fields.next()
+        address = try fields.next()
+    }
+}
+
+extension AddressState: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        switch self {
+        case .held: output.record(1)
+        case .standby: output.record(2)
+        case .vacant: output.record(3)
+        case .foreign(let mac): output.record(4, mac)
+        case .failed(let error): output.record(5, error)
+        }
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        switch try fields.choice() {
+        case 1: self = .held
+        case 2: self = .standby
+        case 3: self = .vacant
+        case 4: self = try .foreign(mac: fields.next())
+        case 5: self = try .failed(error: fields.next())
+        default: throw fields.invalid(Self.self)
+        }
     }
 }
 

@@ -105,6 +105,21 @@ public struct AgentTrouble: Codable, Hashable, Sendable {
     }
 }
 
+/// What one node found out about the floating address.
+public struct AddressSurvey: Codable, Hashable, Sendable {
+    public let address: String
+    /// The interface whose network contains the address. Nil if there is none.
+    public var interface: String?
+    /// Those of all interfaces of the node.
+    public var hardwareAddresses: [String] = []
+    /// The hardware addresses that answered ARP for the address.
+    public var answers: [String] = []
+    /// Why the node could not ask.
+    public var error: String?
+
+    public init(address: String) { self.address = address }
+}
+
 /// What one node reports about itself.
 public struct NodeExamination: Codable, Hashable, Sendable {
     public let inventory: NodeInventory
@@ -127,6 +142,8 @@ public struct NodeExamination: Codable, Hashable, Sendable {
     public var idle = IdleMemory()
     /// Nil without an agent.
     public var engine: ExaminedEngine?
+    /// Nil if no address floats, and before a launch: engines can load while the address is corrected.
+    public var floating: AddressSurvey?
 
     public init(inventory: NodeInventory, environment: [NamedValue]) {
         self.inventory = inventory

@@ -38,7 +38,9 @@ public struct LaunchHash: Hashable, Sendable {
                 spec.argv, spec.environmentLines, spec.hostLines, dies, [spec.servedModel ?? ""],
             ]
         }
-        let text = (engine + ranks).map { words in words.map { "\($0.utf8.count):\($0)" }.joined() }
+        let floating = group.role == .router ? deployment.endpoint?.address : nil
+        let lines = engine + ranks + (floating.map { [[$0.description]] } ?? [])
+        let text = lines.map { words in words.map { "\($0.utf8.count):\($0)" }.joined() }
         value = UInt64(sha256(text.joined(separator: "\n")).prefix(16), radix: 16) ?? 0
     }
 }

@@ -60,6 +60,8 @@ public struct LaunchSpec: Codable, Hashable, Sendable {
     public internal(set) var schedulers: SchedulerLayout?
     /// The model name of a router. A translated command contains it, so a changed name is a changed launch.
     var servedModel: String?
+    /// The address that the shim of a router keeps. The router listens on its port.
+    public var floatingAddress: Endpoint?
 
     public init(
         node: NodeID, group: GroupName, role: Role, rank: NodeRank,
@@ -82,6 +84,7 @@ public struct LaunchSpec: Codable, Hashable, Sendable {
     /// Translations are only shown to people. A launch does not need them.
     enum CodingKeys: CodingKey {
         case node, group, role, rank, unset, source, environment, argv, host, schedulers
+        case floatingAddress
     }
 
     /// All variables that the shard must not inherit. If `unset` removes a proxy, ALL_PROXY is removed too, because the

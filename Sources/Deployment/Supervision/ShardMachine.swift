@@ -27,6 +27,7 @@ public enum ShardInput: Hashable, Sendable {
     /// The shard could not be probed, because this node does not know yet what it serves.
     case unasked
     case schedulers(SchedulerReport)
+    case address(AddressState)
     /// The log shows loading progress.
     case progressed(LoadingProgress)
     /// The generation of the shard has ended.
@@ -161,6 +162,7 @@ public struct ShardMachine: Hashable, Sendable {
         case .probed(let result): probed(result, at: now)
         case .unasked: unasked(at: now)
         case .schedulers(let seen): observed(seen)
+        case .address(let state): report.address = state
         case .progressed(let progress):
             report.progress = isWarmingUp ? progress.inWarmup : progress
             if progress.phase == .ready, loggedReadyAt == nil { loggedReadyAt = now }
@@ -197,6 +199,7 @@ public struct ShardMachine: Hashable, Sendable {
         report.reason = reason
         report.logTail = logTail
         report.processID = nil
+        report.address = nil
         nextDeadline = nil
     }
 

@@ -118,6 +118,8 @@ public struct ShardReport: Hashable, Sendable {
     public var formerCluster: ClusterNumber?
     /// Its processes that are stopped or stuck in the kernel.
     public var blocked: BlockedProcesses?
+    /// Nil unless the shard is a running router with a floating address.
+    public var address: AddressState?
 
     public init(
         shard: ShardID, state: ShardState, processID: Int32?, since: WallTime,

@@ -204,6 +204,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var lastFailure: Failure?
         public var repairs: RepairSummary?
         public var lastRestart: RestartSummary?
+        /// Whether its node holds the floating address. Nil if no address floats, or if this is not known.
+        public var holdsAddress: Bool?
     }
 }
 

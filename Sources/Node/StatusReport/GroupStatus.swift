@@ -54,7 +54,8 @@ extension StatusReport {
             generation: status.generation, pid: rank?.pid, restarts: status.restarts,
             since: rank?.since, why: status.why, availability: status.availability,
             lastFailure: status.lastFailure, repairs: status.repairs,
-            lastRestart: status.lastRestart)
+            lastRestart: status.lastRestart,
+            holdsAddress: addressReports.first { $0.router == name }.map { $0.state == .held })
     }
 
     private func rankStatus(

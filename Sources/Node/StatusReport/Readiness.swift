@@ -17,6 +17,7 @@ enum NotReady: Hashable {
     /// `isRoleDown`: no other group of its role serves either.
     case group(ClusterStatus.Group, isRoleDown: Bool)
     case router(ClusterStatus.Group, isOnlyRouter: Bool)
+    case addressUnheld([AddressReport])
 }
 
 /// Why there is no plan, or no new one.
@@ -57,7 +58,8 @@ extension StatusReport {
             return (urgency: follows ? 3 : urgency(router.state), reason: reason)
         }
         // Groups that need an operator come first. Groups of the same urgency stay in the plan's order.
-        return reasons + (ofGroups + ofRouters).sorted { $0.urgency < $1.urgency }.map(\.reason)
+        reasons += (ofGroups + ofRouters).sorted { $0.urgency < $1.urgency }.map(\.reason)
+        return reasons + (isAddressUnheld ? [.addressUnheld(addressReports)] : [])
     }
 
     private func urgency(_ state: GroupCondition) -> Int {

@@ -7,6 +7,7 @@ import Diagnosis
 import Doctor
 import Planning
 import Profiles
+import Supervision
 import WireProtocol
 
 /// One note of the status.
@@ -32,6 +33,8 @@ enum StatusNote: Hashable {
     case gate(evidence: String, isAccepted: Bool, on: [NodeID])
     /// A finding that blocks a router. The entry of a router in the status has no list of findings.
     case blockedRouter(GroupName, GateFinding)
+    /// The node of a router could not take over the floating address.
+    case cannotHoldAddress(NodeID, error: String)
     case clock(of: NodeID, aheadMicroseconds: Int64, than: NodeID)
     case connection(ConnectionProblem)
 }
@@ -47,9 +50,7 @@ extension StatusReport {
             consensus.onProbation.isEmpty ? nil : .onProbation(consensus.onProbation),
         ]
         return single.compactMap { $0 } + jointRestarts + transferNotes + nodeNotes + gateNotes
-            + routerNotes
-            + clockNotes
-            + connectionProblems.map { .connection($0) }
+            + routerNotes + addressNotes + clockNotes + connectionProblems.map { .connection($0) }
     }
 
     private var fallback: StatusNote? {
@@ -130,6 +131,14 @@ extension StatusReport {
                 StatusNote.blockedRouter(router.group, $0)
             }
         }.uniqued
+    }
+
+    /// If nobody holds the address, the reasons tell why.
+    private var addressNotes: [StatusNote] {
+        (isAddressUnheld ? [] : addressReports).compactMap { report in
+            guard case .failed(let error) = report.state else { return nil }
+            return .cannotHoldAddress(report.node, error: error)
+        }
     }
 
     /// The largest clock difference that is tolerated, in microseconds. With a larger one, the logs of two nodes are

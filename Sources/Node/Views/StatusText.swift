@@ -23,6 +23,20 @@ extension NotReady {
                 + (isRoleDown ? "; no \(group.role) group serves" : "")
         case .router(let router, let isOnly):
             "\(isOnly ? "the router" : router.name) is \(router.stateText)"
+        case .addressUnheld(let reports):
+            (["no node holds the address of `endpoint`"] + reports.compactMap(\.problem).uniqued)
+                .joined(separator: "; ")
+        }
+    }
+}
+
+extension AddressReport {
+    /// Why the node cannot take the address. Nil if it can.
+    var problem: String? {
+        switch state {
+        case .held, .standby, .vacant: nil
+        case .foreign(let mac): "the host \(mac) has it, so choose a free address"
+        case .failed(let error): "\(node) cannot take it: \(error)"
         }
     }
 }
@@ -88,6 +102,8 @@ extension StatusNote {
                 + (nodes.isEmpty ? "" : " (\(nodes.names))")
         case .blockedRouter(let router, let finding):
             "\(router) cannot start: \(finding.text); \(finding.remedy)"
+        case .cannotHoldAddress(let node, let error):
+            "\(node) cannot take over the address of `endpoint`: \(error)"
         case .clock(let node, let ahead, let local):
             "the clock of \(node) is \(abs(ahead) / 1_000_000).\(abs(ahead) / 100_000 % 10) s "
                 + "\(ahead > 0 ? "ahead of" : "behind") that of \(local): "

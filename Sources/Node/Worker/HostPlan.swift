@@ -22,6 +22,7 @@ public struct HostPlan: Sendable {
     public let shards: [ShardOfPlan]
     /// Why this node may not launch the agreed deployment. Nil if it may.
     public var objection: Objection?
+    public var floatingAddress: Endpoint?
 }
 
 /// A shard that the plan assigns to this node.
@@ -59,7 +60,7 @@ extension Worker {
             engine: wanted.engine, modelPath: wanted.modelPath,
             python: wanted.profile.command.first ?? "python3", sources: wanted.profile.source,
             shards: plannedShards(of: groups, sglang: sglang),
-            objection: checked?.objection)
+            objection: checked?.objection, floatingAddress: wanted.endpoint?.address)
     }
 
     private func plannedShards(of groups: [Assignment], sglang: Version?) -> [ShardOfPlan] {

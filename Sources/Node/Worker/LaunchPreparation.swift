@@ -57,6 +57,7 @@ extension Worker {
                 interface: configuration.interface, sglang: software.version,
                 workers: state.record(of: shard.group).workers)
             if isRehearsal { spec.selectRehearsedVersion(of: profile) }
+            if group.role == .router { spec.floatingAddress = deployment.endpoint?.address }
             if let program = software.version.map({ "SGLang \($0)" })
                 ?? software.router?.value?.joined(separator: " "), !spec.translations.isEmpty
             {

@@ -1,13 +1,19 @@
 #define _GNU_SOURCE
 #include "CSystem.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <link.h>
+#include <linux/filter.h>
+#include <linux/if_ether.h>
+#include <linux/if_packet.h>
+#include <linux/rtnetlink.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -129,3 +135,82 @@ static int release_object(struct dl_phdr_info *object, size_t size, void *contex
 }
 
 void csystem_release_file_pages(void) { (void)dl_iterate_phdr(release_object, NULL); }
+
+static int close_with_error(int descriptor, int error) {
+    close(descriptor);
+    errno = error;
+    return error == 0 ? 0 : -1;
+}
+
+int csystem_arp_open(uint32_t address) {
+    // Without a protocol the socket receives nothing, so no packet arrives before the filter is in place.
+    const int descriptor = socket(AF_PACKET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (descriptor < 0) return -1;
+    enum { sender_offset = 14, target_offset = 24, packet_size = 28 };
+    struct sock_filter steps[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, sender_offset),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, address, 2, 0),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, target_offset),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, address, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, packet_size),
+        BPF_STMT(BPF_RET | BPF_K, 0),
+    };
+    const struct sock_fprog filter = {.len = sizeof steps / sizeof *steps, .filter = steps};
+    const struct sockaddr_ll all = {.sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_ARP)};
+    if (setsockopt(descriptor, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter) != 0 ||
+        bind(descriptor, (const struct sockaddr *)&all, sizeof all) != 0) {
+        return close_with_error(descriptor, errno);
+    }
+    return descriptor;
+}
+
+int csystem_arp_send(int descriptor, int interface, const uint8_t *packet, size_t size) {
+    struct sockaddr_ll to = {
+        .sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_ARP), .sll_ifindex = interface, .sll_halen = ETH_ALEN};
+    memset(to.sll_addr, 0xff, ETH_ALEN);
+    return sendto(descriptor, packet, size, 0, (const struct sockaddr *)&to, sizeof to) < 0 ? -1 : 0;
+}
+
+ssize_t csystem_arp_receive(int descriptor, int *interface, uint8_t *packet, size_t size) {
+    struct sockaddr_ll from = {0};
+    socklen_t length = sizeof from;
+    const ssize_t received = recvfrom(descriptor, packet, size, 0, (struct sockaddr *)&from, &length);
+    // A packet of a VLAN that this host does not have arrives as one for another host.
+    *interface = from.sll_pkttype == PACKET_OTHERHOST ? 0 : from.sll_ifindex;
+    return received;
+}
+
+int csystem_lease_address(int interface, uint32_t address, uint32_t seconds) {
+    const struct {
+        struct nlmsghdr header;
+        struct ifaddrmsg message;
+        struct rtattr local_header;
+        uint32_t local;
+        struct rtattr prefix_header;  // With it, a removal matches only the prefix length 32.
+        uint32_t prefix;
+        struct rtattr lifetime_header;
+        struct ifa_cacheinfo lifetime;
+    } request = {
+        .header = {.nlmsg_len = sizeof request,
+                   .nlmsg_type = seconds > 0 ? RTM_NEWADDR : RTM_DELADDR,
+                   .nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK | (seconds > 0 ? NLM_F_CREATE | NLM_F_REPLACE : 0)},
+        .message = {.ifa_family = AF_INET, .ifa_prefixlen = 32, .ifa_index = (uint32_t)interface},
+        .local_header = {RTA_LENGTH(sizeof address), IFA_LOCAL},
+        .local = htonl(address),
+        .prefix_header = {RTA_LENGTH(sizeof address), IFA_ADDRESS},
+        .prefix = htonl(address),
+        .lifetime_header = {RTA_LENGTH(sizeof(struct ifa_cacheinfo)), IFA_CACHEINFO},
+        .lifetime = {.ifa_prefered = seconds, .ifa_valid = seconds},
+    };
+    struct {
+        struct nlmsghdr header;
+        struct nlmsgerr result;
+    } answer;
+    const int descriptor = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
+    if (descriptor < 0) return -1;
+    // The kernel handles the request during the send, so the answer is there at once.
+    if (send(descriptor, &request, sizeof request, 0) < 0 || recv(descriptor, &answer, sizeof answer, MSG_DONTWAIT) < 0) {
+        return close_with_error(descriptor, errno);
+    }
+    return close_with_error(descriptor, -answer.result.error);
+}

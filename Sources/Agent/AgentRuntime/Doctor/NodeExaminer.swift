@@ -77,7 +77,13 @@ public final class NodeExaminer {
                 found.abandoned = own.abandoned
                 examinePorts(shards, address, inventory) {
                     found.ports = $0
-                    completion(found)
+                    guard let floating = plan.floatingAddress, !isBeforeLaunch else {
+                        return completion(found)
+                    }
+                    AddressSurvey.take(of: floating.host, self.loop) {
+                        found.floating = $0
+                        completion(found)
+                    }
                 }
             }
         }

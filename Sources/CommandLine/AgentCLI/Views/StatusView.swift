@@ -173,6 +173,7 @@ struct StatusView {
                 router.pid,
                 router.restarts, screen.age(of: router.since),
                 detail(of: group, or: place(of: group)))
+            if router.holdsAddress == true { table.addNote("holds the address of `endpoint`") }
             for note in past(of: group) { table.addNote(note) }
         }
         return [screen.styled("ROUTERS", .heading)] + screen.lines(table)

@@ -7,6 +7,7 @@ import Base
 extension Checker {
     mutating func checkInterface() -> String {
         for (node, found) in answered { checkInterface(node, found) }
+        checkFloatingAddress()
         compare(
             .info, "interface of HCCL and Gloo",
             values(\.interface), remedy: "nothing, if the hosts are connected in this way")
@@ -37,6 +38,32 @@ extension Checker {
                 .error, node,
                 "engines use the interface \(name), but \(address) is on \(carriers[0].name)",
                 remedy: "correct `interface` in agent.yaml, or remove it")
+        }
+    }
+
+    private mutating func checkFloatingAddress() {
+        let surveys = values(\.floating)
+        let ofNodes = Set(surveys.flatMap(\.value.hardwareAddresses))
+        for (node, survey) in surveys {
+            if let error = survey.error {
+                report(
+                    .unknown, node, "cannot ask who has the endpoint \(survey.address): \(error)",
+                    remedy: "run the agent under the unit that `glm-agent install` writes")
+            } else if survey.interface == nil {
+                report(
+                    .error, node,
+                    "no interface is in the network of the endpoint \(survey.address)",
+                    remedy: "set `endpoint` to a free address in a network that all nodes are in")
+            }
+        }
+        // The hardware addresses of a silent node are unknown, and it may be the holder.
+        let isCertain = cluster.silent.isEmpty
+        for mac in surveys.flatMap(\.value.answers).uniqued where !ofNodes.contains(mac) {
+            report(
+                isCertain ? .error : .warning, nil,
+                "the host \(mac) has the endpoint \(surveys[0].value.address), and it is "
+                    + (isCertain ? "no node of this cluster" : "none of the nodes that answered"),
+                remedy: "set `endpoint` to a free address, or take the address from that host")
         }
     }
 

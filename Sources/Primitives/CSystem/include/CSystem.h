@@ -5,6 +5,7 @@
 // calls without a wrapper.
 
 #include <signal.h>
+#include <stdint.h>
 #include <sys/prctl.h>
 #include <sys/types.h>
 
@@ -49,5 +50,19 @@ void csystem_exit_at_latest(int code, unsigned seconds);
 /// line and the environment behind it, of which nothing is left. Nothing but system calls is done in
 /// it, so other threads do no harm. The child's number, or -1 and errno.
 pid_t csystem_titled_child(const char *title);
+
+/// A non-blocking packet socket that receives only the ARP packets whose sender or target is this IPv4 address.
+/// Addresses are in the byte order of the host. -1 and errno.
+int csystem_arp_open(uint32_t address);
+
+/// Broadcasts an ARP packet on an interface. 0, or -1 and errno.
+int csystem_arp_send(int descriptor, int interface, const uint8_t *packet, size_t size);
+
+/// Receives one ARP packet and the index of its interface. Its size, or -1 and errno.
+ssize_t csystem_arp_receive(int descriptor, int *interface, uint8_t *packet, size_t size);
+
+/// Gives an interface the IPv4 address with the prefix length 32, or renews it. The kernel removes it after so many
+/// seconds. With 0 seconds it is removed now. 0, or -1 and errno.
+int csystem_lease_address(int interface, uint32_t address, uint32_t seconds);
 
 #endif

@@ -112,6 +112,18 @@ extension Sample {
                         return report
                     }))),
         Sample(
+            "report of routers with a floating address",
+            .report(
+                nodeReport(
+                    [
+                        AddressState.held, .standby, .vacant, .foreign(mac: "02:00:00:00:00:09"),
+                        .failed(error: "eth0 has no carrier"),
+                    ].map { state in
+                        var report = shard(.ready, process: 4711)
+                        report.address = state
+                        return report
+                    }))),
+        Sample(
             "report of the largest generation and rank",
             .report(
                 nodeReport([

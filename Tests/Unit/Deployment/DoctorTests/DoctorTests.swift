@@ -66,6 +66,10 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         NodeFault(.interface, .error, "inventory.interfaces.0.up", false, "is down"),
         NodeFault(.interface, .error, "interface", "eth1", "engines use the interface eth1"),
         NodeFault(
+            .interface, .error, "floating",
+            ["address": "10.9.0.9", "hardware_addresses": [], "answers": []],
+            "no interface is in the network of the endpoint 10.9.0.9"),
+        NodeFault(
             .reachability, .warning, "inventory.firewall.running", ["firewalld"], "firewalld"),
         NodeFault(
             .reachability, .warning, "inventory.firewall.starting_at_boot", ["firewalld"],
@@ -283,6 +287,16 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         // Every warning and error has a remedy. Other findings have none.
         #expect(!found.contains { $0.severity >= .warning && $0.remedy.isEmpty }, "\(found)")
         #expect(fault.severity > .info || found.allSatisfy(\.remedy.isEmpty), "\(found)")
+    }
+
+    @Test(arguments: [("aa:01", Severity.ok), ("bb:07", .error)])
+    func `only a node may answer for the floating address`(mac: String, worst: Severity) throws {
+        let survey: JSONValue = [
+            "address": "10.20.0.100", "interface": "eth0", "hardware_addresses": ["aa:01"],
+            "answers": [.string(mac)],
+        ]
+        let report = DoctorReport(of: try Healthy.cluster("floating", survey))
+        #expect(report.worst(of: .interface) == worst)
     }
 
     @Test func `a server index must differ only within a super pod`() throws {

@@ -50,6 +50,11 @@ import Testing
         #expect(try changed { $0.engine = .command(["wrapper"]) }.count == 6)
     }
 
+    @Test func `a floating address changes only the router`() throws {
+        let address = Endpoint(host: "10.0.0.100", port: 6688)
+        #expect(try changed { $0.endpoint = .floating(address) } == ["router"])
+    }
+
     /// If this fails, an upgrade of glm-agent restarts all groups.
     @Test func `the launch hash of a published deployment stays the same in every version`() throws
     {

@@ -1,0 +1,52 @@
+// What the status says about the floating address, from the reports of the routers' shims.
+
+import Base
+import ClusterState
+import Node
+import Planning
+import Profiles
+import Supervision
+import Testing
+import WireProtocol
+
+@testable import Simulation
+
+@Suite struct FloatingAddressTests {
+    /// The status after the shims of two routers have reported these states.
+    private func status(_ states: AddressState...) throws -> ClusterStatus {
+        var cluster = try Cluster(.mixed, nodes: 3)
+        cluster.settle()
+        var new = try #require(try cluster.machine(0).state.deployment)
+        new.profile = new.profile.scaled(to: [.router: 2])
+        #expect(try cluster.ask(0, .propose(.apply(new, atOnce: false))).isAccepted)
+        cluster.wait { (try? $0.status(0).routers.map(\.state)) == [.ready, .ready] }
+        for (name, state) in zip(["router", "router-1"], states) {
+            let router = try #require(cluster.processes(of: name).first)
+            cluster.simulation.give(
+                .shard(router.shard, .address(state)), to: cluster.index(router.node))
+        }
+        cluster.pass(.seconds(2))
+        return try cluster.status(cluster.follower)
+    }
+
+    @Test func `the status names the router that holds the address`() throws {
+        let status = try status(.standby, .held)
+        #expect(status.routers.map(\.holdsAddress) == [false, true])
+        #expect(status.ready && status.serving == true)
+    }
+
+    @Test func `the cluster does not serve while another host has the address`() throws {
+        let status = try status(.foreign(mac: "aa:01"), .foreign(mac: "aa:01"))
+        #expect(!status.ready && status.serving == false)
+        #expect(
+            status.reasons == [
+                "no node holds the address of `endpoint`; the host aa:01 has it, so choose a free address"
+            ])
+    }
+
+    @Test func `a standby that cannot take the address causes a note`() throws {
+        let status = try status(.held, .failed(error: "eth0 has no carrier"))
+        #expect(status.ready)
+        #expect(status.notes.count { $0.hasSuffix("`endpoint`: eth0 has no carrier") } == 1)
+    }
+}
