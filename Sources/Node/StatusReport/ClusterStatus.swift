@@ -25,6 +25,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var ageSeconds: Double?
     public var epoch: UInt64
     public var profile: String?
+    /// The URL of the floating address, which clients use. Nil if no address floats.
+    public var endpoint: String?
     /// The state that the operator wants.
     public var wanted: Wanted
     public var members: [Member]

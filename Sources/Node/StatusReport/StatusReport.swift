@@ -47,6 +47,7 @@ struct StatusReport: NodePart {
             leader: consensus.leader?.name, quorum: quorumStatus,
             ageSeconds: view.leaderViewAt.map { (now - $0).inSeconds }, epoch: state.epoch.value,
             profile: state.deployment?.profile.name,
+            endpoint: state.deployment?.endpoint?.address.map { "http://\($0)" },
             wanted: state.isWanted ? .running : .stopped,
             members: memberStatus, groups: engines, routers: routers,
             ready: reasons.isEmpty, serving: serving(judge), service: serviceStatus(judge),

@@ -116,7 +116,7 @@ function head(data, isOld) {
       element("div.heading", {},
         element("h1", {}, status.cluster),
         element("div", { id: "verdict", role: "status" }, badge(...verdict(data, isOld)))),
-      remark(list(status.profile, `glm-agent ${status.version}`))),
+      remark(list(status.endpoint, status.profile, `glm-agent ${status.version}`))),
     element("dl", {}, Object.entries(facts).map(([name, value]) =>
       element("div", {}, element("dt", {}, name), element("dd", {}, value)))));
 }

@@ -48,7 +48,7 @@ struct BenchmarkTarget {
                 "nothing serves: there is no plan yet",
                 whatToDo: "`glm-agent status` shows what it waits for.", exitCode: .notReady)
         }
-        service = endpoint
+        service = deployment.endpoint?.address ?? endpoint
     }
 
     /// Checks whether the benchmark can run now from this node.

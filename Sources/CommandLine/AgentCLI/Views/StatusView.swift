@@ -45,7 +45,8 @@ struct StatusView {
             ("profile", profile),
             ("as of", age),
         ]
-        return rows.map { "\($0.0.padded(to: 8))  \($0.1)" }
+        let endpoint = status.endpoint.map { [("endpoint", $0.printable)] } ?? []
+        return (rows + endpoint).map { "\($0.0.padded(to: 8))  \($0.1)" }
     }
 
     /// Whether the cluster is ready. If not, the most important reason follows. The complete list of reasons is below.
