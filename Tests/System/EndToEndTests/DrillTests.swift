@@ -65,6 +65,20 @@ extension EndToEnd {
             }
         }
 
+        @Test func `a drill with the second router restarts only that router`() throws {
+            var settings = ClusterSettings()
+            settings.profileFile =
+                "{profile: two, extends: [\(settings.topology.rawValue)], router: {groups: 2}}"
+            try TestCluster.run(settings) { cluster in
+                try cluster.waitUntilReady()
+                let drill = try report(
+                    cluster, ["kill-shard", "router-1", "--yes", "--timeout", "60"])
+                #expect(
+                    drill["passed"] == true && drill.elements("restarted") == ["router-1"],
+                    "\(drill.compact)")
+            }
+        }
+
         @Test func `a drill that kills or freezes an agent restarts no engine`() throws {
             try TestCluster.run { cluster in
                 let before = try cluster.waitUntilReady()

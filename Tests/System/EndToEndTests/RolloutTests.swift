@@ -32,6 +32,7 @@ extension EndToEnd {
                 for part in [
                     "prefill-0 goes on: every byte", "decode-0 restarts (generation 2)",
                     "rank 0 on node-3", "+ GLM_TEST_MARK=7",
+                    "roles.decode.environment.GLM_TEST_MARK: nothing -> 7",
                     "would restart one at a time, each when the previous group serves: decode-0",
                     "decode-0 is the only decode group that runs: no request is answered while it restarts",
                 ] {

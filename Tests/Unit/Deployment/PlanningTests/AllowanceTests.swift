@@ -99,6 +99,13 @@ import Testing
         #expect(objection(to: deployment)?.contains("allow.directories") == true)
     }
 
+    @Test func `an objection shows no token of a URL`() {
+        let deployment = Self.deployment {
+            $0.arguments.append(Argument("--tokenizer-path", ["https://PRIVATE@host/tokenizer"]))
+        }
+        #expect(objection(to: deployment)?.contains("`//<secret>@host/tokenizer`") == true)
+    }
+
     @Test func `a key with a slash is no path, and an objection shows no key`() {
         let rotated = Self.deployment { $0.arguments.append(Argument("--api-key", ["ab/cd+e="])) }
         #expect(objection(to: rotated) == nil)
