@@ -79,12 +79,15 @@ public struct LaunchRequest: Hashable, Sendable {
     public let engine: EngineKind
     /// The ports that must be free.
     public let endpoints: [Endpoint]
+    /// The file with the key that a router must demand.
+    public var keyFile: String?
 }
 
 /// The end of the preparation of a host.
 public enum PreparationResult: Hashable, Sendable {
     case ready(InstalledSoftware)
     case portsInUse([PlannedPort])
+    case noKey(String)
 }
 
 /// The receiver of a result from this node.

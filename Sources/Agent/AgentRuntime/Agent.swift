@@ -80,7 +80,8 @@ public final class Agent {
             loop, configuration, environment: environment, scripts: examiner.engines, notes: notes)
         let tuner = HostTuner(loop, configuration, notes: notes) { driver.machine.hostPlan() }
         preparer = LaunchPreparer(
-            software: software, tuner: tuner, ports: PortCheck(loop), listeners: examiner.listeners)
+            software: software, tuner: tuner, ports: PortCheck(loop), listeners: examiner.listeners,
+            files: FileQueue(loop))
         questions = QuestionHandler(
             own: own, interface: interface, stateDirectory: directory, examiner: examiner,
             software: software, tuner: tuner,
@@ -181,7 +182,8 @@ public final class Agent {
         case .prepare(let shard, let request):
             preparer.prepare(shard, request) { [driver] in driver.give(.prepared(shard, $0)) }
         case .launch(let shard, let spec, let engine):
-            shards.launch(shard, spec, engine, base: preparer.handOver(spec, engine))
+            shards.launch(
+                shard, preparer.withKey(spec), engine, base: preparer.handOver(spec, engine))
         case .stop(let shard, let grace): shards.stop(shard, grace: grace)
         case .forget(let shard):
             preparer.cancel(shard)
@@ -189,7 +191,8 @@ public final class Agent {
         case .probe(let shard, let target): engines.probe(target) { .shard(shard, .probed($0)) }
         case .probeMaster(let group, let target): engines.probeMaster(of: group, target)
         case .callCanary(let call): engines.send(call)
-        case .callRouter(let shard, let http, let call): engines.send(call, to: shard, at: http)
+        case .callRouter(let shard, let http, let call):
+            engines.send(call, to: shard, at: http, apiKey: shards.apiKey(of: shard))
         case .readLogsNow(let shard): shards.logs.watch.readNow(shard)
         case .readLog(let recipient, let shard, let lastLines, let from):
             shards.logs.read(shard, lastLines: lastLines, from: from) { [driver] in

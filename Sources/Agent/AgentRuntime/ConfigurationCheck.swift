@@ -76,6 +76,7 @@ extension AgentConfiguration {
         checkEngine(&findings)
         checkSecrets(&findings)
         checkModel(&findings)
+        checkKey(&findings)
         findings.warnings = warnings + findings.warnings
         return findings
     }
@@ -203,6 +204,14 @@ extension AgentConfiguration {
                 "engine",
                 "`ps` shows a secret of this command to every user of the node. Pass it in "
                     + "`overrides.environment`, or use `engine: sglang`"))
+    }
+
+    /// This is only a warning, because the engines of this node need no key.
+    private func checkKey(_ findings: inout ConfigurationFindings) {
+        do throws(PlainError) { _ = try profile.clientKey() } catch {
+            findings.warnings.append(
+                diagnostic("api_key_file", "no router can start on this node: \(error)"))
+        }
     }
 
     private func checkModel(_ findings: inout ConfigurationFindings) {

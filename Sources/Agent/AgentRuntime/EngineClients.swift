@@ -44,8 +44,8 @@ final class EngineClients {
         }
     }
 
-    func send(_ call: RouterCall, to router: ShardID, at http: Endpoint) {
-        routers.send(call, to: http, apiKey: driver.machine.allowedDeployment?.profile.routerKey) {
+    func send(_ call: RouterCall, to router: ShardID, at http: Endpoint, apiKey: String?) {
+        routers.send(call, to: http, apiKey: apiKey) {
             [driver] in driver.give(.routerAnswered(router, $0))
         }
     }

@@ -77,6 +77,8 @@ final class ShardRunner {
 
     func stop(_ shard: ShardID, grace: Duration) { host?.stop(shard, grace: grace) }
 
+    func apiKey(of shard: ShardID) -> String? { host?.apiKey(of: shard) }
+
     func forget(_ shard: ShardID) {
         host?.forget(shard)
         logs.forget(shard)

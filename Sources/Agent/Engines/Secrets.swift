@@ -23,6 +23,8 @@ extension LaunchSpec {
         return words
     }
 
+    var apiKey: String? { Argument.list(argv).last { $0.flag == "--api-key" }?.values.first }
+
     /// The secret values. Short ones are left out, because they would match ordinary text.
     func secrets(inheriting inherited: [NamedValue]) -> [String] {
         let variables = (environment + inherited).filter { $0.masked != $0 }.map(\.value)

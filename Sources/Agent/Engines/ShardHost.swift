@@ -102,6 +102,9 @@ public final class ShardHost {
         links[shard].flatMap { $0.hasEnded ? nil : $0.engine }
     }
 
+    /// The key with which a shard was launched. The deployment or the file may have another one by now.
+    public func apiKey(of shard: ShardID) -> String? { links[shard]?.launch.spec.apiKey }
+
     /// The records that ``adoptAll()`` could not read, each with its path.
     public private(set) var unreadable: [String] = []
 

@@ -105,7 +105,12 @@ struct ShellScript {
         var text = ""
         for (index, word) in argv.enumerated() {
             if index > 0 { text += word.hasPrefix("--") ? " \\\n        " : " " }
-            text += shellQuoted(word)
+            let isKeyFile =
+                index > 0 && argv[index - 1] == "--api-key"
+                && word.hasPrefix(Profile.keyFileSign + "/")
+            text +=
+                isKeyFile
+                ? "\"$(cat \(shellQuoted(String(word.dropFirst()))))\"" : shellQuoted(word)
         }
         return text
     }

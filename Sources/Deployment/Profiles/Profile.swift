@@ -266,7 +266,7 @@ extension Array {
 }
 
 extension Profile {
-    /// The key that the router demands from its clients. Nil if it demands none.
+    /// The key that the router demands from its clients, or the name of its file. Nil if it demands none.
     public var routerKey: String? { router?.arguments.value(["--api-key"]) }
 
     /// The key that the engines demand. All need the same one, because the router sends one request to two of them.

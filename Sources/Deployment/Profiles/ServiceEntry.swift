@@ -34,7 +34,11 @@ extension Profile {
             guard let index = roles.firstIndex(where: { $0.role == shape.role }) else { continue }
             profile.roles[index].ports.http = profile.freePort(from: port)
         }
-        if router.metricsPort == port { router.metricsPort = profile.freePort(from: port) }
+        if router.metricsPort == port {
+            router.metricsPort = profile.freePort(from: port)
+            let moved = Argument("--prometheus-port", ["\(router.metricsPort)"])
+            router.arguments = router.arguments.overridden(by: [moved]) { $0.flag }
+        }
         profile.router = router
         return profile
     }

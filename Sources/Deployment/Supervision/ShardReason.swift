@@ -9,6 +9,8 @@ public import Profiles
 public enum ShardReason: Hashable, Sendable {
     /// The first port that is not free. The text is the system's: who holds the port, or why it cannot be bound.
     case portInUse(Endpoint, String)
+    /// The node cannot use the file of `api_key_file`. The text says why.
+    case noKey(String)
     /// The file of the node does not allow the deployment.
     case notAllowed(Objection)
     /// The command cannot be translated for the installed program.

@@ -30,7 +30,10 @@ public enum RehearsalProgram {
             let (module, argv) = try PythonCommand.split(arguments)
             switch module {
             case PythonCommand.engine: return try runEngine(loop, argv, environment)
-            case PythonCommand.router: return try runRouter(loop, argv)
+            case PythonCommand.router:
+                // The agent keeps a key out of the arguments, which every user can read.
+                let key = environment["GLM_REHEARSAL_API_KEY"].map { ["--api-key", $0] } ?? []
+                return try runRouter(loop, argv + key)
             default:
                 writeLine("/usr/bin/python3: No module named \(module) in the rehearsal")
                 return 1

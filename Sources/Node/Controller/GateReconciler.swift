@@ -155,7 +155,8 @@ struct GateReconciler: Sendable {
         if gate.subject.isRunning { findings.removeAll(where: rules.isOfRunningEngine) }
         gate.sglang = group.nodes.first.flatMap { examination.software[$0]?.version }
         gate.memfabric = group.nodes.compactMap { examination.software[$0]?.memfabricVersion }.min()
-        findings = rules.unsupportedSettings(of: group, for: gate.sglang) + findings
+        let software = group.nodes.first.flatMap { examination.software[$0] }
+        findings = rules.unsupportedSettings(of: group, for: software) + findings
         gate.round = nil
         gate.findings = Array(findings.prefix(Self.findingsLimit))
         gate.foundAt = cluster.now

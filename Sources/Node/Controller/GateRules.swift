@@ -1,5 +1,6 @@
 // When the launch gate examines the nodes of a group, and for what. `GateReconciler` runs the examinations.
 
+import Ascend
 import Base
 import ClusterState
 import Doctor
@@ -94,18 +95,24 @@ struct GateRules: ClusterReader {
         }
     }
 
-    /// A finding if the profile cannot be translated for that version.
-    func unsupportedSettings(
-        of group: Assignment, for sglang: Version?
-    ) -> [GateFinding] {
-        guard let sglang, let profile = state.deployment?.profile,
-            let role = profile.role(group.role)
-        else { return [] }
+    /// A finding if the group's command cannot be translated for the installed SGLang or router.
+    func unsupportedSettings(of group: Assignment, for software: InstalledSoftware?)
+        -> [GateFinding]
+    {
+        guard let profile = state.deployment?.profile else { return [] }
         do {
-            _ = try profile.translated(role, for: sglang)
+            if let sglang = software?.version, let role = profile.role(group.role) {
+                _ = try profile.translated(role, for: sglang)
+            } else if group.role == .router, let router = software?.router?.value {
+                _ = try profile.withRouter(router)
+            }
             return []
         } catch {
-            let remedy = "install a version of SGLang that the profile supports"
+            let remedy =
+                group.role == .router
+                ? "pip install sglang-router==0.3.2, or use an image that has it"
+                : "install a version of SGLang that the profile supports"
+
             return [
                 GateFinding(.blocks, .versions, node: nil, evidence: "\(error)", remedy: remedy)
             ]

@@ -23,7 +23,8 @@ extension Worker {
         let ports = PortMap(
             profile: profile, group: group, rank: shard.rank, generation: shard.generation)
         let request = LaunchRequest(
-            spec: spec, engine: deployment.engine, endpoints: ports.mustBeFree)
+            spec: spec, engine: deployment.engine, endpoints: ports.mustBeFree,
+            keyFile: group.role == .router ? profile.routerKeyFile : nil)
         actions.append(.prepare(shard, request))
     }
 
@@ -34,6 +35,7 @@ extension Worker {
             for port in ports.prefix(1) {
                 drive(shard, .prepared(obstacle: .portInUse(port.endpoint, port.reason)))
             }
+        case .noKey(let error): drive(shard, .prepared(obstacle: .noKey(error)))
         case .ready(let software): launch(shard, with: software)
         }
     }

@@ -55,6 +55,16 @@ extension EndToEnd {
                     $0.isReady && $0.router?.generation == 2
                 }
                 try cluster.checkAnswers(third, KnownAnswers(cluster, on: node))
+
+                // It cannot demand a key, so the router without a key stays.
+                let line = "\napi_key_file: \(ClusterSettings.modelPath)/key\n"
+                let file = "\(node.directory)/new.yaml"
+                try Files.replace(file, with: Files.read(node.configuration) + line.utf8)
+                _ = try cluster.ask(node, ["apply", file, "--yes", "--no-wait"])
+                let held = try cluster.wait(for: "the refusal", on: node) {
+                    $0.json.compact.contains("it cannot demand a key")
+                }
+                #expect(held.router?.pids == third.router?.pids)
             }
         }
     }

@@ -4,8 +4,10 @@
 import Base
 import Doctor
 import Engines
+import EventLoop
 import Node
 import Planning
+import Profiles
 
 /// Runs the preparations of this host.
 final class LaunchPreparer {
@@ -18,9 +20,15 @@ final class LaunchPreparer {
     private let listeners: PlannedListeners
     /// The shards whose preparation is under way.
     private var active: Set<ShardID> = []
+    private let files: FileQueue
+    /// The key that each file had at the last preparation, by the word that stands for it in a command.
+    private var keys: [String: String] = [:]
 
-    init(software: EngineSoftware, tuner: HostTuner, ports: PortCheck, listeners: PlannedListeners)
-    {
+    init(
+        software: EngineSoftware, tuner: HostTuner, ports: PortCheck, listeners: PlannedListeners,
+        files: FileQueue
+    ) {
+        self.files = files
         self.software = software
         self.tuner = tuner
         self.ports = ports
@@ -33,7 +41,9 @@ final class LaunchPreparer {
         completion: @escaping (PreparationResult) -> Void
     ) {
         active.insert(shard)
-        run([sourceScripts, tuneHost, checkPorts, findSoftware], shard, request, completion)
+        run(
+            [sourceScripts, tuneHost, readKey, checkPorts, findSoftware], shard, request, completion
+        )
     }
 
     /// The running step ends by itself, and no other step begins.
@@ -44,6 +54,17 @@ final class LaunchPreparer {
     func handOver(_ spec: LaunchSpec, _ engine: EngineKind) -> [NamedValue]? {
         listeners.release()
         return software.base(for: spec, engine)
+    }
+
+    /// The launch with the key in place of the name of its file.
+    func withKey(_ spec: LaunchSpec) -> LaunchSpec {
+        var spec = spec
+        if spec.role == .router, let flag = spec.argv.dropLast().firstIndex(of: "--api-key"),
+            let key = keys[spec.argv[flag + 1]]
+        {
+            spec.argv[flag + 1] = key
+        }
+        return spec
     }
 
     private func run(
@@ -69,6 +90,19 @@ final class LaunchPreparer {
 
     private func tuneHost(_: LaunchRequest, end: @escaping (PreparationResult?) -> Void) {
         tuner.tune { end(nil) }
+    }
+
+    private func readKey(_ request: LaunchRequest, end: @escaping (PreparationResult?) -> Void) {
+        guard let path = request.keyFile else { return end(nil) }
+        files.compute({ Result { () throws(PlainError) in try readAPIKey(path) } }) {
+            [self] result in
+            switch result {
+            case .success(let key):
+                keys[Profile.keyFileSign + path] = key
+                end(nil)
+            case .failure(let error): end(.noKey(error.description))
+            }
+        }
     }
 
     private func checkPorts(_ request: LaunchRequest, end: @escaping (PreparationResult?) -> Void) {

@@ -107,6 +107,7 @@ extension ShardReason: CBORRecord {
         case .superseded: output.record(14)
         case .notAllowed(let objection): output.record(15, objection)
         case .untranslatable(let refusal): output.record(16, refusal)
+        case .noKey(let error): output.record(17, error)
         case .deploymentUnknown: output.record(3)
         case .notServingYet(let result): output.record(4, result)
         case .loadTimedOut(let limit, let result): output.record(5, limit, result)
@@ -128,6 +129,7 @@ extension ShardReason: CBORRecord {
         case 14: self = .superseded
         case 15: self = try .notAllowed(fields.next())
         case 16: self = try .untranslatable(fields.next())
+        case 17: self = try .noKey(fields.text())
         case 3: self = .deploymentUnknown
         case 4: self = try .notServingYet(fields.next())
         case 5: self = try .loadTimedOut(after: fields.next(), fields.next())

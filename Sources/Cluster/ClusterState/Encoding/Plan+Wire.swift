@@ -173,6 +173,7 @@ extension DialectRefusal: CBORRecord {
         case .noTranslation(let flag, let program, let why): output.record(2, flag, program, why)
         case .unknownValue(let flag, let value, let program, let known):
             output.record(3, flag, value, program, known)
+        case .keyWithTokenizerWorkers: output.record(4)
         }
     }
 
@@ -187,6 +188,7 @@ extension DialectRefusal: CBORRecord {
             self = try .unknownValue(
                 flag: fields.text(), value: fields.text(), program: fields.text(),
                 known: fields.nextShortened())
+        case 4: self = .keyWithTokenizerWorkers
         default: throw fields.invalid(Self.self)
         }
     }

@@ -15,6 +15,10 @@ struct BenchServing {
     let resultFile: String
     /// Nil if SGLang is on the host.
     let container: Container?
+    /// The key that the router demands.
+    var key: String?
+
+    static let keyVariable = "OPENAI_API_KEY"
 
     /// The version of SGLang on this node; nil if the engines' Python has none.
     static func installedVersion(for profile: Profile, in container: Container?) throws -> String? {
@@ -47,11 +51,13 @@ struct BenchServing {
         defer { loop.close() }
         let command = SourcedCommand(argv, source: profile.source, in: container)
         let output = keepsOutput ? STDERR_FILENO : STDOUT_FILENO
+        var environment = Self.environment(for: profile)
+        if let key { environment[Self.keyVariable] = key }
         let child = try ChildProcess(
             loop,
             ChildSpecification(
                 executable: command.executable, arguments: command.arguments,
-                environment: Self.environment(for: profile),
+                environment: environment,
                 descriptors: [.null, .inherit(output), .inherit(STDERR_FILENO)])
         ) { _ in loop.stop() }
         // The terminal sends Ctrl-C to the child too. Wait for its end, so that its file can be removed.

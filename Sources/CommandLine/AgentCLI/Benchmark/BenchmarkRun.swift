@@ -1,5 +1,6 @@
 // Runs one benchmark and makes its report.
 
+import AgentRuntime
 import Base
 import ControlAPI
 import EventLoop
@@ -64,9 +65,12 @@ struct BenchmarkRun {
         invocation.prose?.show(command.deviations.comments)
         var container = container
         container?.share(directory)
+        let key = try target.deployed.clientKey()
+        if key != nil { container?.options.append("--env=\(BenchServing.keyVariable)") }
         container?.shareExisting([target.modelPath] + command.argv.dropFirst())
         let serving = BenchServing(
-            argv: command.argv, profile: target.deployed, resultFile: file, container: container)
+            argv: command.argv, profile: target.deployed, resultFile: file, container: container,
+            key: key)
         let metrics = try serving.run(keepsOutput: invocation.isJSON)
         return BenchmarkReport(
             target: target, client: "\(interpreted.benchmark?.command.last ?? "SGLang") \(version)",

@@ -14,7 +14,7 @@ import YAML
 func checkConfiguration(_ invocation: Invocation) throws -> ExitCode {
     let path = invocation.configurationPath
     let (configuration, findings) = AgentConfiguration.loadAndCheck(path, on: .current())
-    let errors = findings.errors + findings.obstacles
+    let errors = try findings.errors + findings.obstacles + (configuration.map(refusedKey) ?? [])
     var warnings = findings.warnings
     if let configuration, errors.isEmpty {
         let missing = try missingSGLang(configuration.deployment, root: configuration.root)
@@ -79,6 +79,23 @@ func missingSGLang(_ deployment: Deployment, root: HostRoot) throws -> [String] 
     else { return [] }
     let place = container == nil ? "this host" : "the image"
     return ["SGLang is not found by \(python) of \(place): \(failure)"]
+}
+
+/// An error if SGLang would refuse the key of an engine. Where no SGLang is found, the version is that of the profile.
+private func refusedKey(_ configuration: AgentConfiguration) throws -> [Diagnostic] {
+    let deployment = configuration.deployment
+    guard deployment.profiles.contains(where: { $0.engineKey != nil }) else { return [] }
+    let container = deployment.engine.image.map { Container($0, root: configuration.root) }
+    let found =
+        deployment.engine.isSGLang
+        ? try findSGLang(for: deployment.profile, in: container, environment: currentEnvironment())
+        : nil
+    let version = (try? found?.get()).flatMap { Version($0) }
+    let isRefused = deployment.profiles.contains { profile in
+        profile.roles.contains { profile.refusesKey(of: $0, in: version) }
+    }
+    return isRefused
+        ? [configuration.diagnostic("overrides", "\(DialectRefusal.keyWithTokenizerWorkers)")] : []
 }
 
 /// Warns about ports that another process uses. Skipped if the agent runs, as it and its engines then use them.

@@ -247,7 +247,7 @@ extension CommandSpec {
             a node, use `glm-agent status --socket DIR/NODE/agent.sock`. When the command ends, it stops
             everything that it has started.
             """,
-        options: [.profileFile, .once, .directory, .nodeCount, .timeLimit, .json],
+        options: [.profileFile, .once, .directory, .nodeCount, .keyFile, .timeLimit, .json],
         positionals: [
             PositionalSpec(
                 "PROFILE", optional: true, completion: .profile,

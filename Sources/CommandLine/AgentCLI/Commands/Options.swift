@@ -65,6 +65,9 @@ extension OptionSpec {
     static let directory = OptionSpec(
         "dir", value: "DIR", completion: .directory,
         "keep the files and logs of the nodes here (default: a temporary directory)")
+    static let keyFile = OptionSpec(
+        "api-key-file", value: "FILE", completion: .file,
+        "let the router demand the key in this file")
     static let nodeCount = OptionSpec(
         "count", value: "N", "how many nodes; those that the profile does not need are spares")
     static let dryRun = OptionSpec(

@@ -1,5 +1,6 @@
 // `glm-agent rehearse`: starts a whole cluster on this machine, checks an answer, and removes everything again.
 
+import AgentRuntime
 import Base
 import EventLoop
 import Glibc
@@ -9,7 +10,12 @@ import Profiles
 import YAML
 
 func runRehearsal(_ invocation: Invocation) throws -> ExitCode {
-    let profile = try invocation.namedProfile() ?? publishedProfile(rehearsedByDefault)
+    var profile = try invocation.namedProfile() ?? publishedProfile(rehearsedByDefault)
+    if let path = invocation.arguments[.keyFile] {
+        profile = try profile.demandingKey(in: resolved(path))
+    }
+    // A key that cannot be read would only show as a router that does not start.
+    _ = try profile.clientKey()
     let needed = profile.nodesNeeded
     let count = try invocation.number(.nodeCount, in: 1...250) ?? needed
     guard count >= needed else {

@@ -6,6 +6,7 @@ import Base
 import ControlAPI
 import Node
 import Planning
+import Profiles
 import YAML
 
 func showDifference(_ path: String, _ invocation: Invocation) throws -> ExitCode {
@@ -39,6 +40,9 @@ extension Invocation {
             path, ifMissing: "`glm-agent deployment > \(path)` makes a file to edit"
         ) { try control.confirmed("/v1/deployment") }
         console.warn(file.warnings)
+        do throws(PlainError) { _ = try file.deployment.profile.clientKey() } catch {
+            console.warn(["api_key_file: a router cannot start without its key: \(error)"])
+        }
         // A mistyped image would be noticed only after a group has ended.
         if file.deployment.engine.image != nil {
             console.warn(try missingSGLang(file.deployment, root: file.root))

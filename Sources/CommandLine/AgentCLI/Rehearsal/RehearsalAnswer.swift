@@ -1,6 +1,7 @@
 // Checks the completion of a rehearsal. It is correct only if every rank, size, port and address is correct. The
 // expected text is computed only from the plan and the published arguments.
 
+import AgentRuntime
 import Base
 import ControlAPI
 import HTTP
@@ -17,6 +18,7 @@ struct RehearsalAnswer {
     let url: String
     /// The name of the served model.
     let model: String
+    private let key: String?
 
     /// - Throws: an error if the plan does not match the profile.
     init(site: RehearsalSite, plan: PlanAnswer) throws {
@@ -24,6 +26,7 @@ struct RehearsalAnswer {
             throw CommandFailure("the plan has nothing that serves: \(plan.json.compact)")
         }
         url = service.url + "/v1/completions"
+        key = try site.profile.clientKey()
         let worlds = try PlannedWorlds(
             groups: plan.groups, profile: site.profile,
             modelPath: RehearsalSite.modelPath)
@@ -37,12 +40,13 @@ struct RehearsalAnswer {
     /// - Returns: the generated text.
     /// - Throws: why there is none.
     func ask() throws -> String {
-        let request = HTTPClientRequest.json(
+        var request = HTTPClientRequest.json(
             .post, url,
             [
                 "model": .string(model), "prompt": .string(Self.prompt),
                 "max_tokens": .integer(Int64(Self.tokenCount)), "temperature": 0,
             ])
+        if let key { request.headers.append("Authorization", "Bearer \(key)") }
         let response = try HTTPClient.sendAndWait(request)
         let document = try JSONValue(parsing: response.body)
         guard response.status.isSuccess, let text = document["choices"]?[0]?["text"]?.stringValue

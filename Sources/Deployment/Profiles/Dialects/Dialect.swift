@@ -29,6 +29,7 @@ public enum DialectRefusal: Error, Hashable, Sendable, CustomStringConvertible {
     case tooOld(profile: String, range: VersionRange, version: Version)
     case noTranslation(flag: String, program: String, why: String)
     case unknownValue(flag: String, value: String, program: String, known: [String])
+    case keyWithTokenizerWorkers
 
     public var description: String {
         switch self {
@@ -41,6 +42,9 @@ public enum DialectRefusal: Error, Hashable, Sendable, CustomStringConvertible {
         case .unknownValue(let flag, let value, let program, let known):
             "\(flag) \(value) cannot be translated for \(program): "
                 + "the possible values are \(known.joined(separator: ", "))"
+        case .keyWithTokenizerWorkers:
+            "SGLang before 1.0 refuses --api-key together with --tokenizer-worker-num above 1; "
+                + "remove --api-key from the engines, and set api_key_file"
         }
     }
 }
@@ -106,8 +110,21 @@ extension Profile {
         if let range = sglang, range.isAbove(version) {
             throw .tooOld(profile: name, range: range, version: version)
         }
+        if refusesKey(of: role, in: version) { throw .keyWithTokenizerWorkers }
         let rules = releases(upTo: version, in: table).map(\.rules)
         return try untranslated(role).translated(by: rules, for: "SGLang \(version)")
+    }
+
+    /// Whether that SGLang cannot start with the role's `--api-key`. Without a version, the profile's range decides.
+    public func refusesKey(of role: RoleProfile, in version: Version?) -> Bool {
+        let arguments = arguments(of: role)
+        guard arguments.named(["--api-key"]) != nil,
+            arguments.number(["--tokenizer-worker-num"]) ?? 1 > 1,
+            let fixed = Version("1.0.dev0")
+        else { return false }
+        return version.map { $0 < fixed } ?? sglang.map {
+            !$0.contains(fixed) && !$0.isAbove(fixed)
+        } ?? false
     }
 
     /// This profile with the router that comes with a version of SGLang.

@@ -190,8 +190,9 @@ routers:
       - removed: >-
           --mini-lb --log-dir --cache-threshold --balance-abs-threshold --balance-rel-threshold --eviction-interval-secs
           --max-tree-size --cb-success-threshold --cb-window-duration-secs --retry-backoff-multiplier --retry-jitter-factor
-      - refused: --api-key --tls-cert-path --tls-key-path --max-concurrent-requests --queue-size --rate-limit-tokens-per-second
-        why: a proxy in front of sgl-router must provide authentication, TLS and rate limits
+      - {refused: --api-key, why: "it cannot demand a key, also not that of api_key_file"}
+      - refused: --tls-cert-path --tls-key-path --max-concurrent-requests --queue-size --rate-limit-tokens-per-second
+        why: a proxy in front of sgl-router must provide TLS and rate limits
     defaults:
       - add: --model-id {served_model} --worker-urls {prefill_url} {decode_url} --host {router_host} --port {router_port}
       - add: --model-id {served_model} --worker-urls {mixed_url} --host {router_host} --port {router_port}

@@ -7,6 +7,7 @@ extension ShardReason {
     public var text: String {
         switch self {
         case .portInUse(let endpoint, let finding): "\(endpoint) \(finding)"
+        case .noKey(let error): "api_key_file: \(error)"
         case .notAllowed(let objection): objection.text
         case .untranslatable(let refusal): refusal.description
         case .launchFailed(let error): error

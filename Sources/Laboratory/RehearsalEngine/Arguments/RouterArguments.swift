@@ -36,6 +36,7 @@ struct RouterArguments: Hashable, Sendable {
     private(set) var workers: [WorkerAddress] = []
     let startupTimeout: Duration
     let requestTimeout: Duration
+    let apiKey: String?
 
     /// - Parameter argv: the words after `sglang_router.launch_router`.
     /// - Throws: ``ArgumentError`` with the exit code of the router.
@@ -54,6 +55,7 @@ struct RouterArguments: Hashable, Sendable {
         }
         startupTimeout = .seconds(try flags.integer("--worker-startup-timeout-secs") ?? 1800)
         requestTimeout = .seconds(try flags.integer("--request-timeout-secs") ?? 1800)
+        apiKey = try flags.text("--api-key")
         for url in flags.uses("--worker-urls").joined() where !isDisaggregated {
             workers.append(try WorkerAddress(.regular, url: url))
         }

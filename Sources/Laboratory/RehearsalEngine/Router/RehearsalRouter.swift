@@ -122,9 +122,14 @@ public final class RehearsalRouter {
     // MARK: - Requests
 
     private func answer(_ request: HTTPRequest, _ responder: HTTPResponder) {
-        if request.method == .post, Dialect(rawValue: request.path) != nil {
-            return proxy(request, responder)
+        let isGeneration = request.method == .post && Dialect(rawValue: request.path) != nil
+        // As in sglang_router, the probes and the description of the model need no key.
+        if let key = arguments.apiKey, isGeneration || request.path.hasPrefix("/workers"),
+            request.headers["Authorization"] != "Bearer \(key)"
+        {
+            return responder.respond(.text("", status: .unauthorized))
         }
+        if isGeneration { return proxy(request, responder) }
         if request.path.hasPrefix("/workers/") {
             return responder.respond(worker(String(request.path.dropFirst(9)), request.method))
         }

@@ -58,6 +58,13 @@ import YAML
         #expect(try parse(deployment.file.text).deployment == deployment)
     }
 
+    @Test func `the metrics of the router leave the port of the endpoint`() throws {
+        let router = try read("endpoint: balancer:29000").profile.router
+        #expect(
+            router?.metricsPort == 29001 && router?.arguments.number(["--prometheus-port"]) == 29001
+        )
+    }
+
     @Test func `a cluster of one node has one router`() throws {
         let own = """
             profile: {profile: one, model: m, hardware: h, cards: 1, command: [run],
@@ -152,6 +159,26 @@ import YAML
         let warnings = try parse("profile: \(Self.pair)\nmodel_path: /w\nfallback: [\(own)]")
             .warnings
         #expect(warnings.contains { $0.message.contains("the model name other") })
+    }
+
+    @Test(arguments: [("0.5.12", true), ("0.5.23", true), ("1.0.1", false)])
+    func `an SGLang before 1.0 cannot have a key with several tokenizer workers`(
+        version: String, isRefused: Bool
+    ) throws {
+        let profile = try read("overrides: {arguments: {--api-key: k}}").profile
+        let (decode, version) = (
+            try #require(profile.role(.decode)), try #require(Version(version))
+        )
+        #expect(((try? profile.translated(decode, for: version)) == nil) == isRefused)
+    }
+
+    @Test func `a rendered script reads the key from its file`() throws {
+        let profile = try read("api_key_file: /k").profile
+        let plan = try profile.plan(
+            on: (1...4).map { Candidate(node: NodeID("n\($0)"), address: "10.0.0.\($0)") })
+        let rendered = try RenderedPlan(profile: profile, modelPath: "/w", plan: plan) { _ in "eth0"
+        }
+        #expect(rendered.routerScript?.text.contains("--api-key \"$(cat /k)\"") == true)
     }
 
     @Test func `the changes name the endpoint, the key file and the fallback`() throws {

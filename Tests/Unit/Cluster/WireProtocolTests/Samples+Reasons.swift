@@ -37,6 +37,8 @@ private let shardReasons: [(ShardReason?, String)] = [
         .untranslatable(.unknownValue(flag: "--a", value: "b", program: "p", known: ["c"])),
         "--a b cannot be translated for p: the possible values are c"
     ),
+    (.untranslatable(.keyWithTokenizerWorkers), DialectRefusal.keyWithTokenizerWorkers.description),
+    (.noKey("cannot read /k"), "api_key_file: cannot read /k"),
     (.launchFailed("no shim"), "no shim"),
     (.softwareChanged, "the installed software has changed since the examination"),
     (.superseded, "its launch was replaced before it could start"),
