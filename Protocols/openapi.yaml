@@ -43,12 +43,6 @@ paths:
       description: >-
         The answer is 200 if `serving` of the status is true. It is also 200 if `serving` is unknown and the agent knows a
         plan, because engines continue to serve without a leader. Otherwise it is 503 with the reason.
-      parameters:
-        - name: local
-          in: query
-          schema: {$ref: "#/components/schemas/Switch"}
-          description: >-
-            This node must also have the router or, in a deployment without a router, rank 0 of a group that is not down.
       responses:
         "200": {description: Send requests., content: {text/plain: {}}}
         default: {$ref: "#/components/responses/Refused"}

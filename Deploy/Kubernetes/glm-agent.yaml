@@ -32,7 +32,8 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 60
-          # The pods are ready while the cluster serves. For a Service in front of the router, use /readyz?local=1.
+          # The pods are ready while the cluster serves. For a Service in front of the routers, set
+          # `endpoint: balancer`, and probe /readiness on port 6688 of the pod instead.
           readinessProbe:
             httpGet: {host: 127.0.0.1, port: 7601, path: /readyz}
             periodSeconds: 5

@@ -1,4 +1,4 @@
-// The answers for browsers and for the probes of load balancers and Kubernetes.
+// The answers for browsers and for the probes of Kubernetes.
 
 import Base
 import HTTP
@@ -38,23 +38,6 @@ extension ControlServer {
                 .serviceUnavailable, reason ?? "the cluster does not serve",
                 "`glm-agent why` explains the problems")
         }
-        if exchange["local"] == "1", !status.entryNodes.contains(status.node) {
-            throw Rejection(
-                .serviceUnavailable, "\(status.node) does not accept client requests",
-                "send them to \(status.entryNodes.joined(separator: " or "))")
-        }
         health(exchange)
-    }
-}
-
-extension ClusterStatus {
-    /// The nodes that take client requests: those with a router that may serve, or without routers, the nodes that run a rank 0.
-    fileprivate var entryNodes: [String] {
-        guard routers.isEmpty else {
-            return routers.filter { $0.availability.serving != false }.compactMap(\.node)
-        }
-        return groups.filter { $0.availability.serving != false }.compactMap {
-            $0.ranks.first?.node
-        }
     }
 }

@@ -78,7 +78,7 @@ private func soundRequests() throws -> [String] {
         /v1/deployment?revision=1 /v1/revisions
         /v1/events?after=3&follow=1 /v1/why?group=decode-0 /v1/doctor?preflight=1 /v1/inventory?node=node-2
         /v1/logs?shard=decode-0&lines=5&since=2026-11-24T19:05:28.000Z /v1/logs?shard=prefill-0.g1.r1&follow=1
-        /v1/targets /v1/problems /readyz?local=1 /page.js
+        /v1/targets /v1/problems /readyz /page.js
         """
     let orders: KeyValuePairs = [
         "restart": #"{"group":"decode-0"}"#, "stop": "{}", "start": #"{"group":"router"}"#,

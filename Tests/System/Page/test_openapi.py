@@ -86,7 +86,7 @@ class OpenAPI(unittest.TestCase):
             self.check(f"/v1/{order}", {"group": "decode-0"})
         wait_for("the stop", lambda: self.cluster.status()["groups"][1]["state"] == "stopped")
         self.assertIn("glm-agent start decode-0", self.check("/v1/problems"))
-        self.check("/readyz?local=1", expected=503)
+        self.check("/readyz", expected=503)
         self.check("/v1/start", {})
         self.check("/v1/members", {"order": "demote", "node": "node-5"})
         self.check("/v1/record", {"text": "a new driver for node-5"})

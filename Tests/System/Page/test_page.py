@@ -110,15 +110,11 @@ class Page(unittest.TestCase):
                 self.assertGreaterEqual((light + 0.05) / (dark + 0.05), 4.5, pair)
 
     def probes(self, node):
-        return [ask(self.urls[node] + path)[0] for path in ["healthz", "readyz", "readyz?local=1"]]
+        return [ask(self.urls[node] + path)[0] for path in ["healthz", "readyz"]]
 
     def test_status_and_rehearse_name_the_page(self):
         self.assertIn(self.urls["node-1"], self.cluster.run("status"))
         self.assertTrue(any(url in self.cluster.output for url in self.urls.values()))
-
-    def test_a_load_balancer_finds_only_the_node_of_the_router(self):
-        for node in NODES:
-            self.assertEqual(self.probes(node), [200, 200, 200 if node == self.status["routers"][0]["node"] else 503])
 
     def test_a_busy_cluster_is_shown_by_a_follower(self):
         self.open(next(node for node in NODES if node != self.status["leader"]))
@@ -163,7 +159,7 @@ class Page(unittest.TestCase):
         expect(self.find("#node-node-3-decode-0 .die.error")).to_have_text("✕")
         expect(self.find("#verdict")).to_have_text("✕ Not serving")
         expect(self.find("#service")).to_contain_text(re.compile("no decode group answers.*a failure; service waits for an operator"))
-        self.assertEqual(self.probes("node-1"), [200, 503, 503])
+        self.assertEqual(self.probes("node-1"), [200, 503])
         expect(self.find("#events .warning", has_text="▲ failed")).to_have_count(1)
         self.look("failure")
         for sentence in sentences:
@@ -186,7 +182,7 @@ class Page(unittest.TestCase):
             expect(self.find("#outdated")).to_contain_text("has not heard from a leader")
             expect(self.find("#problems")).to_contain_text("no quorum")
             expect(self.find("#spares .node.error")).to_contain_text("dead")
-            self.assertEqual(self.probes("node-1"), [200, 200, 200])
+            self.assertEqual(self.probes("node-1"), [200, 200])
             expect(self.find("#traffic")).not_to_contain_text("generating")
             expect(self.find("#spares")).to_contain_text("0 of 1 alive")
             self.look("no-quorum")

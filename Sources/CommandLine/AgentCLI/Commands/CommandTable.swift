@@ -18,7 +18,7 @@ extension ArgumentParser {
             ],
             "Set up": [
                 .install, .upgrade, .configuration, .configurationShow, .configurationDiff,
-                .configurationPush, .weights, .weightsCopy, .check, .run, .token, .untune,
+                .configurationPush, .weights, .weightsCopy, .check, .run, .token, .haproxy, .untune,
             ],
             "Test": [.rehearse, .drill, .bench, .notify],
             "About this program": [.help, .version, .manual, .completions],

@@ -32,15 +32,15 @@ import YAML
         let bench = try ControlBench(as: .monitor)
         func codes(serving: Bool?) throws -> [Int] {
             bench.agent.serving = serving
-            return try ["/healthz", "/readyz", "/readyz?local=1"].map {
+            return try ["/healthz", "/readyz"].map {
                 try bench.send(.get, $0).status.code
             }
         }
         let withoutPlan = try codes(serving: nil)
-        #expect(withoutPlan == [200, 503, 503])
+        #expect(withoutPlan == [200, 503])
         bench.agent.launch(generation: 1)
         let found = try [true, nil, false].map(codes)
-        #expect(found == [[200, 200, 503], [200, 200, 503], [200, 503, 503]])
+        #expect(found == [[200, 200], [200, 200], [200, 503]])
     }
 
     @Test func `each recorded status has its problems`() throws {
