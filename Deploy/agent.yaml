@@ -148,7 +148,8 @@ model_path: /data/glm-5.1-w4a8
 # timing:
 #   load_limit: 45m          # how long an engine may load
 #   load_stall: 10m          # how long a load may make no progress, according to the log of the engine
-#   stop_grace: 20s          # the time between SIGTERM and SIGKILL, in which an engine can finish its requests
+#   drain_timeout: 15m       # how long a group that an order replaces or stops may take to finish its requests
+#   stop_grace: 20s          # the time between SIGTERM and SIGKILL after a failure, and with --at-once
 #   obstacle_limit: 5m       # how long an error may delay a start before status asks for an operator
 #   stable_view: 15s         # how long a node must be gone before its group restarts
 #   return_hold: 60s         # how long a lost node must be back before missing groups start on it; longer if it is lost again

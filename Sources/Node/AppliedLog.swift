@@ -70,8 +70,9 @@ struct AppliedLog: Sendable {
         let serial = state.roster.serial
         let refusal = state.apply(command)
         switch command.action {
-        case .end(let group, _, _, _, _), .restart(let group), .adopt(let group, _, _, _):
+        case .end(let group, _, _, _, _), .restart(let group, _), .adopt(let group, _, _, _):
             endings[group] = entry.index
+        case .rollOut(let step, _): for id in step.reinstate { endings[id.group] = entry.index }
         default: break
         }
         if state.plan != plan { previousPlan = plan }

@@ -30,7 +30,7 @@ public enum NodeInput: Sendable {
     /// All problems found in the log of a shard so far.
     case logFound(ShardID, [LogFinding])
     /// The leader probed the engine of a group on another node. This is the result.
-    case masterProbed(GroupName, ProbeResult)
+    case masterProbed(GenerationID, ProbeResult)
     /// The result of `callCanary`.
     case canaryAnswered(CanaryAnswer)
     /// The answer of this node's router process to `callRouter`.
@@ -113,7 +113,7 @@ public enum NodeAction: Sendable {
     case probe(ShardID, ProbeTarget)
     /// This shard is no longer needed. Its logs may be kept for a while.
     case forget(ShardID)
-    case probeMaster(GroupName, ProbeTarget)
+    case probeMaster(GenerationID, ProbeTarget)
     case callCanary(CanaryCall)
     case callRouter(ShardID, Endpoint, RouterCall)
     /// Read all new log lines of this shard now, including CANN's own logs. `logFound` returns the findings.

@@ -99,7 +99,7 @@ extension NodeMachine {
     /// The engines of this node that serve, and its routers. Each has the addresses at which its metrics may be.
     public var metricsSources: [ShardID: [Endpoint]] {
         var sources: [ShardID: [Endpoint]] = [:]
-        for record in state.groups where record.phase == .running {
+        for record in state.runningGenerations where record.phase == .running {
             guard let group = record.launched, let rank = group.rank(of: configuration.local)
             else { continue }
             if group.role.isEngine, record.hasServed {

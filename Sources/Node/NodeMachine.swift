@@ -470,7 +470,7 @@ public struct NodeMachine: Sendable {
                 return answer(asker, .refused(.forming(waitsFor: [])))
             }
         }
-        if case .stop(let group) = action {
+        if case .stop(let group, _) = action {
             let view = view
             if let steps = controller?.endOrphans(group, seeing: view) { perform(steps) }
         }

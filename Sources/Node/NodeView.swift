@@ -144,7 +144,7 @@ extension NodeView {
     /// removed.
     private func isAwaited(_ node: NodeID) -> Bool {
         let state = agreed.state
-        return state.groups.contains { $0.launched?.rank(of: node) != nil }
+        return (state.groups + state.predecessors).contains { $0.launched?.rank(of: node) != nil }
             || state.roster.isAgreed && !contacts.isMember(node)
     }
 
@@ -246,6 +246,13 @@ extension NodePart {
 
     /// What the leader last said about a group. Nil if the log has launched or ended a generation since.
     func summary(of record: GroupRecord) -> GroupSummary? {
+        if record.phase == .running,
+            let own = leaderView.groups.last(where: {
+                $0.group == record.name && $0.generation == record.generation
+            })
+        {
+            return own
+        }
         guard let summary = leaderView[record.name], summary.generation >= record.generation
         else { return nil }
         let hasEnded = summary.generation == record.generation && record.phase != .running
@@ -255,6 +262,7 @@ extension NodePart {
 
 /// The subject of a proposal. Each subject has at most one proposal under way.
 enum ProposalSubject: Hashable, Sendable {
-    case deployment, plan, election, members, roster, keys, participants, succession, service
+    case deployment, plan, rollout, election, members, roster, keys, participants, succession,
+        service
     case group(GroupName)
 }

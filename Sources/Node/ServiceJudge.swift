@@ -77,7 +77,7 @@ struct ServiceJudge: NodePart {
     private func cause(missing group: GroupName) -> Service.Cause? {
         let record = state.record(of: group)
         if record.isStoppedByOperator { return .stopped }
-        if record.hasServed {
+        if record.takesTraffic {
             guard absences(in: record).isEmpty else { return .nodeLost }
             // After an outage, a router needs a moment to find its engines again.
             return group.role == .router && state.service.current?.level == .notServing

@@ -16,7 +16,8 @@ extension ControlServer {
         let order: OperatorRequest
         switch (exchange.command, group, body.node.map { NodeID($0) }) {
         case ("apply", _, _):
-            order = .propose(.apply(try body.requiredDeployment, atOnce: body.atOnce ?? false))
+            order = .propose(
+                .apply(try body.requiredDeployment, Strategy(isAtOnce: body.atOnce ?? false)))
         case ("record", _, _):
             guard let text = body.text else { throw Rejection(.badRequest, "\"text\" is missing") }
             order = .propose(.record(.external(text)))

@@ -28,6 +28,8 @@ public struct RevisionsAnswer: Codable, Sendable {
             let (user, node): (String?, NodeID?) =
                 switch revision.author {
                 case .file(let node): (nil, node)
+                case .undo(let failed, _, _):
+                    ("the cluster, because revision \(failed) has failed", nil)
                 case .fallback(let wanted):
                     ("the leader, as the fallback of revision \(wanted)", nil)
                 case .order(let requester): (requester?.name ?? "an operator", requester?.node)

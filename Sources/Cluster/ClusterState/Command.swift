@@ -34,10 +34,12 @@ public struct Command: Hashable, Sendable {
         /// That generation has served long enough, so the group's failure count is reset.
         case settle(GroupName, Generation)
         /// The operator stops one group; nil means all.
-        case stop(GroupName?)
+        case stop(GroupName?, Strategy = Strategy())
         case start(GroupName?)
         /// The operator restarts a group, whatever its state. Its failure count is reset.
-        case restart(GroupName)
+        case restart(GroupName, Strategy = Strategy())
+        /// A step of a rollout. Takes effect only if `at` is the next number of the ledger.
+        case rollOut(RolloutStep, at: UInt64)
         /// A node leads in a term. Takes effect only if no leader of that term or a later one is known. `unasked`: the
         /// nodes that could not be asked for their log summary when this leader began the cluster or continued it
         /// without most of its voters.
@@ -62,10 +64,10 @@ public struct Command: Hashable, Sendable {
         /// the log of a stopped node and is never proposed.
         case recoverAlone(ConfiguredNode)
         /// The operator keeps a node out of future plans, or ends that.
-        case cordon(NodeID, Cordon.Kind)
+        case cordon(NodeID, Cordon.Kind, Strategy = Strategy())
         case uncordon(NodeID)
         /// The operator changes the deployment.
-        case apply(Deployment, atOnce: Bool)
+        case apply(Deployment, Strategy = Strategy())
         /// Records an order that changes no replicated state, such as a drill.
         case record(RecordedOrder)
         /// These nodes have joined with these keys. Takes effect only for nodes whose key the roster awaits.

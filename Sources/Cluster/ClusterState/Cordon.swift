@@ -66,25 +66,6 @@ extension ReplicatedState {
         return nil
     }
 
-    /// The plan with unnecessary moves undone. If a drain ends before a group has moved, the group stays where it runs.
-    /// A group stays only if each node that it was to leave is present, is not cordoned and has no other rank.
-    public func planWithoutNeedlessMoves(where isThere: (NodeID) -> Bool) -> Plan? {
-        guard let plan else { return nil }
-        var kept = plan
-        for (index, group) in plan.groups.enumerated() where group.role != .store {
-            let record = record(of: group.name)
-            guard record.phase == .running, let launched = record.launched,
-                launched.ranks.count == group.ranks.count
-            else { continue }
-            let left = zip(launched.ranks, group.ranks).filter { $0.node != $1.node }.map(\.0.node)
-            let mayStay = left.allSatisfy {
-                cordon(of: $0) == nil && ranks(of: $0).isEmpty && isThere($0)
-            }
-            if mayStay { kept.groups[index].ranks = launched.ranks }
-        }
-        return kept
-    }
-
     /// Why the plan must be refused: it gives a cordoned node a new rank. The leader may have proposed the plan before
     /// the cordon was committed.
     func newRankOnCordoned(in new: Plan) -> CommandRefusal? {

@@ -14,6 +14,12 @@ public struct LedgerEvent: Hashable, Sendable {
         case rolloutAtOnce(profile: String)
         /// The wanted revision does not fit, so its fallback runs.
         case fellBack(revision: UInt64, profile: String, wanted: UInt64)
+        /// The first generation of a revision has failed, so the deployment before it is in force again.
+        case undone(revision: UInt64, returnsTo: UInt64, GenerationID, EndReason)
+        /// The generation continues until its successor serves or its requests have finished.
+        case retired(GenerationID, EndReason)
+        case traffic(GenerationID, Traffic)
+        case reinstated(GenerationID)
         case planned(Epoch, [GroupNodes])
         case launched(GroupName, Generation, after: EndReason?)
         /// The launch of this generation was lost with disks. It was taken over or ended.
@@ -57,6 +63,8 @@ public struct LedgerEvent: Hashable, Sendable {
     /// The published names, by which operators select events.
     public enum Kind: String, Codable, Hashable, Sendable, CaseIterable {
         case deployed, planned, launched, ended, failed, settled, stopped, started, restarted
+        /// A generation is being replaced, gets its first requests, gets no more, or stays after all. A change is undone.
+        case retired, admitted, withdrawn, reinstated, undone
         /// A leader was elected.
         case elected
         /// The leader gained or lost contact with nodes.
@@ -101,6 +109,10 @@ public struct LedgerEvent: Hashable, Sendable {
     public var kind: Kind {
         switch content {
         case .deployed, .rolloutAtOnce, .fellBack: .deployed
+        case .undone: .undone
+        case .retired: .retired
+        case .traffic(_, let traffic): traffic == .admitted ? .admitted : .withdrawn
+        case .reinstated: .reinstated
         case .planned: .planned
         case .launched: .launched
         case .adopted(_, _, let runs): runs ? .launched : .ended
@@ -156,6 +168,9 @@ public struct LedgerEvent: Hashable, Sendable {
             .ended(let group, let generation, _, _), .diagnosed(let group, let generation, _),
             .ready(let group, let generation, _, _), .settled(let group, let generation):
             (group, generation)
+        case .retired(let id, _), .traffic(let id, _), .reinstated(let id),
+            .undone(_, _, let id, _):
+            (id.group, id.generation)
         case .wanted(let group, _): (group, nil)
         case .restarted(let group): (group, nil)
         default: (nil, nil)

@@ -66,16 +66,16 @@ extension ReplicatedState {
     ) -> OrderConsequence {
         if let fact = holds(action) { return .unchanged(fact) }
         return switch action {
-        case .restart(let name): .restart(group(name), outage(restarting: name))
-        case .stop(let name?): .stop(group(name), outage(stopping: name))
+        case .restart(let name, _): .restart(group(name), outage(restarting: name))
+        case .stop(let name?, _): .stop(group(name), outage(stopping: name))
         case .start(let name?): .start(group(name))
-        case .stop(nil): .stopAll(running: groups.filter { $0.phase == .running }.map(\.name))
+        case .stop(nil, _): .stopAll(running: groups.filter { $0.phase == .running }.map(\.name))
         case .start(nil): .startAll
 
-        case .apply(let new, let atOnce): rollingOut(new, atOnce: atOnce)
-        case .cordon(let node, .cordon): .cordon(node, keeps: ranks(of: node))
-        case .cordon(let node, .drain): draining(node, unmoved: [])
-        case .cordon(let node, .force): draining(node, unmoved: unmoved)
+        case .apply(let new, let strategy): rollingOut(new, atOnce: strategy.isAtOnce)
+        case .cordon(let node, .cordon, _): .cordon(node, keeps: ranks(of: node))
+        case .cordon(let node, .drain, _): draining(node, unmoved: [])
+        case .cordon(let node, .force, _): draining(node, unmoved: unmoved)
         case .uncordon(let node): .uncordon(node, keeps: ranksAfterUncordon(of: node))
         case .admit(let new): .admit(new.node)
         case .removeNode(let node): .removeNode(node)
@@ -85,6 +85,7 @@ extension ReplicatedState {
         case .seed, .plan, .launch, .adopt, .end, .settle, .elected, .joined, .lost, .serves,
             .amend,
             .initializeRoster, .recoverAlone, .record, .identify, .fallBack, .pairsChecked,
+            .rollOut,
             .service:
             .done
         }
@@ -93,9 +94,11 @@ extension ReplicatedState {
     /// The fact that an order asks for, if it holds already.
     public func holds(_ action: Command.Action) -> OrderConsequence.Fact? {
         switch action {
-        case .apply(let new, let atOnce) where new == deployment && (!atOnce || isRolloutAtOnce):
+        case .apply(let new, let wanted)
+        where new == deployment
+            && (wanted == strategy || provenRevision == revision && !wanted.isAtOnce):
             .deployed(profile: new.profile.name)
-        case .cordon(let node, let kind) where isCordoned(node, asMuchAs: kind):
+        case .cordon(let node, let kind, _) where isCordoned(node, asMuchAs: kind):
             .cordon(node, cordon(of: node)?.kind)
         case .uncordon(let node)
         where cordon(of: node) == nil && !lostNodes.contains { $0.node == node }: .cordon(node, nil)
@@ -146,9 +149,6 @@ extension ReplicatedState {
     }
 
     private func ranksAfterUncordon(of node: NodeID) -> [HeldRank] {
-        var after = self
-        after.cordons.removeAll { $0.node == node }
-        after.plan = after.planWithoutNeedlessMoves { _ in true }
-        return after.ranks(of: node)
+        ranks(of: node)
     }
 }

@@ -31,9 +31,9 @@ public struct Pairing: Hashable, Sendable {
     public var partners: [GroupName] = []
     /// For a prefill group: the ranks of all decode generations that it has met, one for each device.
     public var decodeRanks = 0
-    /// Whether the group has restarted alone, and no test request has checked its pairs yet.
+    /// Whether the generation is a successor or has restarted alone, and no test request has checked its pairs yet.
     public var isUnchecked = false
-    /// Set if the generation must end because another group restarts.
+    /// Set if the generation must end because another group restarts, or because it has failed its test.
     public var dueEnd: EndReason?
 }
 
@@ -48,7 +48,7 @@ extension ReplicatedState {
     /// Whether the engines need the transfer store. The running groups decide, or else the last launch. If nothing is
     /// known, they do.
     public var sharesStore: Bool {
-        let running = groups.filter { $0.phase == .running }.compactMap(\.pairing.rule)
+        let running = runningGenerations.compactMap(\.pairing.rule)
         guard running.isEmpty else { return running.contains(where: \.sharesStore) }
         let launches = groups.filter {
             $0.launched?.store != nil && $0.launched?.role.isEngine == true
@@ -63,49 +63,73 @@ extension ReplicatedState {
         failedLoneRestarts.contains { $0.role == role && $0.memfabric == rule?.version }
     }
 
-    /// A generation was launched. If a partner knows the previous one, this is a lone restart.
+    /// A generation was launched. If a partner knows an earlier one, this is a lone restart.
     mutating func pairLaunched(_ name: GroupName) {
-        guard let index = index(of: name), let role = name.role,
-            let rule = groups[index].pairing.rule
-        else { return }
-        if role == .decode { endPrefillGroupsAtTheirLimit() }
-        let isAlone = partners(of: role).contains {
-            groups[$0].pairing.dueEnd == nil && groups[$0].pairing.partners.contains(name)
+        var record = record(of: name)
+        if name.role == .decode, endPrefillGroupsAtTheirLimit(for: record) {
+            record.traffic = .pending
         }
-        guard isAlone else { return }
-        if restartsJointly(role, with: rule) {
-            endServingPairs(.jointRestart(with: name, memfabric: rule.version, failure: nil))
-        } else {
-            groups[index].pairing.isUnchecked = true
+        if runningGenerations.contains(where: { $0.traffic == .admitted && !canPair(record, $0) }) {
+            record.traffic = .pending
+        }
+        record.pairing.isUnchecked = record.traffic == .pending
+        if let rule = record.pairing.rule, let role = name.role, isAlone(record) {
+            record.pairing.isUnchecked = true
+            if restartsJointly(role, with: rule) {
+                endServingPairs(.jointRestart(with: name, memfabric: rule.version, failure: nil))
+                record.pairing.isUnchecked = record.traffic == .pending
+            }
+        }
+        update(record)
+    }
+
+    private func isAlone(_ record: GroupRecord) -> Bool {
+        partners(of: record).contains {
+            $0.pairing.dueEnd == nil && $0.pairing.partners.contains(record.name)
         }
     }
 
     /// A generation has begun to serve, so it meets the serving groups of the other role.
     mutating func pairServes(_ name: GroupName) {
-        guard let index = index(of: name), let role = name.role else { return }
-        for partner in partners(of: role) {
-            let (prefill, decode) = role == .prefill ? (index, partner) : (partner, index)
-            groups[prefill].pairing.decodeRanks += deviceCount(of: groups[decode])
-            for (own, other) in [(index, partner), (partner, index)] {
-                groups[own].pairing.partners =
-                    (groups[own].pairing.partners + [groups[other].name]).uniqued
+        var record = record(of: name)
+        for var partner in partners(of: record) {
+            if name.role == .prefill {
+                record.pairing.decodeRanks += deviceCount(of: partner)
+            } else {
+                partner.pairing.decodeRanks += deviceCount(of: record)
             }
+            record.pairing.partners = (record.pairing.partners + [partner.name]).uniqued
+            partner.pairing.partners = (partner.pairing.partners + [name]).uniqued
+            update(partner)
         }
+        update(record)
     }
 
+    /// A failure counts against MemFabric only if the same launch has worked before, and nothing serves in its place.
     mutating func pairsChecked(
         _ command: Command, _ name: GroupName, _ generation: Generation, failure: CanaryFinding?
     ) -> CommandRefusal? {
-        guard let index = index(of: name), groups[index].generation == generation,
-            groups[index].phase == .running,
-            groups[index].pairing.isUnchecked, let role = name.role,
-            let rule = groups[index].pairing.rule
+        var record = record(of: name)
+        guard record.generation == generation, record.phase == .running, record.pairing.isUnchecked,
+            let launched = record.launched
         else { return .redundant }
-        groups[index].pairing.isUnchecked = false
+        record.pairing.isUnchecked = false
+        update(record)
         guard let failure else { return nil }
-        if !restartsJointly(role, with: rule) {
+        let isKnown =
+            record.traffic == .admitted
+            || deployment(ofRevision: provenRevision)?.runsTheSame(launched) == true
+        guard let rule = record.pairing.rule, isKnown, !partners(of: record).isEmpty,
+            servingPredecessor(of: name) == nil
+        else {
+            record.pairing.dueEnd = .canaryFailed(
+                RankPlace(.master, on: launched.ranks[0].node), failure)
+            update(record)
+            return nil
+        }
+        if !restartsJointly(launched.role, with: rule) {
             failedLoneRestarts.append(
-                FailedLoneRestart(role: role, memfabric: rule.version, time: command.time))
+                FailedLoneRestart(role: launched.role, memfabric: rule.version, time: command.time))
             failedLoneRestarts = failedLoneRestarts.suffix(Self.failedLoneRestartLimit)
         }
         endServingPairs(.jointRestart(with: name, memfabric: rule.version, failure: failure))
@@ -116,32 +140,43 @@ extension ReplicatedState {
 
     /// A group that still loads has met no other group, so it continues.
     private mutating func endServingPairs(_ reason: EndReason) {
-        for index in partners(of: .prefill) + partners(of: .decode) {
-            groups[index].pairing.dueEnd = reason
+        for var record in runningGenerations
+        where record.hasServed && [.prefill, .decode].contains(record.name.role) {
+            record.pairing.dueEnd = reason
+            update(record)
         }
     }
 
     /// A restart helps only a prefill group that has met decode ranks which are gone.
-    private mutating func endPrefillGroupsAtTheirLimit() {
-        let running = groups.filter { $0.phase == .running && $0.launched?.role == .decode }
+    /// - Returns: whether a prefill group must not meet this decode generation.
+    private mutating func endPrefillGroupsAtTheirLimit(for decode: GroupRecord) -> Bool {
+        let running = runningGenerations.filter {
+            $0.name.role == .decode && $0.traffic != .withdrawn
+        }
         let serving = running.filter(\.hasServed).map(deviceCount).reduce(0, +)
         let loading = running.map(deviceCount).reduce(0, +) - serving
-        for index in partners(of: .decode) {
-            let pairing = groups[index].pairing
+        for var prefill in partners(of: decode) {
+            let pairing = prefill.pairing
             guard let rule = pairing.rule, let limit = rule.decodeRankLimit, pairing.dueEnd == nil,
                 pairing.decodeRanks > serving, pairing.decodeRanks + loading > limit
             else { continue }
-            groups[index].pairing.dueEnd = .decodeRankLimit(limit, memfabric: rule.version)
+            prefill.pairing.dueEnd = .decodeRankLimit(limit, memfabric: rule.version)
+            update(prefill)
+        }
+        return runningGenerations.contains(where: \.isAtRankLimit)
+    }
+
+    /// The serving generations with which a generation transfers.
+    private func partners(of record: GroupRecord) -> [GroupRecord] {
+        guard
+            let other = record.name.role.flatMap({
+                [Role.prefill: Role.decode, .decode: .prefill][$0]
+            })
+        else { return [] }
+        return runningGenerations.filter {
+            $0.hasServed && $0.name.role == other && $0.traffic != .withdrawn && canPair(record, $0)
         }
     }
-
-    /// The indices of the serving groups with which a group of this role transfers.
-    private func partners(of role: Role) -> [Int] {
-        guard let other = [Role.prefill: Role.decode, .decode: .prefill][role] else { return [] }
-        return groups.indices.filter { groups[$0].hasServed && groups[$0].launched?.role == other }
-    }
-
-    private func index(of name: GroupName) -> Int? { groups.firstIndex { $0.name == name } }
 
     private func deviceCount(of record: GroupRecord) -> Int {
         guard let group = record.launched,

@@ -16,10 +16,15 @@ extension ReplicatedState {
             skip(because: error)
             return .invalid(error)
         }
+        defer { finishRollout() }
+        return perform(command)
+    }
+
+    private mutating func perform(_ command: Command) -> CommandRefusal? {
         switch command.action {
         case .seed(let deployment, let node): return seed(command, deployment, from: node)
-        case .apply(let deployment, let atOnce):
-            return apply(command, deployment, atOnce: atOnce)
+        case .apply(let deployment, let strategy): return apply(command, deployment, strategy)
+        case .rollOut(let step, let sequence): return rollOut(command, step, at: sequence)
         case .plan(let plan): return replan(command, plan)
         case .fallBack(let revision, let index): return fallBack(command, from: revision, to: index)
         case .launch(let group, let generation, let sglang, let transfer, let stoppedAt):
@@ -35,9 +40,11 @@ extension ReplicatedState {
                 command, group, generation, cause, isTerminal: isTerminal, failedAt: failedAt)
         case .settle(let group, let generation):
             return settle(command, group, generation)
-        case .stop(let group): return setWanted(command, group, false)
+        case .stop(let group, let strategy):
+            self.strategy.isAtOnce = strategy.isAtOnce
+            return setWanted(command, group, false)
         case .start(let group): return setWanted(command, group, true)
-        case .restart(let group): return restart(command, group)
+        case .restart(let group, let strategy): return restart(command, group, strategy)
         case .elected(let node, let term, let unasked):
             return elected(command, node, term: term, unasked: unasked)
         case .joined(let nodes): return joined(command, nodes)
@@ -50,7 +57,9 @@ extension ReplicatedState {
         case .removeNode(let node): return removeNode(command, node)
         case .setVoter(let node, let mayVote): return setVoter(command, node, mayVote: mayVote)
         case .recoverAlone(let node): return recoverAlone(command, node)
-        case .cordon(let node, let kind): return cordon(command, node, kind)
+        case .cordon(let node, let kind, let strategy):
+            if kind == .drain { self.strategy = strategy }
+            return cordon(command, node, kind)
         case .uncordon(let node): return uncordon(command, node)
         case .identify(let nodes): return identify(command, nodes)
         case .invite(let node, let token): return invite(command, node, token)
@@ -83,6 +92,13 @@ extension ReplicatedState {
                 groups[index].revision = revision
             }
         }
+        for (index, record) in predecessors.enumerated()
+        where record.revision < plan.revision && plan.revision == revision {
+            guard let launched = record.launched, let deployment,
+                deployment.profile.hasCommand(for: launched)
+            else { continue }
+            if deployment.keeps(launched) { predecessors[index].revision = revision }
+        }
         let nodes = plan.names.map {
             LedgerEvent.GroupNodes(group: $0, nodes: plan.group($0)?.ranks.map(\.node) ?? [])
         }
@@ -103,7 +119,7 @@ extension ReplicatedState {
             return .notMember(nonMember)
         }
         var record = record(of: group.name)
-        guard generation == record.generation.next else { return record.refusal }
+        guard generation == record.nextGeneration else { return record.refusal }
         var lastEnd: EndReason?
         switch record.phase {
         case .idle: break
@@ -112,10 +128,17 @@ extension ReplicatedState {
             record.restarts += cause.kind == .byOperator || cause.reason == .removed ? 0 : 1
         case .running, .failed: return record.refusal
         }
+        // A successor, or a group with a new launch, gets requests only after a test.
+        let isNew =
+            record.traffic != .admitted
+            || record.launched?.launchHash != group.launchHash && provenRevision != revision
+                && provenRevision > 0
+        record.traffic = isNew && group.role.isEngine ? .pending : .admitted
+        record.isRestartOrdered = false
         record.generation = generation
         record.phase = .running
         record.launched = group
-        record.workers = group.role == .router ? plan.workers : []
+        record.workers = group.role == .router ? initialWorkers : []
         record.sglang = sglang
         record.revision = revision
         record.launchedAt = command.time
@@ -131,6 +154,15 @@ extension ReplicatedState {
             group.name, generation, epoch: epoch, stoppedAt: stoppedAt, at: command.time)
         note(command, .launched(group.name, generation, after: lastEnd))
         return nil
+    }
+
+    /// The workers with which a router starts. It waits for those that still load. During a rollout it gets only those that
+    /// may have requests.
+    private var initialWorkers: [PlannedWorker] {
+        guard !predecessors.isEmpty || isHandingOver else { return plan?.workers ?? [] }
+        return runningGenerations.filter(\.takesTraffic).compactMap(\.launched).filter(
+            \.role.isEngine
+        ).map(PlannedWorker.init)
     }
 
     /// The store generation that an adopted group works with; `none` if the store's owner does not run.
@@ -152,7 +184,7 @@ extension ReplicatedState {
         }
         let store = launched.flatMap { storeGeneration(of: $0, generation) }
         var record = record(of: group)
-        guard generation > record.generation else { return record.refusal }
+        guard generation > record.lastGeneration else { return record.refusal }
         record.generation = generation
         record.formerCluster = cluster ?? record.formerCluster
         record.phase =
@@ -162,6 +194,7 @@ extension ReplicatedState {
         record.launched = launched
         record.workers = launched?.role == .router ? plan?.workers ?? [] : []
         record.sglang = nil
+        (record.traffic, record.isRestartOrdered) = (.admitted, false)
         record.pairing = Pairing()
         record.revision = revision
         record.launchedAt = nil
@@ -176,6 +209,9 @@ extension ReplicatedState {
         _ command: Command, _ group: GroupName, _ generation: Generation, _ cause: EndCause,
         isTerminal: Bool, failedAt: WallTime?
     ) -> CommandRefusal? {
+        if let old = predecessors.first(where: { $0.id == GenerationID(group, generation) }) {
+            return end(command, predecessor: old, cause)
+        }
         var record = record(of: group)
         if let refusal = record.refusal(unlessRunning: generation) { return refusal }
         record.failures += cause.isFailure ? 1 : 0
@@ -193,6 +229,7 @@ extension ReplicatedState {
         var short = cause
         short.logTail = cause.quotedLog
         note(command, .ended(group, generation, short, isTerminal: isTerminal))
+        undoIfBroken(command, by: record, cause)
         return nil
     }
 
@@ -214,7 +251,7 @@ extension ReplicatedState {
     }
 
     /// Opens the record of a restart.
-    private mutating func noteEnd(
+    mutating func noteEnd(
         _ command: Command, of group: GroupName, _ generation: Generation, _ cause: EndCause,
         failedAt: WallTime?
     ) {
@@ -320,19 +357,22 @@ extension ReplicatedState {
         return nil
     }
 
-    private mutating func restart(_ command: Command, _ group: GroupName) -> CommandRefusal? {
+    private mutating func restart(_ command: Command, _ group: GroupName, _ strategy: Strategy)
+        -> CommandRefusal?
+    {
         guard plan?.contains(group) == true else { return .unknownGroup(group) }
+        self.strategy = strategy
         let cause = EndCause(.restarted)
         var record = record(of: group)
-        if record.phase == .running {
+        // The rollout replaces a generation that has requests.
+        record.isRestartOrdered = record.takesTraffic && !strategy.isAtOnce
+        if record.phase == .running, !record.isRestartOrdered {
             noteEnd(command, of: group, record.generation, cause, failedAt: nil)
         }
         restartLedger.ordered(group)
         record.failures = 0
         record.isStoppedByOperator = false
-        if record.phase != .idle {
-            record.phase = .ended(cause)
-        }
+        if record.phase != .idle, !record.isRestartOrdered { record.phase = .ended(cause) }
         groups.put(record, sortedBy: \.name)
         note(command, .restarted(group))
         return nil

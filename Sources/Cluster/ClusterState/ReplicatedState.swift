@@ -31,8 +31,13 @@ public struct ReplicatedState: Hashable, Sendable {
     public internal(set) var restartLedger = RestartLedger()
     /// The nodes that an operator keeps out of future plans, sorted.
     public internal(set) var cordons: [Cordon] = []
-    /// Whether the operator wants all groups to change to the newest revision at once.
-    public internal(set) var isRolloutAtOnce = false
+    /// The strategy of the last order, until everything runs as ordered.
+    public internal(set) var strategy = Strategy()
+    /// The last revision that has served with all its groups. 0 if there is none.
+    public internal(set) var provenRevision: UInt64 = 0
+    /// Generations that have retired and whose processes may still exist, oldest first.
+    public internal(set) var predecessors: [GroupRecord] = []
+
     public internal(set) var roster = Roster()
     /// Sorted by name.
     public internal(set) var lostNodes: [LostNode] = []
@@ -80,8 +85,15 @@ extension ReplicatedState {
 /// The replicated record of one group.
 public struct GroupRecord: Hashable, Sendable {
     public let name: GroupName
-    /// The newest launch. All older generations are fenced.
+    /// The current launch. All other generations are fenced, except predecessors.
     public var generation = Generation.none
+    /// The newest generation that was launched as a successor and given up for the current one.
+    public var abandoned = Generation.none
+    public var traffic = Traffic.admitted
+    /// For a predecessor: why it has retired. Nil again if it has ended without time for its requests.
+    public var retirement: EndReason?
+    /// Whether an operator wants this generation replaced.
+    public var isRestartOrdered = false
     public var phase = GroupPhase.idle
     /// The group as the newest generation was launched: nodes, ranks and ports.
     public var launched: Assignment?
@@ -112,6 +124,10 @@ public struct GroupRecord: Hashable, Sendable {
     public init(name: GroupName) {
         self.name = name
     }
+
+    /// The newest generation that was ever launched.
+    public var lastGeneration: Generation { max(generation, abandoned) }
+    public var nextGeneration: Generation { lastGeneration.next }
 
     /// The rank of the running generation on a node. Nil if there is none.
     public func runningRank(on node: NodeID) -> NodeRank? {

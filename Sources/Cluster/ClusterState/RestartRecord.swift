@@ -146,6 +146,11 @@ public struct RestartLedger: Hashable, Sendable {
         }
     }
 
+    /// That generation continues, so the restarts that began with its retirement did not happen.
+    mutating func withdraw(_ group: GroupName, since generation: Generation) {
+        records.removeAll { $0.group == group && $0.ended >= generation }
+    }
+
     /// An operator stops, starts or restarts the group, or all groups. The outage no longer counts as a repair.
     mutating func ordered(_ group: GroupName?) {
         for index in tallies.indices where group == nil || tallies[index].group == group {

@@ -4,6 +4,7 @@
 public import Base
 import CBOR
 public import Planning
+public import Supervision
 import Profiles
 
 /// One deployment with its origin.
@@ -15,6 +16,8 @@ public struct Revision: Hashable, Sendable {
         case order(Requester?)
         /// The leader, because this revision did not fit on the usable nodes.
         case fallback(of: UInt64)
+        /// The cluster, because the first generation of this revision has failed.
+        case undo(of: UInt64, GenerationID, EndReason)
     }
 
     /// 1 for the first deployment.
@@ -66,15 +69,20 @@ extension ReplicatedState {
         return nil
     }
 
-    mutating func apply(_ command: Command, _ new: Deployment, atOnce: Bool) -> CommandRefusal? {
+    mutating func apply(_ command: Command, _ new: Deployment, _ strategy: Strategy)
+        -> CommandRefusal?
+    {
         guard new != deployment else {
-            // An operator who does not want to wait may change the remaining groups at once.
-            guard atOnce, !isRolloutAtOnce else { return .redundant }
-            isRolloutAtOnce = true
-            note(command, .rolloutAtOnce(profile: new.profile.name))
+            // An operator who does not want to wait may change the remaining groups with another strategy.
+            guard strategy != self.strategy, provenRevision != revision || strategy.isAtOnce else {
+                return .redundant
+            }
+            self.strategy = strategy
+            if strategy.isAtOnce { note(command, .rolloutAtOnce(profile: new.profile.name)) }
             return nil
         }
-        isRolloutAtOnce = atOnce || launchesAsBefore(new) && isRolloutAtOnce
+        if !launchesAsBefore(new) || strategy.isAtOnce { self.strategy = strategy }
+
         add(new, by: .order(command.askedBy), command)
         reviveFailed()
         forgetStops(outside: new)
@@ -89,7 +97,7 @@ extension ReplicatedState {
         guard number == revision, let new = deployment?.fallingBack(to: index),
             let wanted = wantedRevision
         else { return .redundant }
-        isRolloutAtOnce = true
+        strategy = .atOnce
         add(new, by: .fallback(of: wanted.number), command)
         reviveFailed()
         forgetStops(outside: new)
@@ -97,16 +105,19 @@ extension ReplicatedState {
         return nil
     }
 
-    private mutating func add(_ new: Deployment, by author: Revision.Author, _ command: Command) {
+    mutating func add(_ new: Deployment, by author: Revision.Author, _ command: Command) {
         revisions.append(
             Revision(number: revision + 1, time: command.time, author: author, deployment: new))
+        if case .undo(let failed, let id, let reason) = author {
+            return note(command, .undone(revision: failed, returnsTo: provenRevision, id, reason))
+        }
         if case .fallback(let wanted) = author {
             return note(
                 command, .fellBack(revision: revision, profile: new.profile.name, wanted: wanted))
         }
         note(
             command,
-            .deployed(revision: revision, profile: new.profile.name, atOnce: isRolloutAtOnce))
+            .deployed(revision: revision, profile: new.profile.name, atOnce: strategy.isAtOnce))
     }
 
     /// A group that is added again later is a new group, so the operator's stop ends with the old one.
@@ -119,8 +130,8 @@ extension ReplicatedState {
 
     private mutating func trimHistory() {
         let inUse = Set(
-            groups.filter { $0.phase == .running }.map(\.revision) + [
-                revision, wantedRevision?.number ?? 0,
+            runningGenerations.map(\.revision) + [
+                revision, provenRevision, wantedRevision?.number ?? 0,
             ])
         var bytes = 0
         let newest = revisions.suffix(Self.historyLimit).reversed().prefix {

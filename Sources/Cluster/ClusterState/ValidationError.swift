@@ -45,10 +45,12 @@ extension ReplicatedState {
     public var validationError: ValidationError? {
         let counters =
             revisions.map(\.number) + [epoch.value, nextSequence, roster.serial]
-            + groups.flatMap { [$0.generation.value, UInt64($0.failures), UInt64($0.restarts)] }
+            + groups.flatMap {
+                [$0.lastGeneration.value, UInt64($0.failures), UInt64($0.restarts)]
+            }
         guard counters.allSatisfy({ $0 < countLimit }) else { return .counterTooHigh }
         let nodes = roster.nodes + roster.departures.map(\.node)
-        return plan?.validationError ?? groups.firstError(\.validationError)
+        return plan?.validationError ?? (groups + predecessors).firstError(\.validationError)
             ?? nodes.firstError(\.validationError)
     }
 }

@@ -68,7 +68,10 @@ extension GroupWait: CBORRecord {
             output.record(13, group, generation, wait)
         case .turn(let group): output.record(14, group)
         case .service(let group): output.record(15, group)
-        case .move(let group): output.record(16, group)
+        case .router(let group): output.record(16, group)
+        case .interruption: output.record(17)
+        case .spare: output.record(18)
+        case .admission: output.record(19)
         }
     }
 
@@ -91,7 +94,10 @@ extension GroupWait: CBORRecord {
         case 13: self = try .lostLaunch(fields.next(), fields.next(), fields.next())
         case 14: self = try .turn(of: fields.next())
         case 15: self = try .service(of: fields.next())
-        case 16: self = try .move(of: fields.next())
+        case 16: self = try .router(fields.next())
+        case 17: self = .interruption
+        case 18: self = .spare
+        case 19: self = .admission
         default: throw fields.invalid(Self.self)
         }
     }

@@ -37,7 +37,7 @@ extension ShardReport: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
             shard, state, processID, since, reason, logTail, endedAt, progress, formerCluster,
-            blocked, address)
+            blocked, address, workers)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -50,6 +50,7 @@ extension ShardReport: CBORRecord {
         formerCluster = try fields.next()
         blocked = try fields.next()
         address = try fields.next()
+        workers = try fields.next()
     }
 }
 

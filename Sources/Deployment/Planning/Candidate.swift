@@ -34,17 +34,16 @@ public struct Candidate: Hashable, Sendable {
 
     /// Whether the ranks of the node stay even if another node could take them.
     var keepsRanks: Bool { eligibility == .eligible || eligibility == .ineligible }
-    var takesNewRanks: Bool { eligibility == .eligible || eligibility == .avoided }
+    public var takesNewRanks: Bool { eligibility == .eligible || eligibility == .avoided }
+    public func with(_ eligibility: Eligibility) -> Candidate {
+        Candidate(node: node, address: address, superPod: superPod, eligibility: eligibility)
+    }
+
     var rank: PlannedRank { PlannedRank(node: node, address: address) }
 }
 
 extension [Candidate] {
     func treating(_ old: Candidate.Eligibility, as new: Candidate.Eligibility) -> [Candidate] {
-        map {
-            $0.eligibility == old
-                ? Candidate(
-                    node: $0.node, address: $0.address, superPod: $0.superPod, eligibility: new)
-                : $0
-        }
+        map { $0.eligibility == old ? $0.with(new) : $0 }
     }
 }

@@ -9,6 +9,8 @@ public struct Holding: Hashable, Sendable {
     public enum Activity: Comparable, Hashable, Sendable {
         /// The group does not start until an operator acts.
         case stopped
+        /// The group runs, but cannot pair with the groups that are launched now.
+        case obsolete
         case waiting, loading, serving
     }
 
@@ -26,6 +28,10 @@ public struct Holdings: Hashable, Sendable {
     public var groups: [Holding]
     /// Whether the engines need the transfer store. If not, its address never changes, because that would restart them.
     public var isStoreShared = true
+    /// The roles in which a predecessor serves until its successor does.
+    public var handingOver: [Role] = []
+    /// Whether such a role may take nodes from other roles.
+    public var mayBorrow = true
     /// The host and the owner of the transfer store, as the engines know them.
     let storeHost: String?
     let storeOwner: GroupName?
@@ -62,7 +68,7 @@ public struct Holdings: Hashable, Sendable {
     /// The wanted roles of which a plan has no group that can start.
     public func missingRoles(in plan: Plan, of profile: Profile) -> [Role] {
         profile.roles.filter { role in
-            isWanted(role)
+            isWanted(role) && !handingOver.contains(role.role)
                 && !plan.groups.contains {
                     $0.role == role.role && self[$0.name]?.activity != .stopped
                 }

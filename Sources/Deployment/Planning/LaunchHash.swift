@@ -61,3 +61,27 @@ extension Deployment {
             && LaunchHash(of: group, in: self) == group.launchHash
     }
 }
+
+extension Deployment {
+    /// Whether the template of a role launches a group in the same way. The group may be beyond the count of the role.
+    public func runsTheSame(_ group: Assignment) -> Bool {
+        var scaled = self
+        scaled.profile = profile.scaled(to: [
+            group.role: max(group.index + 1, profile.groups(of: group.role))
+        ])
+        return scaled.profile.hasCommand(for: group) && scaled.keeps(group)
+    }
+
+    /// Whether a prefill group of one deployment and a decode group of the other may serve a request together. They may if
+    /// one of the two roles has the same program, weights and shared arguments in both.
+    public func canPair(with other: Deployment) -> Bool {
+        let roles = profile.roles.map(\.role)
+        guard roles == other.profile.roles.map(\.role) else { return false }
+        return roles == [.mixed]
+            || roles.contains { sharedSettings(of: $0) == other.sharedSettings(of: $0) }
+    }
+
+    private func sharedSettings(of role: Role) -> (EngineKind, String, [String]) {
+        (engine, modelPath, profile.sharedSettings(of: role))
+    }
+}

@@ -44,6 +44,11 @@ public struct Plan: Hashable, Sendable {
         }
     }
 
+    /// Whether both plans have the same assignments for the same revision.
+    public func assigns(as other: Plan) -> Bool {
+        (revision, groups, unplaced) == (other.revision, other.groups, other.unplaced)
+    }
+
     public var names: [GroupName] { wanted.map(\.name) }
 
     public func contains(_ name: GroupName) -> Bool { group(name) != nil || unplaced(name) != nil }

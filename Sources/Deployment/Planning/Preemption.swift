@@ -13,7 +13,7 @@ struct Preemption {
 
     func apply(to placement: inout Placement) {
         for role in search.shapes.map(\.role).uniqued {
-            let wanted = groups(of: role).filter { activity(of: $0) != .stopped }
+            let wanted = groups(of: role).filter { activity(of: $0) > .obsolete }
             guard !wanted.contains(where: { search.canStart($0, in: placement) }),
                 let group = wanted.max(by: { keptRanks(of: $0) < keptRanks(of: $1) })
             else { continue }
@@ -59,11 +59,15 @@ struct Preemption {
                 ownsStore ? 1 : 0, -other
             )
         }
-        let others = search.shapes.indices.filter { $0 != group && placement.isPlaced($0) }
+        let own = search.shapes[group].role
+        let staysInRole = !holdings.mayBorrow && holdings.handingOver.contains(own)
+        let others = search.shapes.indices.filter {
+            $0 != group && placement.isPlaced($0) && (!staysInRole || search.shapes[$0].role == own)
+        }
         var seen: Set<Role> = []
         let spared = others.sorted { worth($0) > worth($1) }.filter {
             let role = search.shapes[$0].role
-            return role != search.shapes[group].role && seen.insert(role).inserted
+            return role != own && seen.insert(role).inserted
         }
         return others.filter { !spared.contains($0) }.sorted { worth($0) < worth($1) }
     }

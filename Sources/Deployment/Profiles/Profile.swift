@@ -272,3 +272,21 @@ extension Profile {
     /// The key that the engines demand. All need the same one, because the router sends one request to two of them.
     public var engineKey: String? { roles.flatMap(arguments(of:)).value(["--api-key"]) }
 }
+
+extension Profile {
+    /// The flags that decide the content or the layout of the cache, or how it is sent.
+    private static let sharedFlags =
+        Flag.model + [
+            "--served-model-name", "--tokenizer-path", "--dtype", "--quantization",
+            "--kv-cache-dtype", "--page-size",
+            "--disaggregation-transfer-backend", "--speculative-algorithm",
+            "--speculative-draft-model-path",
+        ]
+
+    /// The settings of a role that prefill and decode must change together, as words to compare.
+    public func sharedSettings(of role: Role) -> [String] {
+        let arguments = self.role(role).map(arguments(of:)) ?? []
+        return command + source + paths.map(\.value)
+            + Self.sharedFlags.map { arguments.value([$0]) ?? "" }
+    }
+}

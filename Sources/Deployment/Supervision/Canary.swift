@@ -19,6 +19,7 @@ public struct Canary: Hashable, Sendable {
     private var unchecked: [CanaryEngine] = []
     public private(set) var findings: [CanaryEngine: CanaryFinding] = [:]
     private var engines: [CanaryEngine] = []
+    private var routes: [CanaryRoute] = []
     private var roundBegan = Instant.zero
     private var pending: CanaryCall?
     private var misses: [CanaryRoute: Int] = [:]
@@ -29,9 +30,10 @@ public struct Canary: Hashable, Sendable {
     public init() {}
 
     /// Begins a round if one is due. If the engines change, all counts begin again. `unchecked` are the engines that
-    /// have restarted alone. Their routes get a request soon, even if they seem to serve users.
+    /// have restarted alone. Their routes get a request soon, even if they seem to serve users. `canPair` selects the routes.
     public mutating func tick(
-        _ engines: [CanaryEngine], unchecked: [CanaryEngine] = [], every interval: Duration,
+        _ engines: [CanaryEngine], unchecked: [CanaryEngine] = [],
+        canPair: (CanaryEngine, CanaryEngine) -> Bool = { _, _ in true }, every interval: Duration,
         at now: Instant
     ) -> CanaryCall? {
         self.unchecked = unchecked
@@ -42,6 +44,9 @@ public struct Canary: Hashable, Sendable {
         let pause = unchecked.isEmpty ? interval : min(interval, Self.checkInterval)
         guard pending == nil, now - roundBegan >= pause else { return nil }
         roundBegan = now
+        routes = allRoutes.filter { route in
+            route.prefill.map { canPair($0, route.generator) } ?? true
+        }
         guard !routes.isEmpty else {
             findings = [:]
             return nil
@@ -80,7 +85,7 @@ public struct Canary: Hashable, Sendable {
         return nil
     }
 
-    /// Nil while the requests show neither that all routes of the engine work, nor that one does not.
+    /// Nil while the requests show neither that the engine works, nor that one of its routes does not.
     private func check(_ engine: CanaryEngine, _ answer: CanaryAnswer, failed: [CanaryRoute])
         -> PairCheck?
     {
@@ -88,11 +93,13 @@ public struct Canary: Hashable, Sendable {
         if let broken = own.first(where: { misses[$0, default: 0] >= Self.missLimit }) {
             return PairCheck(engine: engine, failure: finding(broken, answer, .unexplained))
         }
-        return own.isEmpty || own.contains(where: failed.contains)
-            ? nil : PairCheck(engine: engine, failure: nil)
+        // A route that is only busy does not delay the result, because it may be busy for hours.
+        let works =
+            own.contains { !failed.contains($0) } && own.allSatisfy { misses[$0, default: 0] == 0 }
+        return works ? PairCheck(engine: engine, failure: nil) : nil
     }
 
-    private var routes: [CanaryRoute] {
+    private var allRoutes: [CanaryRoute] {
         engines.flatMap { engine -> [CanaryRoute] in
             switch engine.role {
             case .mixed: [CanaryRoute(prefill: nil, generator: engine)]

@@ -83,10 +83,9 @@ public struct GroupMachine: Hashable, Sendable {
 
     private mutating func decideRunning(_ view: GroupView, at now: Instant) -> GroupDecision {
         // This check comes first, because a lost dependency explains a changed plan.
-        if view.isWanted, let lost = view.lostDependency { return end(view, EndCause(lost)) }
-        // A group that is no longer in the plan is unwanted too, but the operator did not stop it.
+        if let lost = view.lostDependency { return end(view, EndCause(lost)) }
         if let change = view.change, view.heldBack == nil { return end(view, EndCause(change)) }
-        if !view.isWanted { return end(view, EndCause(.stopped)) }
+
         let absent = view.ranks.filter { $0.absentSince != nil }
         if view.ranks.contains(where: \.hasFailed) {
             return decideFailed(view, absent: absent, at: now)
@@ -162,7 +161,7 @@ public struct GroupMachine: Hashable, Sendable {
         guard master.report?.isHealthy == true else {
             return GroupDecision(.degraded, reason(ofSilent: master, in: view))
         }
-        let held = view.change == nil ? nil : view.heldBack
+        let held = view.heldBack
         let isPlain = held == nil && view.canary == nil
         var decision = GroupDecision(
             .ready, isPlain ? nil : .serving(heldBack: held, canary: view.canary))

@@ -63,10 +63,17 @@ public enum GroupWait: Hashable, Sendable {
     case gateFinding(check: Int, node: NodeID?, evidence: String, more: Int)
     /// A generation runs or ran whose launch was lost with the disks of nodes.
     case lostLaunch(GroupName, Generation, AdoptionWait)
-    /// In a rollout, this other group must change first, serve again, or move first.
+    /// In a rollout, this other group must change first, or serve again.
     case turn(of: GroupName)
     case service(of: GroupName)
-    case move(of: GroupName)
+    /// The change would interrupt the service, and the operator has not accepted that.
+    case interruption
+    /// No other node can take the rank of a drained node.
+    case spare
+    /// The routers have not all taken over the change of the workers.
+    case router(GroupName)
+    /// The generation serves, and gets requests when it has passed its test, or when its partners have.
+    case admission
 }
 
 /// A shard that still runs, and its node.

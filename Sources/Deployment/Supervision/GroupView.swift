@@ -16,7 +16,7 @@ public struct GroupView: Hashable, Sendable {
     public var isWanted = true
     /// Set if the plan requires another launch than the running one.
     public var change: EndReason?
-    /// Why the running generation continues in spite of the change. Nil if it must end.
+    /// What the change of the running generation waits for. If it has a change and this is nil, it must end.
     public var heldBack: GroupWait?
     /// Whether this generation has served, or would lose no loading progress if it ended.
     public var hasServed = false

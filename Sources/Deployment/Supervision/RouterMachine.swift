@@ -68,6 +68,10 @@ public enum StaleWorkers: Hashable, Sendable {
 public struct RouterMachine: Hashable, Sendable {
     private var serving: [RouterWorker] = []
     private var gone = StaleWorkers.only([])
+    /// No worker is added while the router has one of these, because they must not serve a request together.
+    private var incompatible: Set<String> = []
+    /// The URLs in the last list. Nil before the first one.
+    public private(set) var listedURLs: [String]?
     private var isCalling = false
     /// When each worker was last added. It appears in the list only later.
     private var added: [String: Instant] = [:]
@@ -89,7 +93,10 @@ public struct RouterMachine: Hashable, Sendable {
     }
 
     /// Sets the workers that the router should have.
-    public mutating func want(serving: [RouterWorker], gone: StaleWorkers, at now: Instant) {
+    public mutating func want(
+        serving: [RouterWorker], gone: StaleWorkers, incompatible: Set<String> = [], at now: Instant
+    ) {
+        self.incompatible = incompatible
         guard serving != self.serving || gone != self.gone else { return }
         self.serving = serving
         self.gone = gone
@@ -114,7 +121,9 @@ public struct RouterMachine: Hashable, Sendable {
         case .fixed:
             nextDeadline = now + Self.breakerInterval
             return nil
-        case .listed(let listed): return next(after: listed, at: now)
+        case .listed(let listed):
+            listedURLs = listed.map { String($0.url.prefix { $0 != "@" }) }.uniqued.sorted()
+            return next(after: listed, at: now)
         }
     }
 
@@ -130,9 +139,11 @@ public struct RouterMachine: Hashable, Sendable {
         if let fresh = stale.first(where: { removed[$0.url] == nil }) {
             return remove(fresh, at: now)
         }
-        if let missing = serving.first(where: {
-            !known.contains($0.url) && added[$0.url] == nil
-        }) {
+        if incompatible.isDisjoint(with: listedURLs ?? []),
+            let missing = serving.first(where: {
+                !known.contains($0.url) && added[$0.url] == nil
+            })
+        {
             added[missing.url] = now
             return call(.add(missing))
         }

@@ -120,6 +120,8 @@ public struct ShardReport: Hashable, Sendable {
     public var blocked: BlockedProcesses?
     /// Nil unless the shard is a running router with a floating address.
     public var address: AddressState?
+    /// For a router: the URLs of the workers to which it sends requests. Nil until it has told them.
+    public var workers: [String]?
 
     public init(
         shard: ShardID, state: ShardState, processID: Int32?, since: WallTime,

@@ -11,6 +11,8 @@ public struct Timing: Hashable, Sendable {
     public var loadStall: Duration = .seconds(600)
     /// How long a shard may take to end after SIGTERM. Then it gets SIGKILL.
     public var stopGrace: Duration = .seconds(20)
+    /// How long a generation that an order replaces may take to finish its requests.
+    public var drainTimeout: Duration = .seconds(15 * 60)
     /// How long a node must be unreachable before its group counts as broken, if there is no other evidence. A short
     /// network problem or a restart of the agent must not restart the group.
     public var stableView: Duration = .seconds(15)
@@ -53,7 +55,7 @@ public struct Timing: Hashable, Sendable {
             "stable_view": \.stableView, "unresponsive_after": \.unresponsiveAfter,
             "obstacle_limit": \.obstacleLimit, "backoff_initial": \.backoffInitial,
             "backoff_limit": \.backoffLimit, "settle_after": \.settleAfter,
-            "plan_grace": \.planGrace, "return_hold": \.returnHold,
+            "plan_grace": \.planGrace, "return_hold": \.returnHold, "drain_timeout": \.drainTimeout,
         ]
     }
 

@@ -135,10 +135,10 @@ extension ClusterSimulation {
     }
 
     /// Probes the engine of a group from another node.
-    mutating func probeMaster(_ group: GroupName, from index: Int) {
+    mutating func probeMaster(_ group: GenerationID, from index: Int) {
         let masters = hosts.indices.filter { isReachable(index, $0) }
             .flatMap { hosts[$0].engines.keys.sorted() }
-            .filter { $0.group == group && $0.rank == .master }
+            .filter { $0.id == group && $0.rank == .master }
         let result = masters.first.map { answer(of: $0) } ?? .unreachable("no answer")
         afterAnswer(.masterProbed(group, result), index)
     }

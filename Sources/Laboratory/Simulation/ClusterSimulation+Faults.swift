@@ -203,7 +203,7 @@ extension ClusterSimulation {
         let longest = generator.chance(0.5) ? fault.lasts : fault.lasts / 20
         if generator.chance(0.8) {
             repair(after: generator.duration(in: .zero...longest)) { [new] in
-                if $0.faultsOn { $0.askAnyMember(.propose(.apply(new, atOnce: false))) }
+                if $0.faultsOn { $0.askAnyMember(.propose(.apply(new))) }
             }
         }
         for index in nodes.indices where generator.chance(0.8) {

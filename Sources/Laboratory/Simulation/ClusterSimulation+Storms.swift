@@ -39,7 +39,7 @@ extension ClusterSimulation {
         else { return nil }
         changesAtLaunch = false
         new.modelPath = "/models/glm-5.1-\(now.nanoseconds)"
-        after(.zero) { [new] in $0.ask(index, .propose(.apply(new, atOnce: false))) }
+        after(.zero) { [new] in $0.ask(index, .propose(.apply(new))) }
         return generator.duration(in: .milliseconds(5)...(.milliseconds(50)))
     }
 

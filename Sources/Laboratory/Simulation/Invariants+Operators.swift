@@ -63,7 +63,7 @@ extension Invariants {
             guard !text.hasPrefix("log of \(group)") else { return }
             broken("request \(id.value) for the log of \(shard) is answered with another: \(text)")
         case (.propose(let action), .accepted):
-            if case .restart(let group) = action,
+            if case .restart(let group, _) = action,
                 !plans.values.contains(where: { $0.group(group) != nil })
             {
                 broken("request \(id.value) to restart \(group) is answered as accepted")

@@ -19,7 +19,7 @@ struct MaintenanceWatch {
     mutating func agreed(_ action: Command.Action?, _ rosters: RosterWatch) -> String? {
         let sentence = turns.agreed(action, plan, rosters.departed)
         switch action {
-        case .cordon(let node, _): cordoned.insert(node)
+        case .cordon(let node, _, _): cordoned.insert(node)
         case .uncordon(let node): cordoned.remove(node)
         case .removeNode(let node) where rosters.members?.contains(node) != true:
             cordoned.remove(node)

@@ -50,11 +50,11 @@ struct TurnWatch {
                 return nil
             }
             return wasServing ? overlap(of: group, plan) : nil
-        case .restart(let group): serving.remove(group)
-        case .apply(_, let atOnce): isAtOnce = atOnce
-        case .stop(let group?): stopped.insert(group)
+        case .restart(let group, _): serving.remove(group)
+        case .apply(_, let strategy): isAtOnce = strategy.isAtOnce
+        case .stop(let group?, _): stopped.insert(group)
         case .start(let group?): stopped.remove(group)
-        case .stop(nil): isStopped = true
+        case .stop(nil, _): isStopped = true
         case .start(nil):
             isStopped = false
             stopped = []

@@ -1,6 +1,7 @@
 // The leader's test requests. `Canary` decides. This file collects its input. It needs no deadline of its own, because
 // the controller decides at least once in each report interval.
 
+import Profiles
 import Base
 import ClusterState
 import Diagnosis
@@ -15,21 +16,30 @@ struct CanaryReconciler: Sendable {
     var findings: [CanaryEngine: CanaryFinding] { canary.findings }
 
     mutating func reconcile(
-        _ cluster: ClusterKnowledge, conditions: [GroupName: GroupSummary], steps: inout StepQueue
+        _ cluster: ClusterKnowledge, conditions: Conditions, steps: inout StepQueue
     ) {
         guard let interval = cluster.timing.canaryInterval else { return }
         let engines = engines(cluster, conditions)
         let unchecked = engines.filter {
-            let pairing = cluster.state.record(of: $0.group).pairing
-            return pairing.isUnchecked && pairing.dueEnd == nil
+            let record = cluster.state.record(of: $0.group)
+            return record.generation == $0.generation && record.pairing.isUnchecked
+                && record.pairing.dueEnd == nil
         }
-        if let call = canary.tick(engines, unchecked: unchecked, every: interval, at: cluster.now) {
+        func canPair(_ prefill: CanaryEngine, _ decode: CanaryEngine) -> Bool {
+            let records = [prefill, decode].compactMap {
+                cluster.state.record(of: GenerationID($0.group, $0.generation))
+            }
+            return records.count == 2 && cluster.state.canPair(records[0], records[1])
+        }
+        if let call = canary.tick(
+            engines, unchecked: unchecked, canPair: canPair, every: interval, at: cluster.now)
+        {
             steps.act(.callCanary(call))
         }
     }
 
     mutating func answered(
-        _ answer: CanaryAnswer, _ cluster: ClusterKnowledge, conditions: [GroupName: GroupSummary],
+        _ answer: CanaryAnswer, _ cluster: ClusterKnowledge, conditions: Conditions,
         steps: inout StepQueue
     ) {
         let suspects = suspectsInLogs(among: engines(cluster, conditions), cluster)
@@ -46,15 +56,18 @@ struct CanaryReconciler: Sendable {
         CanaryEngine(record).flatMap { canary.findings[$0] }
     }
 
-    /// The ready engines. There are none while an engine is degraded, because its requests may block the others.
-    private func engines(_ cluster: ClusterKnowledge, _ conditions: [GroupName: GroupSummary])
+    /// The engines that answer. There are none while an engine has stopped answering, because its requests may block the others.
+    private func engines(_ cluster: ClusterKnowledge, _ conditions: Conditions)
         -> [CanaryEngine]
     {
-        let engines = cluster.state.groups.compactMap { CanaryEngine($0) }
-        let isDisturbed = engines.contains {
-            [.degraded, .down].contains(conditions[$0.group]?.condition)
+        let records = cluster.state.runningGenerations.filter {
+            $0.name.role?.isEngine == true && $0.traffic != .withdrawn
         }
-        return isDisturbed ? [] : engines.filter { conditions[$0.group]?.condition == .ready }
+        let isDisturbed = records.contains {
+            [.degraded, .down].contains(conditions[$0]?.condition) && conditions[$0]?.serves != true
+        }
+        return isDisturbed
+            ? [] : records.filter { conditions[$0]?.serves == true }.compactMap { CanaryEngine($0) }
     }
 
     /// The groups that the log lines of the last five minutes blame for failed requests.

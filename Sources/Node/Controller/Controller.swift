@@ -88,6 +88,7 @@ struct Controller: Sendable {
         let relevantReports: [NodeID: NodeReport]
         let findings: [NodeID: NodeLogFindings]
         let machines: [GroupName: GroupMachine]
+        let predecessors: [GenerationID: GroupMachine]
         let gates: [GroupName: LaunchGate]
         let canaryFindings: [CanaryEngine: CanaryFinding]
         let inFlight: Set<ProposalSubject>
@@ -102,6 +103,7 @@ struct Controller: Sendable {
             relevantReports = controller.cluster.relevantReports
             findings = controller.cluster.findings
             machines = controller.groups.machines
+            predecessors = controller.groups.predecessors
             gates = controller.gates.gates
             canaryFindings = controller.canary.findings
             inFlight = controller.steps.inFlight
@@ -140,7 +142,10 @@ struct Controller: Sendable {
     func admission(seeing view: NodeView) -> OrderAdmission {
         var current = cluster
         current.view = view
-        return OrderAdmission(nodes: gates.schedulerInput(current))
+        return OrderAdmission(
+            nodes: gates.schedulerInput(current),
+            facts: RolloutObserver(cluster: current, gates: gates, conditions: groups.conditions)
+                .facts)
     }
 
     /// An operator stops a group, or all groups. Ends their orphan generations too.

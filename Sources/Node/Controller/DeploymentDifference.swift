@@ -76,7 +76,7 @@ struct DeploymentPreview: ClusterReader {
         let running = record.phase == .running ? record.launched : nil
         guard running != group else { return .init(group: group.name, change: .none) }
         // Both launches use the same generation, so that its dist-init port does not count as a difference.
-        let generation = running == nil ? record.generation.next : record.generation
+        let generation = running == nil ? record.nextGeneration : record.generation
         let old = state.deployment(ofRevision: record.revision)
         let before =
             running.flatMap { old?.specs(of: $0, generation, interface: configuration.interface) }
@@ -91,7 +91,7 @@ struct DeploymentPreview: ClusterReader {
         }
         return .init(
             group: group.name, change: running == nil ? .starts : .restarts,
-            generation: record.generation.next, ranks: ranks)
+            generation: record.nextGeneration, ranks: ranks)
     }
 }
 

@@ -57,7 +57,7 @@ struct GateReconciler: Sendable {
     /// Starts an examination of a group's nodes if its result is needed and the last one is old.
     mutating func examine(
         _ name: GroupName, isLaunchNear: Bool, _ cluster: ClusterKnowledge,
-        conditions: [GroupName: GroupSummary], steps: inout StepQueue,
+        conditions: Conditions, steps: inout StepQueue,
         using generator: inout SeededGenerator
     ) {
         guard let group = cluster.state.plan?.group(name) else {

@@ -32,7 +32,7 @@ struct GateRules: ClusterReader {
         let record = state.record(of: group.name)
         return LaunchGate.Subject(
             group: group, generation: record.generation, deployment: state.revision,
-            isRunning: record.phase == .running)
+            isRunning: record.phase == .running || !state.occupants(of: group).isEmpty)
     }
 
     /// The nodes that the plan adds to a running group that has served.
@@ -64,6 +64,9 @@ struct GateRules: ClusterReader {
 
     func runsEngine(_ node: NodeID) -> Bool {
         state.groups.contains { $0.runsEngine(on: node) }
+            || state.predecessors.contains {
+                $0.name.role?.isEngine == true && $0.launched?.rank(of: node) != nil
+            }
     }
 
     /// The first examinations follow quickly, because a driver frees memory within seconds.
@@ -77,7 +80,7 @@ struct GateRules: ClusterReader {
 
     /// The ports of serving groups that the ranks of this group will connect to: the transfer store and, for a decode
     /// group, the bootstrap server of every prefill group.
-    func servedPorts(neededBy group: Assignment, conditions: [GroupName: GroupSummary])
+    func servedPorts(neededBy group: Assignment, conditions: Conditions)
         -> [DialTarget]
     {
         (state.plan?.groups ?? []).flatMap { planned -> [DialTarget] in

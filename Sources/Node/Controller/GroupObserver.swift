@@ -12,15 +12,34 @@ import WireProtocol
 struct GroupObserver: ClusterReader {
     let cluster: ClusterKnowledge
     let gates: GateReconciler
-    let conditions: [GroupName: GroupSummary]
+    let conditions: Conditions
     let isPlanCurrent: Bool
 
-    func groupView(_ name: GroupName) -> GroupView {
-        let nodes = gates.schedulerInput(cluster)
-        let rollout = RolloutOrder(cluster: cluster, gates: gates, conditions: conditions)
-        let needs = Dependencies(nodes: nodes, conditions: conditions, isPlanCurrent: isPlanCurrent)
+    /// `wait` is what the rollout lets the group wait for.
+    func groupView(_ name: GroupName, in rollout: Rollout, wait: GroupWait?) -> GroupView {
         let record = state.record(of: name)
-        let planned = state.plan?.group(name)
+        let group = record.phase == .running ? record.launched : state.plan?.group(name)
+        var view = groupView(of: record, group)
+        let isRemoved = state.plan?.contains(name) != true
+        view.isWanted = state.isWanted(name) || isRemoved
+        view.unplaced = needs.nodes.shortage(of: name)
+        if let change = rollout.change(of: record), rollout.endsAtOnce(record, change) {
+            view.change = change
+            view.heldBack = RolloutObserver(cluster: cluster, gates: gates, conditions: conditions)
+                .obstacle(toReplacing: record)
+        } else {
+            view.heldBack = wait ?? (record.traffic == .pending ? .admission : nil)
+        }
+        view.silence = needs.silence(before: group, record)
+        view.prerequisite =
+            record.phase == .running ? nil : needs.prerequisites(of: group, record).first
+        view.obstacle = gates.obstacle(to: group, cluster)
+        view.leftovers = cluster.leftovers(of: name, record)
+        return view
+    }
+
+    /// What a predecessor and a current generation have in common.
+    func groupView(of record: GroupRecord, _ group: Assignment?) -> GroupView {
         let phase: GroupView.Phase =
             switch record.phase {
             case .idle: .idle
@@ -28,25 +47,19 @@ struct GroupObserver: ClusterReader {
             case .ended(let cause): .ended(cause)
             case .failed(let cause): .failed(cause)
             }
-        let group = record.phase == .running ? record.launched : planned
         var view = GroupView(
-            phase: phase, generation: record.generation, failures: record.failures,
+            phase: phase, generation: record.generation,
+            failures: record.retirement == nil ? record.failures : 0,
             ranks: rankViews(of: group, record))
-        let isRemoved = state.plan?.contains(name) != true
-        view.isWanted = state.isWanted(name) || (isRemoved && record.phase != .running)
-        view.unplaced = nodes.shortage(of: name)
-        view.change = rollout.change(of: record)
-        view.heldBack = rollout.obstacle(toReplacing: record) ?? rollout.heldBack(record)
-        // A group that the plan no longer has serves until its successors can start.
-        if isRemoved, view.heldBack != nil { view.isWanted = state.isWanted }
         view.hasServed = record.servesSince != nil || group?.role.isEngine != true
         view.lostDependency = needs.lostDependencies(of: record).first
-        view.silence = needs.silence(before: group, record)
-        view.prerequisite =
-            record.phase == .running ? nil : needs.prerequisites(of: group, record).first
-        view.obstacle = gates.obstacle(to: group, cluster)
-        view.leftovers = cluster.leftovers(of: name, record)
         return view
+    }
+
+    private var needs: Dependencies {
+        Dependencies(
+            nodes: gates.schedulerInput(cluster), conditions: conditions,
+            isPlanCurrent: isPlanCurrent)
     }
 
     private func rankViews(of group: Assignment?, _ record: GroupRecord) -> [RankView] {

@@ -13,24 +13,31 @@ import WireProtocol
 /// Runs the machine of each group, and proposes its decisions.
 struct GroupReconciler: Sendable {
     private(set) var machines: [GroupName: GroupMachine] = [:]
-    private(set) var conditions: [GroupName: GroupSummary] = [:]
+    private(set) var conditions = Conditions()
+    private(set) var predecessors: [GenerationID: GroupMachine] = [:]
     private var amendments: [GroupName: Amendment] = [:]
+    /// What the rollout lets groups wait for, according to its last decision.
+    private var waits: [GroupName: GroupWait] = [:]
     /// The groups for which the log already asks for an operator.
     private var complaints: Set<GroupName> = []
 
     var nextDeadline: Instant? {
         var next: Instant?
         for machine in machines.values { next = earlier(next, machine.nextDeadline) }
+        for machine in predecessors.values { next = earlier(next, machine.nextDeadline) }
         for amendment in amendments.values { next = earlier(next, amendment.due) }
         return next
     }
 
-    mutating func masterProbed(of group: GroupName, _ result: ProbeResult, at now: Instant) {
-        machines[group]?.masterProbed(result, at: now)
+    mutating func masterProbed(of id: GenerationID, _ result: ProbeResult, at now: Instant) {
+        if predecessors[id]?.masterProbed(result, at: now) == nil {
+            machines[id.group]?.masterProbed(result, at: now)
+        }
     }
 
     mutating func slept(for pause: Duration) {
         for group in machines.keys { machines[group]?.slept(for: pause) }
+        for id in predecessors.keys { predecessors[id]?.slept(for: pause) }
     }
 
     /// The groups decide one after another. Each sees the conditions and the gates that the earlier ones have left.
@@ -45,13 +52,16 @@ struct GroupReconciler: Sendable {
         let unplanned = state.groups.filter { $0.phase == .running }.map(\.name)
             .filter { !planned.contains($0) }
         let names = (planned + unplanned + orphans.orphanGroups).uniqued
+        supervisePredecessors(
+            cluster, gates, canary, isPlanCurrent: isPlanCurrent, steps: &steps, using: &generator)
+        let rollout = rollout(cluster, gates)
         for name in names {
             let (record, group) = (state.record(of: name), state.plan?.group(name))
             let orphan = orphans.orphanStep(
                 of: name, isPlanComing: steps.inFlight.contains(.plan))
             var view = GroupObserver(
                 cluster: cluster, gates: gates, conditions: conditions, isPlanCurrent: isPlanCurrent
-            ).groupView(name)
+            ).groupView(name, in: rollout, wait: waits[name])
             view.takeover = plan.takeover(of: group, record, gates.schedulerInput(cluster))
             view.canary = canary.finding(of: record)
             view.orphan = orphan?.wait
@@ -62,14 +72,14 @@ struct GroupReconciler: Sendable {
             gates.examine(
                 name, isLaunchNear: decision.isLaunchNear, cluster, conditions: conditions,
                 steps: &steps, using: &generator)
-            conditions[name] = summary(of: record, decision, gates[name], cluster)
+            conditions.current[name] = summary(of: record, decision, gates[name], cluster)
             callOperator(decision, for: name, steps: &steps)
             if let adoption = orphan?.proposal, cluster.hasHeardLiveMembers {
                 steps.propose(adoption, about: .group(name))
                 continue
             }
             if decision.probesMaster, let launched = record.launched {
-                steps.act(.probeMaster(name, ProbeTarget(.liveness, of: launched)))
+                steps.act(.probeMaster(record.id, ProbeTarget(.liveness, of: launched)))
             }
             let proposal = proposal(
                 for: record, decision, gates[name], cluster, isPlanCurrent: isPlanCurrent,
@@ -79,8 +89,47 @@ struct GroupReconciler: Sendable {
         // Nothing would clear the deadlines of a group that is no longer planned.
         machines = machines.filter { names.contains($0.key) }
         amendments = amendments.filter { names.contains($0.key) }
-        conditions = conditions.filter { planned.contains($0.key) }
+        conditions.current = conditions.current.filter {
+            planned.contains($0.key) || unplanned.contains($0.key)
+        }
         gates.keep(only: planned)
+        guard isPlanCurrent, orphans.orphanGroups.isEmpty else { return }
+        let next = self.rollout(cluster, gates).next()
+        waits = next.waits
+        if let action = next.action { steps.propose(action, about: .rollout) }
+    }
+
+    private func rollout(_ cluster: ClusterKnowledge, _ gates: GateReconciler) -> Rollout {
+        let facts = RolloutObserver(cluster: cluster, gates: gates, conditions: conditions).facts
+        return Rollout(cluster.state, facts, schedule: gates.schedulerInput(cluster).plan(in:))
+    }
+
+    /// A predecessor that fails just ends, because its group already has a successor.
+    private mutating func supervisePredecessors(
+        _ cluster: ClusterKnowledge, _ gates: GateReconciler, _ canary: CanaryReconciler,
+        isPlanCurrent: Bool,
+        steps: inout StepQueue, using generator: inout SeededGenerator
+    ) {
+        let observer = GroupObserver(
+            cluster: cluster, gates: gates, conditions: conditions, isPlanCurrent: isPlanCurrent)
+        let known = predecessors
+        (predecessors, conditions.predecessors) = ([:], [])
+        for record in cluster.state.predecessors where record.phase == .running {
+            var view = observer.groupView(of: record, record.launched)
+            view.canary = canary.finding(of: record)
+            var machine = known[record.id] ?? GroupMachine(policy: cluster.supervision)
+            let decision = machine.decide(view, at: cluster.now, using: &generator)
+            predecessors[record.id] = machine
+            conditions.predecessors.append(summary(of: record, decision, nil, cluster))
+            if decision.probesMaster, let launched = record.launched {
+                steps.act(.probeMaster(record.id, ProbeTarget(.liveness, of: launched)))
+            }
+            if case .end(let cause, _) = decision.proposal {
+                steps.propose(
+                    .end(record.name, record.generation, cause, isTerminal: false),
+                    about: .group(record.name))
+            }
+        }
     }
 
     private func summary(
@@ -135,7 +184,7 @@ struct GroupReconciler: Sendable {
                 return nil
             }
             return .launch(
-                group, record.generation.next, sglang: gate?.sglang,
+                group, record.nextGeneration, sglang: gate?.sglang,
                 transfer: transferRule(of: group, gate, cluster),
                 stoppedAt: stoppedAt(record, cluster))
         case .end(var cause, let isTerminal):

@@ -12,6 +12,7 @@ import WireProtocol
 /// Checks an order before it is proposed.
 struct OrderAdmission: ClusterReader {
     let nodes: SchedulerInput
+    let facts: RolloutFacts
 
     var cluster: ClusterKnowledge { nodes.cluster }
 
@@ -19,14 +20,14 @@ struct OrderAdmission: ClusterReader {
     func refusal(of action: Command.Action) -> Refusal? {
         if let error = action.validationError { return .state(.invalid(error)) }
         return switch action {
-        case .cordon(let node, let kind):
+        case .cordon(let node, let kind, _):
             Refusal(unknown: node, among: members) ?? (kind == .drain ? noSpare(for: node) : nil)
         case .uncordon(let node): Refusal(unknown: node, among: members)
         case .apply(let deployment, _):
             tooLarge(action, limitBytes: 256 << 10) ?? notAllowed(deployment)
                 ?? mismatch(of: deployment)
         case .record, .admit, .invite: tooLarge(action, limitBytes: 2000)
-        case .restart(let group), .stop(let group?), .start(let group?): unknown(group)
+        case .restart(let group, _), .stop(let group?, _), .start(let group?): unknown(group)
         default: nil
         }
     }
@@ -61,17 +62,21 @@ struct OrderAdmission: ClusterReader {
         return .unknownName(.group, group.name, known: known)
     }
 
-    /// The next plan if a node is drained, provided that some of its ranks cannot move. Nil if all can move.
-    private func planWithUnmoved(from node: NodeID) -> Plan? {
-        guard let deployment = state.deployment, state.plan != nil else { return nil }
-        let next = Scheduler.schedule(
-            deployment, on: nodes.candidates(assuming: [node: .draining]), keeping: nodes.holdings)
-        return next.groups.contains { $0.rank(of: node) != nil } ? next : nil
+    /// What an order would do. The preview assumes that the launch gate finds nothing, and that the routers follow.
+    func preview(of order: Command.Action) -> Preview {
+        var ideal = RolloutFacts()
+        ideal.hasFixedWorkers = { [facts, state] router in
+            state.groups.contains { $0.name.role == .router && facts.hasFixedWorkers($0) }
+        }
+        ideal.answers = { [facts, state] in
+            state.record(of: $0.id)?.hasServed != true || facts.answers($0) != false
+        }
+        return Preview(of: order, in: state, ideal, candidates: nodes.candidates(in:))
     }
 
     /// The groups that lose a rank without replacement if this node is drained by force. Nil for every other order.
     func unmoved(by action: Command.Action) -> [GroupName]? {
-        guard case .cordon(let node, .force) = action, let deployment = state.deployment else {
+        guard case .cordon(let node, .force, _) = action, let deployment = state.deployment else {
             return nil
         }
         let next = Scheduler.schedule(
@@ -81,11 +86,10 @@ struct OrderAdmission: ClusterReader {
 
     /// Refuses a drain before anything moves if no other node can take a rank.
     private func noSpare(for node: NodeID) -> Refusal? {
-        guard let next = planWithUnmoved(from: node) else { return nil }
-        let left = next.groups.compactMap { group in
-            group.rank(of: node).map { HeldRank($0, of: group.name) }
-        }
-        return .noSpare(node, left, nodes.rejectedSpares(for: node, in: next))
+        let stuck = preview(of: .cordon(node, .drain)).stuck
+        let left = state.ranks(of: node).filter { stuck.contains($0.group) }
+        guard let plan = state.plan, !left.isEmpty else { return nil }
+        return .noSpare(node, left, nodes.rejectedSpares(for: node, in: plan))
     }
 }
 

@@ -42,7 +42,7 @@ struct OrphanGenerations: ClusterReader {
                 }
                 // An engine of another cluster never replaces one that was launched in this cluster.
                 // A generation of 2^53 or more is not real, and its successors might not fit into a command.
-                guard shard.generation.value < 1 << 53, shard.generation > record.generation,
+                guard shard.generation.value < 1 << 53, shard.generation > record.lastGeneration,
                     report.formerCluster == nil || record.launched == nil
                 else { continue }
                 if shard.generation > newest?.generation ?? .none {
@@ -61,7 +61,7 @@ struct OrphanGenerations: ClusterReader {
     /// The groups for which nodes report newer generations than the agreed state, by name.
     var orphanGroups: [GroupName] {
         let reported = reports.all.values.flatMap(\.shards).map(\.shard)
-        let newer = reported.filter { $0.generation > state.record(of: $0.group).generation }
+        let newer = reported.filter { $0.generation > state.record(of: $0.group).lastGeneration }
         let names = Set(newer.map(\.group)).filter(\.name.isSafeName).sorted()
         // Limit the new names: the agreed state keeps each group forever, and a node can invent names.
         let known = Set(state.groups.map(\.name) + (state.plan?.names ?? []))

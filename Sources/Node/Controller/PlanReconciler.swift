@@ -22,7 +22,8 @@ struct PlanReconciler: Sendable {
                 .seed(cluster.configuration.deployment, from: cluster.local), about: .deployment)
         }
         guard let deployment = cluster.state.deployment else { return }
-        let (candidates, holdings) = (nodes.candidates(), nodes.holdings)
+        let candidates = nodes.candidates()
+        let holdings = nodes.holdings(of: cluster.state, on: candidates)
         var next = plans.schedule(deployment, on: candidates, keeping: holdings)
 
         next.revision = cluster.state.revision
@@ -40,13 +41,8 @@ struct PlanReconciler: Sendable {
         {
             steps.propose(.fallBack(from: cluster.state.revision, to: index), about: .deployment)
         }
-        if let plan = cluster.state.plan,
-            (plan.revision, plan.groups, plan.unplaced) == (
-                next.revision, next.groups, next.unplaced
-            )
-        {
-            return
-        }
+        if cluster.state.plan?.assigns(as: next) == true { return }
+
         wait = Command.Action.plan(next).validationError.map { .invalid($0) }
         steps.propose(.plan(next), about: .plan)
     }

@@ -15,60 +15,48 @@ struct SchedulerInput: ClusterReader {
     private var orphans: OrphanGenerations { OrphanGenerations(cluster: cluster) }
 
     /// The nodes that the groups keep in the next plan if they can.
-    var holdings: Holdings {
-        var holdings = Holdings(
-            state.planWithoutNeedlessMoves { absentSince($0) == nil && view.contacts.isMember($0) })
-        holdings.isStoreShared = state.sharesStore
-        for index in holdings.groups.indices {
-            let record = state.record(of: holdings.groups[index].group)
-            holdings.groups[index].activity = activity(of: record)
-            guard record.phase == .running, holdings.groups[index].isAssigned,
-                let launched = record.launched
-            else { continue }
-            // A rank that was to move stays where it runs if its new node is lost.
-            for case (let rank, (let planned?, let node)) in zip(
-                holdings.groups[index].nodes, launched.nodes
-            ).enumerated()
-            where planned != node && !isUsable(planned) && isUsable(node) {
-                holdings.groups[index].nodes[rank] = node
-            }
-        }
+    var holdings: Holdings { holdings(of: state, on: candidates()) }
+
+    func holdings(of state: ReplicatedState, on candidates: [Candidate]) -> Holdings {
+        var holdings = state.holdings(on: candidates)
         orphans.hold(in: &holdings)
         return holdings
     }
 
-    private func activity(of record: GroupRecord) -> Holding.Activity {
-        switch record.phase {
-        case _ where !state.isWanted || record.isStoppedByOperator: .stopped
-        case .failed: .stopped
-        case .running: record.hasServed ? .serving : .loading
-        case .idle, .ended: .waiting
+    /// The plan that would follow from another state, with the nodes as they are now.
+    func plan(in other: ReplicatedState) -> Plan? {
+        let nodes = other.occupying(candidates(in: other))
+        return other.deployment.map {
+            Scheduler.schedule($0, on: nodes, keeping: holdings(of: other, on: nodes))
         }
     }
 
-    private func isUsable(_ node: NodeID) -> Bool {
-        view.contacts.isMember(node) && eligibility(of: node) != .unusable
+    /// The nodes as they are now, with the cordons of another state.
+    func candidates(in other: ReplicatedState) -> [Candidate] {
+        let holders = orphans.engineHolders
+        return members.map { member in
+            let known = eligibility(of: member.node, ordered: other.eligibility(of: member.node))
+            return member.candidate(
+                known == .eligible && holders.contains(member.node) ? .ineligible : known)
+        }
     }
 
     /// The nodes of the cluster as input for the scheduler. `assumed` overrides what is known about some of them.
     func candidates(assuming assumed: [NodeID: Candidate.Eligibility] = [:]) -> [Candidate] {
-        let holders = orphans.engineHolders
-        return members.map { member in
-            let known = eligibility(of: member.node)
-            let isTaken = known == .eligible && holders.contains(member.node)
-            return member.candidate(assumed[member.node] ?? (isTaken ? .ineligible : known))
-        }
+        state.occupying(candidates(in: state)).map { $0.with(assumed[$0.node] ?? $0.eligibility) }
     }
 
     /// A rank leaves its node by itself only if the node is absent for long or cannot launch anything, and only while
     /// its group does not run.
-    func eligibility(of node: NodeID) -> Candidate.Eligibility {
-        let ordered = state.eligibility(of: node)
+    func eligibility(of node: NodeID, ordered: Candidate.Eligibility? = nil)
+        -> Candidate.Eligibility
+    {
+        let ordered = ordered ?? state.eligibility(of: node)
         let isBlocked = isUnfit(node) || orphans.isOccupied(node)
         guard ordered != .unusable, isBlocked || absentSince(node) != nil else {
             return ordered == .eligible && isRecovering(node) ? .recovering : ordered
         }
-        let running = state.groups.filter { $0.runningRank(on: node) != nil }
+        let running = state.runningGenerations.filter { $0.runningRank(on: node) != nil }
         let closed = ordered == .eligible ? .ineligible : ordered
         if let since = absentSince(node) {
             let isRecent = now - since < timing.stableView && !state.ranks(of: node).isEmpty

@@ -22,11 +22,13 @@ struct ServiceReconciler: Sendable {
     private var changes: [Instant] = []
 
     mutating func reconcile(
-        _ cluster: ClusterKnowledge, conditions: [GroupName: GroupSummary], steps: inout StepQueue
+        _ cluster: ClusterKnowledge, conditions: Conditions, steps: inout StepQueue
     ) {
         nextDeadline = nil
         let (now, recorded) = (cluster.now, cluster.state.service.current)
-        let judge = ServiceJudge(cluster.view) { conditions[$0]?.serves }
+        let judge = ServiceJudge(cluster.view) {
+            cluster.state.serves($0) { conditions[$0]?.serves }
+        }
         guard let service = judge.service, !steps.inFlight.contains(.service) else { return }
         let level = recorded?.level ?? .notServing
         if service.level == level { confirmedAt = now }

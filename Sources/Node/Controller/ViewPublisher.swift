@@ -25,11 +25,11 @@ struct ViewPublisher: Sendable {
     }
 
     mutating func reconcile(
-        _ cluster: ClusterKnowledge, conditions: [GroupName: GroupSummary], steps: inout StepQueue
+        _ cluster: ClusterKnowledge, conditions: Conditions, steps: inout StepQueue
     ) {
         let (now, configuration) = (cluster.now, cluster.configuration)
         let view = LeaderView(
-            groups: conditions.keys.sorted().compactMap { conditions[$0] },
+            groups: conditions.all,
             reports: awaitedReports(cluster), voters: cluster.view.votersHere.count,
             settings: configuration.settings)
         shownView = view
@@ -46,7 +46,8 @@ struct ViewPublisher: Sendable {
 
     /// The reports of the nodes with rank 0 of an ending group. Other ranks wait for them (Worker/StopOrder.swift).
     private func awaitedReports(_ cluster: ClusterKnowledge) -> [NodeReport] {
-        let masters = cluster.state.groups.compactMap { record -> NodeID? in
+        let masters = (cluster.state.groups + cluster.state.predecessors).compactMap {
+            record -> NodeID? in
             guard case .ended(let cause) = record.phase, cause.leavesEngineSound else { return nil }
             return record.launched?.ranks.first?.node
         }

@@ -108,12 +108,15 @@ extension Directory {
         var fences: [RosterUpdate.Fence] = []
         if !isForMembers {
             fences = state.groups.map { record in
-                let isRunning = record.phase == .running && record.generation > .none
+                let running = state.runningGenerations.filter { $0.name == record.name }.map(
+                    \.generation
+                ).min()
                 return RosterUpdate.Fence(
                     group: record.name,
-                    generation: Generation(record.generation.value - (isRunning ? 1 : 0)))
+                    generation: running.map { Generation($0.value - 1) } ?? record.lastGeneration)
             }
         }
+
         var update = RosterUpdate(
             serial: state.roster.serial, nodes: nodes.contacts.everyone, fences: fences)
         update.credentials = state.roster.credentials.mapValues {

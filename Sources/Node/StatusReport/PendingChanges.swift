@@ -32,9 +32,12 @@ extension StatusReport {
     /// The rollout under way. Every node can compute it. Nil if every group runs the agreed deployment.
     var rollout: RolloutProgress? {
         guard let deployment = state.deployment, let plan = state.plan else { return nil }
-        let pending = plan.groups.map(\.name).filter { name in
+        let pending = (plan.names + state.predecessors.map(\.name)).uniqued.filter { name in
             let record = state.record(of: name)
-            return record.phase == .running && record.revision != state.revision
+            return record.phase == .running
+                && (record.revision != state.revision || record.traffic == .pending
+                    || state.change(of: record) != nil)
+                || state.predecessors.contains { $0.name == name }
 
         }
         guard !pending.isEmpty else { return nil }

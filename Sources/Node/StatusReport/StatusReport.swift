@@ -39,7 +39,11 @@ struct StatusReport: NodePart {
         let reasons = reasons(engines, routers: routers.map(\.group))
         let all = engines + routers.map(\.group)
         let judge = ServiceJudge(view) { name in
-            all.first { $0.name == name.name }?.availability.serving
+            state.serves(name) { record in
+                record.retirement == nil
+                    ? all.first { $0.name == name.name }?.availability.serving
+                    : summary(of: record)?.serves
+            }
         }
         return ClusterStatus(
             node: local.name, cluster: configuration.cluster,

@@ -108,7 +108,7 @@ extension Worker {
         let record = state.record(of: group.name)
         return ShardID(
             group: group.name,
-            generation: record.phase == .running ? record.generation : record.generation.next,
+            generation: record.phase == .running ? record.generation : record.nextGeneration,
             rank: rank)
     }
 }

@@ -42,7 +42,7 @@ extension Worker {
 
     private mutating func launch(_ shard: ShardID, with software: InstalledSoftware) {
         guard let (group, deployment) = launchable(shard) else { return }
-        let sglang = state.record(of: shard.group).sglang
+        let sglang = state.record(of: shard.id)?.sglang
         let hasSGLang = software.sglang == nil || sglang != nil && software.version == sglang
         guard hasSGLang, !software.lacksRouter else {
             return drive(shard, .prepared(obstacle: .softwareChanged))
@@ -57,7 +57,7 @@ extension Worker {
             var spec = try LaunchSpec.make(
                 profile: profile, modelPath: deployment.modelPath, group: group, rank: shard.rank,
                 interface: configuration.interface, sglang: software.version,
-                workers: state.record(of: shard.group).workers)
+                workers: state.record(of: shard.id)?.workers ?? [])
             if isRehearsal { spec.selectRehearsedVersion(of: profile) }
             if group.role == .router { spec.floatingAddress = deployment.endpoint?.address }
             if let program = software.version.map({ "SGLang \($0)" })
@@ -79,7 +79,8 @@ extension Worker {
     /// generation may already be agreed before this node may act on it, and a waiting shard would block it.
     private mutating func launchable(_ shard: ShardID) -> (Assignment, Deployment)? {
         guard let group = launchedGroup(of: shard),
-            let deployment = deployment(ofRevision: state.record(of: shard.group).revision),
+            let record = state.record(of: shard.id),
+            let deployment = deployment(ofRevision: record.revision),
             deployment.profile.hasCommand(for: group)
         else {
             drive(shard, .refused(checked?.objection.map { .notAllowed($0) } ?? .superseded))

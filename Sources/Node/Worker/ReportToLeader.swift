@@ -88,6 +88,7 @@ extension Worker {
     private func report(of shard: ShardID) -> ShardReport? {
         guard var report = shards[shard]?.report else { return nil }
         report.formerCluster = formerCluster(of: shard)
+        report.workers = routers[shard]?.machine.listedURLs
         guard report.reason == nil, let blocked = report.blocked else { return report }
         let isUnprobed = shard.rank != .master && report.state == .loading
         if isUnprobed || report.state == .ready && blocked.areStopped {
@@ -124,7 +125,7 @@ extension Worker {
         if let objection = checked?.objection {
             notes.append(.notAllowed(objection))
         }
-        notes += router?.notes ?? []
+        notes += routers.sorted { $0.key < $1.key }.flatMap(\.value.notes)
         return notes
     }
 

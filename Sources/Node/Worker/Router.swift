@@ -1,4 +1,4 @@
-// The router on this node, if there is one. The worker tells it which groups serve whenever generations start or end.
+// The routers on this node. The worker tells them which groups serve whenever generations start or end.
 
 import Base
 import ClusterState
@@ -9,7 +9,6 @@ import WireProtocol
 
 /// The state of the router process on this node.
 struct RunningRouter: Sendable {
-    let shard: ShardID
     let http: Endpoint
     var machine: RouterMachine
     /// What operators should know about a router with fixed workers.
@@ -20,37 +19,41 @@ extension Worker {
     /// Updates the workers of the router. A group whose generation has ended gets no more requests. A group that serves
     /// according to the leader gets requests again. For a group that is starting, the router uses its own health
     /// checks.
-    mutating func reconcileRouter() {
-        let running = shards.keys.filter { launchedGroup(of: $0)?.role == .router }.min()
-        guard let running, let group = wantedShards[running], shards[running]?.isRunning == true
-        else {
-            router = nil
-            return
+    mutating func reconcileRouters() {
+        let running = shards.keys.filter {
+            $0.group.role == .router && shards[$0]?.isRunning == true && wantedShards[$0] != nil
         }
-        if router?.shard != running {
-            router = RunningRouter(
-                shard: running, http: group.http, machine: RouterMachine(at: now))
+        routers = routers.filter { running.contains($0.key) }
+        guard !running.isEmpty else { return }
+        let engines = (state.groups + state.predecessors).filter {
+            $0.launched?.role.isEngine == true
         }
-        let engines = state.groups.filter { $0.launched?.role.isEngine == true }
-        let launched = engines.filter { $0.phase == .running }
+        let admitted = engines.filter { $0.phase == .running && $0.traffic == .admitted }
         // The last group of a role stays in the list, because the leader may be wrong about it.
-        let workers = launched.filter { record in
+        let kept = admitted.filter { record in
             summary(of: record)?.condition != .down
-                || !launched.contains { $0.name.role == record.name.role && isServing($0.name) }
-        }.compactMap(\.launched).map(PlannedWorker.init)
-        let serving = workers.filter { isServing($0.group) }.map {
+                || !admitted.contains { $0.name.role == record.name.role && isServing($0) }
+        }
+        func urls(_ records: [GroupRecord]) -> Set<String> {
+            Set(records.compactMap(\.launched).map { PlannedWorker($0).url })
+        }
+        let serving = kept.filter(isServing).compactMap(\.launched).map(PlannedWorker.init).map {
             RouterWorker(url: $0.url, role: $0.role, bootstrapPort: $0.bootstrapPort)
         }
-        let kept = Set(workers.map(\.url))
         let gone: StaleWorkers =
-            knowsAllWorkers
-            ? .allExcept(kept)
-            : .only(
-                Set(engines.compactMap(\.launched).map { PlannedWorker($0).url }).subtracting(kept))
-        let now = now
-        router?.machine.want(serving: serving, gone: gone, at: now)
-        if let call = router?.machine.tick(at: now) {
-            actions.append(.callRouter(running, group.http, call))
+            knowsAllWorkers ? .allExcept(urls(kept)) : .only(urls(engines).subtracting(urls(kept)))
+        let incompatible = urls(
+            state.predecessors.filter { old in kept.contains { !state.canPair(old, $0) } }
+        ).subtracting(urls(kept))
+        for shard in running.sorted() {
+            guard let http = launchedGroup(of: shard)?.http else { continue }
+            var router =
+                routers[shard] ?? RunningRouter(http: http, machine: RouterMachine(at: now))
+            router.machine.want(serving: serving, gone: gone, incompatible: incompatible, at: now)
+            if let call = router.machine.tick(at: now) {
+                actions.append(.callRouter(shard, http, call))
+            }
+            routers[shard] = router
         }
     }
 
@@ -61,36 +64,37 @@ extension Worker {
             && state.plan?.names.allSatisfy { state.record(of: $0).phase != .idle } == true
     }
 
-    private func isServing(_ group: GroupName) -> Bool {
-        let condition = summary(of: state.record(of: group))?.condition
-        return condition == .ready || condition == .degraded && state.record(of: group).hasServed
+    private func isServing(_ record: GroupRecord) -> Bool {
+        let condition = summary(of: record)?.condition
+        return condition == .ready || condition == .degraded && record.hasServed
     }
 
     mutating func routerAnswered(_ shard: ShardID, _ answer: RouterAnswer) {
-        guard router?.shard == shard, let http = router?.http else { return }
-        let now = now
-        if let call = router?.machine.answered(answer, at: now) {
-            actions.append(.callRouter(shard, http, call))
+        guard var router = routers[shard] else { return }
+        defer { routers[shard] = router }
+        if let call = router.machine.answered(answer, at: now) {
+            actions.append(.callRouter(shard, router.http, call))
         }
+
         if case .failed = answer { return }
         var notes: [NodeNote] = []
         if case .fixed(let admits) = answer { notes = fixedRouterNotes(of: shard, admits) }
-        for note in notes where router?.notes.contains(note) == false {
+        for note in notes where !router.notes.contains(note) {
             log(.warning, note.text(on: local))
         }
         if case .fixed = answer { notes.append(.fixedWorkers(shard)) }
-        router?.notes = notes
+        router.notes = notes
     }
 
     /// Names the workers that get no requests. The router is not restarted for them: it registers a worker and closes a
     /// circuit breaker by itself when the worker answers.
     private func fixedRouterNotes(of shard: ShardID, _ admits: [String: Bool]) -> [NodeNote] {
-        let record = state.record(of: shard.group)
+        guard let record = state.record(of: shard.id) else { return [] }
         var notes: [NodeNote] = []
         for worker in record.workers {
             if admits[worker.url] == false {
                 notes.append(.openBreaker(router: shard.group, worker: worker.group, worker.http))
-            } else if admits[worker.url] == nil, isServing(worker.group) {
+            } else if admits[worker.url] == nil, isServing(state.record(of: worker.group)) {
                 notes.append(
                     .unregisteredWorker(router: shard.group, worker: worker.group, worker.http))
             }

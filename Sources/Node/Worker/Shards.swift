@@ -1,6 +1,7 @@
 // Starts the shards that are wanted on this node, and ends outdated ones. An outdated generation must end before a
 // newer one starts. No shard starts while an unwanted one is left, because they would share devices.
 
+import Profiles
 import Base
 import ClusterState
 import Consensus
@@ -11,7 +12,7 @@ extension Worker {
     /// The shards that the committed state wants on this node.
     var wantedShards: [ShardID: Assignment] {
         var wanted: [ShardID: Assignment] = [:]
-        for record in state.groups where record.phase == .running {
+        for record in state.runningGenerations {
             guard let group = record.launched, let rank = group.rank(of: local) else { continue }
             let shard = record.shard(rank)
             if !view.isFenced(shard) { wanted[shard] = group }
@@ -32,12 +33,21 @@ extension Worker {
                 actions.append(.forget(shard))
             }
         }
-        guard view.agreed.isCaughtUp, !view.nodes.isRemoved,
-            !shards.keys.contains(where: { wanted[$0] == nil })
-        else { return }
+        guard view.agreed.isCaughtUp, !view.nodes.isRemoved else { return }
+        let unwanted = shards.keys.filter { wanted[$0] == nil }
         for shard in wanted.keys.sorted() where shards[shard] == nil {
-            drive(shard, .begin)
+            // A predecessor may take minutes to finish its requests. Only engines compete for the devices.
+            let waits = unwanted.contains {
+                !state.isPredecessor($0)
+                    || $0.group.role?.isEngine == true && shard.group.role?.isEngine == true
+            }
+            if !waits { drive(shard, .begin) }
         }
+    }
+
+    /// How long rank 0 of a generation may take to end. Only a predecessor that ends as planned finishes its requests.
+    func grace(of shard: ShardID) -> Duration {
+        state.record(of: shard.id)?.retirement == nil ? timing.stopGrace : timing.drainTimeout
     }
 
     /// Whether an unwanted shard may be ended. The record on disk may be older than the shard, or the record of its
@@ -46,8 +56,9 @@ extension Worker {
         if view.isFenced(shard) { return true }
         if formerCluster(of: shard) != nil { return state.cordon(of: local)?.isDraining == true }
         let known = state.record(of: shard.group)
-        let isOver = known.generation == shard.generation && known.phase != .running
-        return shard.generation < known.generation || view.agreed.isCaughtUp && isOver
+        guard state.record(of: shard.id)?.phase != .running else { return false }
+        let isOver = known.lastGeneration == shard.generation
+        return shard.generation < known.lastGeneration || view.agreed.isCaughtUp && isOver
     }
 
     mutating func drive(_ shard: ShardID, _ input: ShardInput) {
@@ -74,7 +85,9 @@ extension Worker {
     private mutating func perform(_ effect: ShardAction, on shard: ShardID) {
         switch effect {
         case .prepare: prepare(shard)
-        case .stop(let grace): actions.append(.stop(shard, grace: grace))
+        case .stop(let grace):
+            actions.append(
+                .stop(shard, grace: shard.rank == .master ? self.grace(of: shard) : grace))
         case .probe(let kind):
             guard let group = launchedGroup(of: shard) else { return drive(shard, .unasked) }
             actions.append(.probe(shard, ProbeTarget(kind, of: group)))
@@ -82,12 +95,11 @@ extension Worker {
         }
     }
 
-    /// The group of a shard as it was launched. Nil if the shard's generation is not the newest one that this node
-    /// knows. A shard of a newer generation is left alone until this node knows that generation.
+    /// The group of a shard as it was launched. Nil unless its generation is the current one or a predecessor.
+    /// A shard of a newer generation is left alone until this node knows that generation.
     func launchedGroup(of shard: ShardID) -> Assignment? {
-        let record = state.record(of: shard.group)
-        let hasRank = record.launched?.ranks.indices.contains(shard.rank.value) == true
-        return record.generation == shard.generation && hasRank ? record.launched : nil
+        let group = state.record(of: shard.id)?.launched
+        return group?.ranks.indices.contains(shard.rank.value) == true ? group : nil
     }
 
     private mutating func logChange(of shard: ShardID) {

@@ -26,16 +26,15 @@ extension Worker {
             return false
         }
         let limit =
-            stopLimits[shard] ?? now + timing.stopGrace + Self.propagationTime
+            stopLimits[shard] ?? now + grace(of: shard) + Self.propagationTime
         stopLimits[shard] = now < limit ? limit : nil
         return now < limit
     }
 
     /// The node of rank 0, if this shard must wait for it.
     private func masterToWaitFor(_ shard: ShardID) -> NodeID? {
-        let record = state.record(of: shard.group)
         guard shard.rank != .master, shards[shard]?.isRunning == true,
-            record.generation == shard.generation, case .ended(let cause) = record.phase,
+            let record = state.record(of: shard.id), case .ended(let cause) = record.phase,
             cause.leavesEngineSound
         else { return nil }
         return record.launched?.ranks.first?.node

@@ -22,7 +22,7 @@ struct Worker: NodePart, Sendable {
     private(set) var checked: (deployment: Deployment, objection: Objection?)?
     /// Until when each outdated shard waits for the end of rank 0.
     var stopLimits: [ShardID: Instant] = [:]
-    var router: RunningRouter?
+    var routers: [ShardID: RunningRouter] = [:]
 
     /// The log findings of the shards. They are kept until a newer generation is launched.
     var logFindings: [ShardID: ShardFindings] = [:]
@@ -65,7 +65,7 @@ struct Worker: NodePart, Sendable {
         basis = current
         if isNew || !stopLimits.isEmpty { reconcileShards() }
         let messages = isNew || reportDeadline <= now ? messagesToLeader() : []
-        reconcileRouter()
+        reconcileRouters()
         readLogsNow()
         actions += self.actions
         self.actions.removeAll(keepingCapacity: true)
@@ -125,7 +125,8 @@ struct Worker: NodePart, Sendable {
 
     /// When the next step is due even if nothing happens.
     var nextDeadline: Instant? {
-        var next = earlier(reportDeadline, router?.machine.nextDeadline)
+        var next: Instant? = reportDeadline
+        for router in routers.values { next = earlier(next, router.machine.nextDeadline) }
         for shard in shards.values { next = earlier(next, shard.nextDeadline) }
         for limit in stopLimits.values where limit > now { next = earlier(next, limit) }
         return next
@@ -143,7 +144,8 @@ struct Worker: NodePart, Sendable {
         let shards: [ShardID: ShardMachine]
         let findings: [ShardID: ShardFindings]
         let notes: [NodeNote]
-        let routerNotes: [NodeNote]?
+        let routerNotes: [ShardID: [NodeNote]]
+        let routerWorkers: [ShardID: [String]?]
         let inventory: SentInventory?
 
         init(_ worker: Worker) {
@@ -157,7 +159,8 @@ struct Worker: NodePart, Sendable {
             shards = worker.shards
             findings = worker.logFindings
             notes = worker.agentNotes
-            routerNotes = worker.router?.notes
+            routerNotes = worker.routers.mapValues(\.notes)
+            routerWorkers = worker.routers.mapValues(\.machine.listedURLs)
             inventory = worker.inventory
         }
     }

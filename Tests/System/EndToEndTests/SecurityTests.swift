@@ -114,7 +114,7 @@ extension EndToEnd {
                 modelPath: ClusterSettings.modelPath,
                 engine: .command(["sh", "-c", "touch \(mark)"]))
             let command = ClusterState.Command(
-                .apply(deployment, atOnce: true), at: cluster.loop.wallTime)
+                .apply(deployment, .atOnce), at: cluster.loop.wallTime)
             intruder.send(.request(RequestID(1), .propose(command)))
             try cluster.wait(for: "the refusal") {
                 intruder.messages.contains {

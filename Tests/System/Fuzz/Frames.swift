@@ -152,7 +152,7 @@ extension Step {
         ])
         if let plan = state.plan, let deployment = state.deployment {
             let next = Plan(epoch: plan.epoch.next, groups: plan.groups, spares: plan.spares)
-            changes += [[agreed(.plan(next))], [agreed(.apply(deployment, atOnce: true))]]
+            changes += [[agreed(.plan(next))], [agreed(.apply(deployment, .atOnce))]]
             changes += plan.groups.map { group in
                 let generation = state.record(of: group.name).generation
                 let cause = EndCause(

@@ -112,7 +112,7 @@ private func repeated(_ text: String, _ count: Int) -> String {
         let profile = try ProfileCatalog.profile(named: "glm-5.1-w4a8-16p-in3k5-out1k5-50ms")
         let mixed = Deployment(
             profile: profile, modelPath: "/w", engine: .sglang)
-        try Step.run([.agreed(.apply(mixed, atOnce: true))])
+        try Step.run([.agreed(.apply(mixed, .atOnce))])
     }
 
     @Test func `a finding about the largest die ends no agent`() throws {

@@ -182,9 +182,9 @@ struct Cluster {
 
     /// Sends a request to an agent and waits for the answer.
     mutating func ask(_ index: Int, _ request: OperatorRequest) throws -> PeerAnswer {
-        if case .propose(.stop(let group)) = request {
+        if case .propose(.stop(let group, _)) = request {
             simulation.invariants.operatorTouched(group)
-        } else if case .propose(.restart(let group)) = request {
+        } else if case .propose(.restart(let group, _)) = request {
             simulation.invariants.operatorTouched(group)
         }
         let id = simulation.ask(index, request)

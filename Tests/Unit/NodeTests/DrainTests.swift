@@ -46,9 +46,7 @@ import WireProtocol
         #expect(
             record?.reason
                 == .drained(
-                    RankPlace(NodeRank(1), on: NodeID(cluster.name(drained))),
-                    successor: NodeID(cluster.name(spare))
-                ))
+                    RankPlace(NodeRank(1), on: NodeID(cluster.name(drained)))))
 
         // The node returns as the spare. No rank moves.
         let running = cluster.processes
@@ -176,8 +174,7 @@ import WireProtocol
         #expect(
             ledger.last(of: GroupName("prefill-0"))?.reason
                 == .drained(
-                    RankPlace(.master, on: NodeID(cluster.name(owner))),
-                    successor: NodeID(cluster.name(spare))))
+                    RankPlace(.master, on: NodeID(cluster.name(owner)))))
         for name in ["prefill-1", "decode-0"] {
             #expect(ledger.last(of: GroupName(name))?.kind == .dependency)
         }

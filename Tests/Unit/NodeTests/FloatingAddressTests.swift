@@ -18,7 +18,7 @@ import WireProtocol
         cluster.settle()
         var new = try #require(try cluster.machine(0).state.deployment)
         new.profile = new.profile.scaled(to: [.router: 2])
-        #expect(try cluster.ask(0, .propose(.apply(new, atOnce: false))).isAccepted)
+        #expect(try cluster.ask(0, .propose(.apply(new))).isAccepted)
         cluster.wait { (try? $0.status(0).routers.map(\.state)) == [.ready, .ready] }
         for (name, state) in zip(["router", "router-1"], states) {
             let router = try #require(cluster.processes(of: name).first)

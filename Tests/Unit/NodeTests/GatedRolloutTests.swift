@@ -24,7 +24,8 @@ import Testing
     }
 
     private mutating func apply(_ deployment: Deployment, atOnce: Bool = false) throws {
-        #expect(try cluster.ask(0, .propose(.apply(deployment, atOnce: atOnce))).isAccepted)
+        #expect(
+            try cluster.ask(0, .propose(.apply(deployment, Strategy(isAtOnce: atOnce)))).isAccepted)
     }
 
     private mutating func waitForNewEngines() {

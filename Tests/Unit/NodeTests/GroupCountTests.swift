@@ -15,7 +15,7 @@ import WireProtocol
     private func scale(_ cluster: inout Cluster, _ counts: [Role: Int]) throws -> PeerAnswer {
         var new = try #require(try cluster.machine(0).state.deployment)
         new.profile = new.profile.scaled(to: counts)
-        return try cluster.ask(0, .propose(.apply(new, atOnce: false)))
+        return try cluster.ask(0, .propose(.apply(new)))
     }
 
     private func wait(_ cluster: inout Cluster, for names: [String]) {

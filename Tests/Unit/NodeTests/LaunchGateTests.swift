@@ -216,7 +216,7 @@ import WireProtocol
         let new = Deployment(
             profile: old.profile, modelPath: "/models/new",
             engine: old.engine, policy: old.policy)
-        #expect(try cluster.ask(0, .propose(.apply(new, atOnce: true))).isAccepted)
+        #expect(try cluster.ask(0, .propose(.apply(new, .atOnce))).isAccepted)
         cluster.wait(.seconds(60)) { cluster in
             cluster.processes(outside: "router").allSatisfy {
                 $0.shard.generation == Generation(2)

@@ -108,14 +108,14 @@ import Testing
         cluster.pass(.seconds(40))
         #expect(serving(cluster) == [hasFallback ? "mixed-0" : "prefill-0"])
         guard hasFallback else { return }
-        #expect(try cluster.ask(0, .propose(.apply(wanted, atOnce: false))).refusal != nil)
+        #expect(try cluster.ask(0, .propose(.apply(wanted))).refusal != nil)
         let running = cluster.processes
         cluster.simulation.boot(3)
         cluster.pass(.seconds(90))
         #expect(cluster.processes == running)
         let notes = try cluster.status(0).notes
         #expect(notes.count == 1 && notes[0].contains("`glm-agent apply --revision 1`"), "\(notes)")
-        #expect(try cluster.ask(0, .propose(.apply(wanted, atOnce: false))).isAccepted)
+        #expect(try cluster.ask(0, .propose(.apply(wanted))).isAccepted)
         cluster.wait(.seconds(60)) { serving($0) == ["prefill-0", "decode-0"] }
         cluster.settle()
     }

@@ -30,7 +30,7 @@ import WireProtocol
     private func apply(
         _ cluster: inout Cluster, _ deployment: Deployment, atOnce: Bool = false
     ) throws -> PeerAnswer {
-        return try cluster.ask(0, .propose(.apply(deployment, atOnce: atOnce)))
+        return try cluster.ask(0, .propose(.apply(deployment, Strategy(isAtOnce: atOnce))))
     }
 
     /// Whether every group runs the wanted deployment and serves.
@@ -153,7 +153,7 @@ import WireProtocol
         for index in cluster.indices { cluster.simulation.replaceFile(of: index, by: file) }
         cluster.pass(.seconds(20))
         #expect(
-            try cluster.ask(cluster.follower, .propose(.apply(applied, atOnce: false))).isAccepted)
+            try cluster.ask(cluster.follower, .propose(.apply(applied))).isAccepted)
         cluster.wait(.seconds(120)) { self.isDone($0, 2) }
         let running = cluster.processes
         cluster.simulation.repair { $0.boot(gone) }

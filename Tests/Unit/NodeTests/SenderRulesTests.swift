@@ -226,7 +226,7 @@ import WireProtocol
         var foreign = allowed
         foreign.engine = .command(["sh", "-c", "id"])
         let group = try log.plan().groups[0]
-        log.agree(.apply(foreign, atOnce: true))
+        log.agree(.apply(foreign, .atOnce))
         log.agree(.launch(log.replan().groups[0], Generation(1)))
         var worker = Worker(log.view)
         var actions: [NodeAction] = []

@@ -145,7 +145,7 @@ import WireProtocol
                     + "glm-agent apply agent.yaml"
             ])
         #expect(status.members.allSatisfy { $0.fileDifferences == nil })
-        #expect(try cluster.ask(0, .propose(.apply(new, atOnce: false))).isAccepted)
+        #expect(try cluster.ask(0, .propose(.apply(new))).isAccepted)
         cluster.pass(.seconds(10))
         let notes = try cluster.status(0).notes
         #expect(notes.count == 1 && notes[0].hasPrefix("node-3, node-4 started"), "\(notes)")

@@ -101,7 +101,7 @@ import WireProtocol
         _ = step()
         var new = log.configuration.deployment
         new.modelPath += "-2"
-        log.agree(.apply(new, atOnce: false))
+        log.agree(.apply(new))
         var actions: [NodeAction] = []
         _ = worker.step(prepared(), seeing: log.view, into: &actions)
         let commands = actions.compactMap {

@@ -10,7 +10,8 @@ extension ReplicatedState: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
             revisions, isWanted, plan, epoch, groups, ledger, nextSequence,
-            electedTerm, present, unasked, restartLedger, cordons, isRolloutAtOnce, roster,
+            electedTerm, present, unasked, restartLedger, cordons, strategy, provenRevision,
+            predecessors, roster,
             lostNodes, failedLoneRestarts, service)
     }
 
@@ -20,7 +21,8 @@ extension ReplicatedState: CBORRecord {
             plan: fields.next(), epoch: fields.next(), groups: fields.next(), ledger: fields.next(),
             nextSequence: fields.next(), electedTerm: fields.next(), present: fields.next(),
             unasked: fields.next(), restartLedger: fields.next(), cordons: fields.next(),
-            isRolloutAtOnce: fields.next(), roster: fields.next(),
+            strategy: fields.next(), provenRevision: fields.next(), predecessors: fields.next(),
+            roster: fields.next(),
             lostNodes: fields.next(), failedLoneRestarts: fields.next(), service: fields.next())
     }
 }
@@ -35,7 +37,8 @@ extension GroupRecord: CBORRecord {
         output.record(
             name, generation, phase, launched, revision, failures, restarts,
             isStoppedByOperator, launchedAt, servesSince, lastFailure, storeGeneration,
-            formerCluster, sglang, workers, pairing, lastLoad)
+            formerCluster, sglang, workers, abandoned, traffic, retirement, isRestartOrdered,
+            pairing, lastLoad)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -54,6 +57,10 @@ extension GroupRecord: CBORRecord {
         formerCluster = try fields.next()
         sglang = try fields.next()
         workers = try fields.next()
+        abandoned = try fields.next()
+        traffic = try fields.next()
+        retirement = try fields.next()
+        isRestartOrdered = try fields.next()
         pairing = try fields.next()
         lastLoad = try fields.next()
     }
@@ -151,6 +158,7 @@ extension Revision.Author: CBORRecord {
         case .file(let node): output.record(1, node)
         case .order(let requester): output.record(2, requester)
         case .fallback(let revision): output.record(3, revision)
+        case .undo(let revision, let id, let reason): output.record(4, revision, id, reason)
         }
     }
 
@@ -159,6 +167,7 @@ extension Revision.Author: CBORRecord {
         case 1: self = try .file(of: fields.next())
         case 2: self = try .order(fields.next())
         case 3: self = try .fallback(of: fields.next())
+        case 4: self = try .undo(of: fields.next(), fields.next(), fields.next())
         default: throw fields.invalid(Self.self)
         }
     }

@@ -46,7 +46,7 @@ extension EndReason: CBORRecord {
         case .deploymentChanged: output.record(8)
         case .workersChanged: output.record(17)
         case .removed: output.record(18)
-        case .drained(let place, let successor): output.record(9, place, successor)
+        case .drained(let place): output.record(9, place)
         case .launchLost: output.record(10)
         case .softwareChanged(let node): output.record(16, node)
         case .stopped: output.record(11)
@@ -78,7 +78,7 @@ extension EndReason: CBORRecord {
         case 8: self = .deploymentChanged
         case 17: self = .workersChanged
         case 18: self = .removed
-        case 9: self = try .drained(fields.next(), successor: fields.next())
+        case 9: self = try .drained(fields.next())
         case 10: self = .launchLost
         case 16: self = try .softwareChanged(on: fields.next())
         case 11: self = .stopped

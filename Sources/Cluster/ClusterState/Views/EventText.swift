@@ -11,6 +11,13 @@ extension LedgerEvent {
             "deployment \(profile), revision \(revision)" + (atOnce ? ", all groups at once" : "")
         case .fellBack(let revision, let profile, let wanted):
             "fallback \(profile), revision \(revision), because revision \(wanted) does not fit on the usable nodes"
+        case .undone(let revision, let proven, let id, let reason):
+            "revision \(revision) is undone, and the deployment of revision \(proven) is in force again: \(id.group) failed: \(reason.text)"
+        case .retired(_, let reason): reason.text
+        case .traffic(let id, .admitted): "\(id.group) gets requests"
+        case .traffic(let id, _):
+            "this generation of \(id.group) gets no new requests, and ends after its last one"
+        case .reinstated(let id): "this generation of \(id.group) stays"
         case .rolloutAtOnce(let profile):
             "deployment \(profile): all remaining groups change at once"
         case .planned(let epoch, let groups):

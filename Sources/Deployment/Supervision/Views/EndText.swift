@@ -34,8 +34,8 @@ extension EndReason {
         case .removed: "it was removed from the deployment"
         case .workersChanged:
             "its workers have changed, and this router takes them only at its start"
-        case .drained(let place, let successor):
-            "\(place.node) is drained: \(successor) takes rank \(place.rank)"
+        case .drained(let place): "\(place.holder), is drained"
+
         case .softwareChanged(let node): "the software on \(node) has changed since its examination"
         case .launchLost: "its launch was lost when nodes lost their state"
         case .stopped: "stopped by the operator"

@@ -83,7 +83,11 @@ extension GroupWait {
         case .lostLaunch(let group, let generation, let wait): wait.text(of: group, generation)
         case .turn(let group): "\(group) comes before it"
         case .service(let group): "until \(group) serves"
-        case .move(let group): "until \(group) has moved"
+        case .interruption:
+            "for free nodes, because it would interrupt the service now; give the order again to accept that"
+        case .spare: "for a node that can take its rank"
+        case .router(let router): "until \(router) has changed its workers"
+        case .admission: "for a test request with a partner of its revision"
         }
     }
 }

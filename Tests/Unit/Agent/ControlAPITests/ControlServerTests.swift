@@ -317,7 +317,7 @@ import WireProtocol
             profile: .named("ours"), modelPath: "/w",
             engine: .command(["/bin/wrapper", "-v"]))
         bench.agent.state.apply(
-            Command(.apply(deployment, atOnce: false), at: WallTime(millisecondsSinceEpoch: 1)))
+            Command(.apply(deployment), at: WallTime(millisecondsSinceEpoch: 1)))
         let told = try JSONValue(parsing: bench.send(.get, "/v1/deployment").body)
         #expect(
             told["profile_yaml"] == .string(deployment.profile.yaml) && told["model_path"] == "/w")

@@ -18,7 +18,7 @@ import WireProtocol
             let deployment = Deployment(
                 profile: .named(name), modelPath: "/w", engine: .rehearsal)
             bench.agent.state.apply(
-                Command(.apply(deployment, atOnce: false), at: WallTime(millisecondsSinceEpoch: 1)))
+                Command(.apply(deployment), at: WallTime(millisecondsSinceEpoch: 1)))
         }
         #expect(try JSONValue(parsing: bench.send(.get, path).body)["profile"] == "first")
 

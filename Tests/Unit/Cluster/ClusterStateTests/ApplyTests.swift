@@ -399,7 +399,7 @@ import Testing
     @Test func `a new deployment increases the serial number that each launch records`() {
         var state = Self.state(Self.launch(1))
         #expect(state.record(of: Self.prefill).revision == state.revision)
-        state.take(.apply(Fixture.deployment("b"), atOnce: false))
+        state.take(.apply(Fixture.deployment("b")))
         #expect(state.record(of: Self.prefill).revision + 1 == state.revision)
     }
 

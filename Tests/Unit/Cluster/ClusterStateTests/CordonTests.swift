@@ -75,33 +75,6 @@ import Testing
         state.take(.plan(Plan(epoch: Epoch(3), groups: moved.groups, spares: [])))
     }
 
-    /// Plans prefill-0, which runs on node-1 and node-2, on the given nodes and cancels the moves
-    /// that are no longer needed.
-    /// - Returns: its nodes afterwards.
-    private func kept(
-        moving nodes: [String], cordoned: NodeID? = nil, isThere: Bool = true
-    ) -> [String] {
-        var state = state
-        state.take(.launch(Fixture.group("prefill-0"), Generation(1)))
-        let groups = [
-            Fixture.group("prefill-0", nodes: nodes), Fixture.group("decode-0"),
-            Fixture.group("router", nodes: ["node-3"]),
-        ]
-        state.take(.plan(Plan(epoch: Epoch(2), groups: groups, spares: [])))
-        if let cordoned { state.take(.cordon(cordoned, .cordon)) }
-        let plan = state.planWithoutNeedlessMoves { _ in isThere }
-        return plan?.groups[0].ranks.map(\.node.name) ?? []
-    }
-
-    @Test func `a planned move is cancelled only if every rank can stay where it runs`() {
-        #expect(kept(moving: ["node-4", "node-2"]) == ["node-1", "node-2"])
-        #expect(kept(moving: ["node-4", "node-2"], isThere: false) == ["node-4", "node-2"])
-        let first = NodeID("node-1")
-        #expect(kept(moving: ["node-4", "node-2"], cordoned: first) == ["node-4", "node-2"])
-        // node-2 would get a different rank, which a cordon does not allow.
-        #expect(kept(moving: ["node-2", "node-4"], cordoned: second) == ["node-2", "node-4"])
-    }
-
     @Test mutating func `an operator reads what a cordon or a drain changes`() {
         #expect(
             state.consequence(of: .cordon(second, .drain)).text

@@ -93,7 +93,7 @@ import Testing
         let cause = Fixture.cause(kind)
         let nodes = (1...4).map { NodeID("node-\($0)") }.filter { _ in generator.chance(0.3) }
         switch Int.random(in: 0..<20, using: &generator) {
-        case 0: return .apply(Fixture.deployment(generator.chance(0.5) ? "a" : "b"), atOnce: false)
+        case 0: return .apply(Fixture.deployment(generator.chance(0.5) ? "a" : "b"))
         case 1, 2:
             let nodes = generator.chance(0.3) ? ["node-4"] : nil
             return .plan(

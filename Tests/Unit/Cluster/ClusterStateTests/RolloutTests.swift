@@ -22,14 +22,14 @@ import Testing
     @Test mutating func `a revision has its number, its time and its author`() {
         let alice = Requester(name: "user alice", node: NodeID("node-2"))
         state.apply(
-            Command(.apply(b, atOnce: false), at: Fixture.time + .seconds(9), askedBy: alice))
+            Command(.apply(b), at: Fixture.time + .seconds(9), askedBy: alice))
         #expect(state.revisions.map(\.number) == [1, 2] && state.deployment == b)
         #expect(state.revisions.map(\.author) == [.file(of: NodeID("node-1")), .order(alice)])
         #expect(state.revisions.last?.time == Fixture.time + .seconds(9))
     }
 
     @Test mutating func `the history keeps the newest revisions, and those that a group runs`() {
-        for number in 2...40 { state.take(.apply(Fixture.deployment("\(number)"), atOnce: false)) }
+        for number in 2...40 { state.take(.apply(Fixture.deployment("\(number)"))) }
         #expect(state.revisions.map(\.number) == [1] + (21...40))
         #expect(state.deployment(ofRevision: 1) == a)
     }
@@ -38,7 +38,7 @@ import Testing
         for number in 2...20 {
             var large = b
             large.modelPath = String(repeating: "/", count: 250_000 + number)
-            state.take(.apply(large, atOnce: false))
+            state.take(.apply(large))
         }
         #expect(state.revisions.map(\.number) == [1, 17, 18, 19, 20])
     }
@@ -47,13 +47,13 @@ import Testing
         var new = a
         new.policy.timing.loadLimit = .seconds(7200)
 
-        state.take(.apply(new, atOnce: false))
+        state.take(.apply(new))
         state.take(.plan(Fixture.plan(2, revision: 2)))
         #expect(state.record(of: GroupName("prefill-0")).revision == 2)
     }
 
     @Test mutating func `no group is launched from the plan of an earlier revision`() {
-        state.take(.apply(Fixture.deployment("next"), atOnce: false))
+        state.take(.apply(Fixture.deployment("next")))
         let launch = Command(.launch(Fixture.group("router"), Generation(1)), at: Fixture.time)
         #expect(state.apply(launch) == .wrongPlan(Epoch(1)))
     }
@@ -69,27 +69,27 @@ import Testing
         let outage =
             "prefill-0 is the only prefill group that runs: no request is answered while it restarts and loads"
         #expect(
-            state.consequence(of: .apply(b, atOnce: false)).text
+            state.consequence(of: .apply(b)).text
                 == "b: agreed; the changed groups restart one at a time, each when the previous group "
                 + "serves; \(outage). Watch: glm-agent status")
         #expect(
-            state.consequence(of: .apply(b, atOnce: true)).text
+            state.consequence(of: .apply(b, .atOnce)).text
                 == "b: agreed; the changed groups restart all at once; \(outage). "
                 + "Watch: glm-agent status")
     }
 
     @Test mutating func `an operator can let the rest of a gradual change happen at once`() {
-        state.take(.apply(b, atOnce: false))
-        #expect(!state.isRolloutAtOnce)
+        state.take(.apply(b))
+        #expect(!state.strategy.isAtOnce)
         let revision = state.revision
-        state.take(.apply(b, atOnce: true))
-        #expect(state.isRolloutAtOnce)
+        state.take(.apply(b, .atOnce))
+        #expect(state.strategy.isAtOnce)
         #expect(state.revision == revision)
         let before = state
         #expect(
-            state.consequence(of: .apply(b, atOnce: true)).text
+            state.consequence(of: .apply(b, .atOnce)).text
                 == "b: agreed already; nothing changes")
-        #expect(state.apply(Command(.apply(b, atOnce: true), at: Fixture.time)) == .redundant)
+        #expect(state.apply(Command(.apply(b, .atOnce), at: Fixture.time)) == .redundant)
         #expect(state == before)
     }
 }

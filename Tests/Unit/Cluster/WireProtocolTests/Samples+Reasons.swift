@@ -114,7 +114,7 @@ private let endReasons: [(EndReason, String)] = [
     (.failedAfterLoss(of: master, crash), "n1, which held rank 0, is gone; \(crashText)"),
     (.planChanged, "the plan has changed"),
     (.deploymentChanged, "its deployment has changed"),
-    (.drained(second, successor: spare), "n2 is drained: n5 takes rank 1"),
+    (.drained(second), "n2, which holds rank 1, is drained"),
     (.softwareChanged(on: NodeID("n2")), "the software on n2 has changed since its examination"),
     (.launchLost, "its launch was lost when nodes lost their state"),
     (.stopped, "stopped by the operator"),
@@ -234,7 +234,13 @@ private let waits: [(GroupWait, String)] = [
     ),
     (.turn(of: prefill), "prefill-0 comes before it"),
     (.service(of: prefill), "until prefill-0 serves"),
-    (.move(of: prefill), "until prefill-0 has moved"),
+    (.router(GroupName("router")), "until router has changed its workers"),
+    (
+        .interruption,
+        "for free nodes, because it would interrupt the service now; give the order again to accept that"
+    ),
+    (.spare, "for a node that can take its rank"),
+    (.admission, "for a test request with a partner of its revision"),
 ]
 
 private let groupReasons: [(GroupReason, String)] = [

@@ -108,7 +108,7 @@ extension Sample {
             revisions: [], isWanted: true, plan: nil, epoch: .none,
             groups: [],
             ledger: [], nextSequence: 7, electedTerm: 1, present: [first.node],
-            isRolloutAtOnce: true,
+            strategy: .atOnce,
             roster: Roster(
                 serial: 7, entries: [.init(first), .init(second, mayVote: false)],
                 departures: [

@@ -196,8 +196,8 @@ extension Sample {
         Sample("drain by force", .cordon(NodeID("node-2"), .force)),
         Sample("uncordon", .uncordon(NodeID("node-2"))),
         Sample("record", .record(.drill("kill-shard", target: "decode-0/1"))),
-        Sample("apply", .apply(deployment(.sglang), atOnce: false)),
-        Sample("apply at once", .apply(deployment(.command(["x"])), atOnce: true)),
+        Sample("apply", .apply(deployment(.sglang))),
+        Sample("apply at once", .apply(deployment(.command(["x"])), .atOnce)),
         Sample(
             "launch with the end of the generation before",
             .launch(
@@ -335,7 +335,7 @@ extension Sample {
             Cordon(
                 node: NodeID("node-2"), kind: .drain, since: WallTime(millisecondsSinceEpoch: 5))
         ],
-        isRolloutAtOnce: true)
+        strategy: .atOnce)
 
     private static func revision(_ number: UInt64, _ engine: EngineKind) -> Revision {
         let node = NodeID("node-1")

@@ -1,0 +1,210 @@
+// Which serving generation retires next, and whether it keeps its traffic until its successor serves.
+
+import Base
+import Planning
+import Profiles
+import Supervision
+
+extension Rollout {
+    /// Groups that get no successor retire without a turn.
+    func removal(of outdated: [Outdated], _ waits: inout [GroupName: GroupWait]) -> RolloutStep? {
+        var step = RolloutStep()
+        for (record, reason) in outdated
+        where !state.isWanted(record.name) || state.plan?.group(record.name) == nil {
+            switch reason {
+            case .planChanged:
+                waits[record.name] = state.plan?.unplaced(record.name).map {
+                    .unplaced($0.reason, [])
+                }
+            case .removed where changesLayout: break
+            case .removed:
+                let staying = state.groups.filter {
+                    $0.name.role == record.name.role && state.isWanted($0.name)
+                }
+                let isLast = !staying.contains(where: \.takesTraffic) && !isInTheWay(record)
+                waits[record.name] =
+                    facts.obstacle(record)
+                    ?? (isLast ? staying.first.map { .service(of: $0.name) } : nil)
+                if waits[record.name] == nil {
+                    step.retire(record, because: reason, keepsTraffic: false)
+                }
+            default: step.retire(record, because: reason, keepsTraffic: false)
+            }
+        }
+        return step.retire.isEmpty ? nil : step
+    }
+
+    func replacement(of outdated: [Outdated], _ waits: inout [GroupName: GroupWait]) -> RolloutStep?
+    {
+        var open = outdated.filter { waits[$0.record.name] == nil }
+        for (record, _) in open { waits[record.name] = facts.obstacle(record) }
+        open.removeAll { waits[$0.record.name] != nil }
+        let engines = open.filter { $0.record.name.role != .router }
+        if changesLayout || engines.contains(where: { restartsAll($0.record) }) {
+            return interruption(changesLayout ? open : engines, &waits)
+        }
+        let obsolete = engines.filter { state.isObsolete($0.record) }
+        if let step = firstOfNewRevision(among: obsolete, &waits) { return step }
+        var earlier: [Role: GroupName] = [:]
+        for next in open where waits[next.record.name] == nil {
+            let (record, kind) = (
+                next.record, next.record.name.role == .router ? Role.router : .mixed
+            )
+            if let wait = turn(of: next, after: earlier[kind]), !isInTheWay(record) {
+                waits[record.name] = wait
+            } else if let step = replace(next, &waits) {
+                return step
+            }
+            if waits[record.name] != .interruption { earlier[kind] = earlier[kind] ?? record.name }
+        }
+        return nil
+    }
+
+    /// Whether the deployment has other roles than those that serve. The routers of one layout cannot serve the other.
+    private var changesLayout: Bool {
+        workers.contains { $0.name.role.map(roles.contains) != true }
+    }
+
+    /// Whether the installed MemFabric lets no other group continue when this one restarts.
+    private func restartsAll(_ record: GroupRecord) -> Bool {
+        state.sharesStore && record.launched?.storeOwner == record.name
+            || record.name.role.map { state.restartsJointly($0, with: record.pairing.rule) } == true
+    }
+
+    /// Whether a group that does not run waits for this one.
+    private func isInTheWay(_ record: GroupRecord) -> Bool {
+        facts.blocksAnother(record)
+            || (state.plan?.groups ?? []).contains { other in
+                state.isWanted(other.name) && state.record(of: other.name).phase != .running
+                    && state.occupants(of: other).contains { $0.id == record.id }
+            }
+    }
+
+    /// What a group waits for before it retires. One engine group and one router change at a time. For a new revision,
+    /// all other groups must serve. Otherwise only those must that are down for an order.
+    private func turn(of next: Outdated, after earlier: GroupName?) -> GroupWait? {
+        let isRouter = next.record.name.role == .router
+        let isRollout = next.reason == .deploymentChanged
+        if let earlier { return .turn(of: earlier) }
+        for other in state.plan?.groups ?? []
+        where other.name != next.record.name && state.isWanted(other.name) {
+            // Only routers wait for routers. They wait for engines only in a rollout.
+            guard other.role == .router ? isRouter : !isRouter || isRollout else { continue }
+            let theirs = state.record(of: other.name)
+            let serves = theirs.takesTraffic && facts.answers(theirs) == true
+            let isHandingOver = state.servingPredecessor(of: other.name) != nil
+            if isHandingOver || !serves && (isRollout || isDownByOrder(theirs)) {
+                return .service(of: other.name)
+            }
+        }
+        return state.servingPredecessor(of: next.record.name).map { .service(of: $0.name) }
+    }
+
+    /// Other groups do not wait for a group that was given up or has lost a node, because it may be gone for long.
+    private func isDownByOrder(_ record: GroupRecord) -> Bool {
+        if case .failed = record.phase { return false }
+        return record.traffic != .admitted
+            && state.restartLedger.sinceServed(record.name).first?.kind != .nodeLost
+    }
+
+    // MARK: - Where the successor loads
+
+    private func replace(_ next: Outdated, _ waits: inout [GroupName: GroupWait]) -> RolloutStep? {
+        let record = next.record
+        var (beside, pause) = (RolloutStep(), RolloutStep())
+        beside.retire(record, because: next.reason, keepsTraffic: true)
+        pause.retire(record, because: next.reason, keepsTraffic: false)
+        guard record.name.role != .router else {
+            if state.plan?.group(record.name)?.ranks != record.launched?.ranks { return beside }
+            return hasPeer(record) || next.reason == .workersChanged
+                ? pause : interruption([next], &waits)
+        }
+        // Without a router, clients would not find a successor at another address.
+        let lenders =
+            state.plan?.routers.isEmpty == false && !isInTheWay(record) ? lenders(for: beside) : nil
+        if lenders?.isEmpty == true { return beside }
+        if hasPeer(record) { return pause }
+        if lenders != nil { return beside }
+        guard plan(after: pause)?.groups.contains(where: { $0.role == record.name.role }) == true
+        else {
+            waits[record.name] = .spare
+            return nil
+        }
+        return interruption([next], &waits)
+    }
+
+    /// One group of each role starts beside the obsolete ones. The others keep their traffic until these take it.
+    private func firstOfNewRevision(
+        among obsolete: [Outdated], _ waits: inout [GroupName: GroupWait]
+    ) -> RolloutStep? {
+        guard !obsolete.isEmpty else { return nil }
+        let new = (state.plan?.groups ?? []).filter {
+            $0.role.isEngine && state.isWanted($0.name)
+                && !state.isObsolete(state.record(of: $0.name))
+        }
+        var step = RolloutStep()
+        for role in roles where !new.contains(where: { $0.role == role }) {
+            guard let first = obsolete.first(where: { $0.record.name.role == role }) else {
+                continue
+            }
+            step.retire(first.record, because: first.reason, keepsTraffic: true)
+        }
+        if !step.retire.isEmpty {
+            return lenders(for: step) != nil ? step : interruption(obsolete, &waits)
+        }
+        if obsolete.contains(where: { isInTheWay($0.record) }) {
+            return interruptionOrPause(obsolete, &waits)
+        }
+        let awaited = new.first { !state.record(of: $0.name).hasServed } ?? new.first
+        for (record, _) in obsolete { waits[record.name] = awaited.map { .service(of: $0.name) } }
+        return nil
+    }
+
+    private func interruptionOrPause(_ obsolete: [Outdated], _ waits: inout [GroupName: GroupWait])
+        -> RolloutStep?
+    {
+        guard let next = obsolete.first(where: { isInTheWay($0.record) && hasPeer($0.record) })
+        else {
+            return interruption(obsolete, &waits)
+        }
+        var step = RolloutStep()
+        step.retire(next.record, because: next.reason, keepsTraffic: false)
+        return step
+    }
+
+    /// The groups that give up their nodes if these generations keep theirs. Nil if a successor does not fit, or if a role
+    /// would have nothing that serves.
+    private func lenders(for step: RolloutStep) -> [GroupName]? {
+        guard let plan = plan(after: step), step.retire.allSatisfy({ plan.group($0.group) != nil })
+        else { return nil }
+        let lenders = state.groups.filter {
+            $0.phase == .running && $0.name.role?.isEngine == true && plan.unplaced($0.name) != nil
+        }
+        let left = workers.filter { worker in !lenders.contains { $0.id == worker.id } }
+        return lenders.isEmpty || canServe(left) ? lenders.map(\.name) : nil
+    }
+
+    private func plan(after step: RolloutStep) -> Plan? {
+        var after = state
+        after.apply(
+            Command(.rollOut(step, at: state.nextSequence), at: WallTime(millisecondsSinceEpoch: 0))
+        )
+        return schedule(after)
+    }
+
+    /// These generations retire before their successors serve, if the operator has accepted that.
+    private func interruption(_ groups: [Outdated], _ waits: inout [GroupName: GroupWait])
+        -> RolloutStep?
+    {
+        let isOrdered = groups.contains { !$0.record.isAtRankLimit && $0.reason != .planChanged }
+        var step = RolloutStep()
+        for (record, reason) in groups {
+            if state.strategy.mayInterrupt || !isOrdered || !isServing {
+                step.retire(record, because: reason, keepsTraffic: false)
+            } else {
+                waits[record.name] = .interruption
+            }
+        }
+        return step.retire.isEmpty ? nil : step
+    }
+}

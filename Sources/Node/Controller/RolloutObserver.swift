@@ -1,0 +1,101 @@
+// What a rollout must know from the reports of the nodes and from the launch gate. ClusterState/Rollout decides.
+
+import Consensus
+import Base
+import ClusterState
+import Doctor
+import Planning
+import Profiles
+import Supervision
+import WireProtocol
+
+/// Collects the facts for a rollout.
+struct RolloutObserver: ClusterReader {
+    let cluster: ClusterKnowledge
+    let gates: GateReconciler
+    let conditions: Conditions
+
+    private var rules: GateRules { GateRules(cluster: cluster) }
+
+    var facts: RolloutFacts {
+        var facts = RolloutFacts()
+        facts.answers = { conditions[$0]?.serves }
+        facts.obstacle = obstacle(toReplacing:)
+        facts.blocksAnother = blocksAnother
+        facts.hasFixedWorkers = hasFixedWorkers
+        facts.lists = lists
+        facts.isGone = isGone
+        return facts
+    }
+
+    // MARK: - Routers
+
+    private func hasFixedWorkers(_ router: GroupRecord) -> Bool {
+        router.launched?.nodes.first.flatMap { reports[$0] }?.notes.contains(
+            .fixedWorkers(router.shard(.master))) == true
+    }
+
+    /// A router whose agent is away for long cannot be told. It gives up the address when it has no workers left.
+    private func lists(_ router: GroupRecord, _ worker: PlannedWorker) -> Bool? {
+        guard let node = router.launched?.nodes.first,
+            absentSince(node).map({ now - $0 < timing.stableView }) != false
+        else { return nil }
+        guard absentSince(node) == nil, let listed = reports[node]?[router.shard(.master)]?.workers
+        else {
+            // Until the router tells, it is assumed to have the opposite of what is wanted.
+            return !state.runningGenerations.contains {
+                $0.takesTraffic && $0.launched.map(PlannedWorker.init) == worker
+            }
+        }
+        return listed.contains(worker.url)
+    }
+
+    // MARK: - Processes
+
+    private func isGone(_ record: GroupRecord) -> Bool {
+        (record.launched?.nodes ?? []).allSatisfy { node in
+            guard absentSince(node) == nil else { return true }
+            guard let report = reports[node],
+                report.applied >= view.agreed.endings[record.name] ?? .zero
+            else { return false }
+            return !report.shards.contains { $0.shard.id == record.id && !$0.state.isOver }
+        }
+    }
+
+    /// Whether a rank of another group cannot start, because this group listens on its port or holds its devices.
+    private func blocksAnother(_ record: GroupRecord) -> Bool {
+        guard let group = record.launched else { return false }
+        let holdsPort = (reports[group.ranks[0].node]?.shards ?? []).contains {
+            guard case .portInUse(let endpoint, _) = $0.reason else { return false }
+            return $0.shard.group != record.name && endpoint.port == group.http.port
+        }
+        return holdsPort
+            || (state.plan?.groups ?? []).contains { other in
+                other.name != record.name && other.role.isEngine && state.isWanted(other.name)
+                    && state.record(of: other.name).phase != .running
+                    && other.nodes.contains(where: group.nodes.contains)
+                    && gates[other.name]?.obstacles?.isEmpty == false
+            }
+    }
+
+    // MARK: - Successors that cannot start
+
+    /// Why a generation that has served is not replaced yet. After a change of the deployment every successor must be able
+    /// to start, because the end of one group can end others. A rank moves only to a node that can run it.
+    func obstacle(toReplacing record: GroupRecord) -> GroupWait? {
+        guard record.hasServed, state.isWanted, !record.isStoppedByOperator else { return nil }
+        if rules.isOutdated(record) {
+            for group in state.plan?.groups ?? [] where rules.isSuccessor(group) {
+                let found = gates.obstacle(to: group, cluster, expires: false) {
+                    !rules.isOfRunningEngine($0)
+                }
+                if let found { return found }
+            }
+        }
+        guard let group = state.plan?.group(record.name), group.role.isEngine else { return nil }
+        let newcomers = rules.newcomers(to: group)
+        // Ignore findings on nodes that already run the group. They did not prevent it from running.
+        return newcomers.isEmpty
+            ? nil : gates.obstacle(to: group, cluster) { $0.node.map(newcomers.contains) ?? true }
+    }
+}
