@@ -89,7 +89,14 @@ struct ServiceJudge: NodePart {
             last = state.restartLedger.last(of: other)
         default: break
         }
-        if last?.kind == .failure { return .failure }
+        if last?.kind == .failure {
+            // An engine often fails before its lost node is noticed. The load after that keeps the cause.
+            let isLost =
+                record.phase == .running
+                ? state.service.current?.cause == .nodeLost && restarts(of: group).count == 1
+                : !absences(in: record).isEmpty
+            return isLost ? .nodeLost : .failure
+        }
         if last?.kind == .nodeLost { return .nodeLost }
         if last?.isOrdered == true { return last?.reason == .stopped ? .stopped : .change }
         return state.plan?.unplaced(group) == nil ? nil : .noNodes
@@ -115,6 +122,6 @@ struct ServiceJudge: NodePart {
     }
 
     private func absences(in record: GroupRecord) -> [Instant] {
-        (record.launched?.nodes ?? []).compactMap(absentSince)
+        (record.launched?.nodes ?? []).filter { !view.hostAnswers($0) }.compactMap(absentSince)
     }
 }
