@@ -45,7 +45,10 @@ enum StatusSamples {
                 RoleCapacity($0, serving: level == nil || $0 == down ? 0 : 1, wanted: 1)
             }, expectedAt: expectedAt, waitsFor: waitsFor, failedRequests: cause == nil ? 0 : 12,
             downtimeSeconds: NamedValues(
-                (cause.map { [($0.rawValue, 90.0)] } ?? []) + [("firstStart", 380.0)]))
+                Service.Cause.allCases.map {
+                    ($0.rawValue, $0 == cause ? 90.0 : $0 == .firstStart ? 380 : 0)
+                }))
+
         service.describe(at: now)
         return service
     }
@@ -228,7 +231,10 @@ enum StatusSamples {
         ageSeconds: nil, epoch: 0,
         profile: nil,
         wanted: .running, members: members([.alive, .alive, .alive, .alive]), groups: [],
-        routers: [], ready: false, service: ServiceStatus(history: "none unplanned in 30 days"),
+        routers: [], ready: false,
+        service: ServiceStatus(
+            downtimeSeconds: NamedValues(Service.Cause.allCases.map { ($0.rawValue, 0.0) }),
+            history: "none unplanned in 30 days"),
         reasons: ["no leader is elected yet"])
 
     private static func members(_ states: [MemberState]) -> [ClusterStatus.Member] {
