@@ -20,11 +20,11 @@ public struct NodeConfiguration: Sendable {
     /// Whether the node joins an existing cluster. It then sends nothing until a leader contacts it.
     public var joins = false
     /// The deployment of this node's own configuration file. It counts only until one is agreed.
-    public let deployment: Deployment
+    @Indirect public private(set) var deployment: Deployment
     /// The path of that file.
     public var file = "agent.yaml"
     /// What the file allows a deployment to use.
-    public var allowance: Allowance
+    @Indirect public var allowance: Allowance
     /// The fixed limits of supervision. The agreed timing replaces the one in here.
     public var supervision = SupervisionPolicy()
     /// Heartbeats are most of the work of an idle agent. Four of them fit into the shortest election timeout.

@@ -7,7 +7,7 @@ public import Profiles
 /// The wanted deployment.
 public struct Deployment: Hashable, Sendable {
     /// The template and the number of groups of each role, with every override applied.
-    public var profile: Profile
+    @Indirect public var profile: Profile
     /// The directory of the weights, the same on every node.
     public var modelPath: String
     public var engine: EngineKind
