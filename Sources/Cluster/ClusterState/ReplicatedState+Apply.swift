@@ -325,6 +325,22 @@ extension ReplicatedState {
         guard !gone.isEmpty else { return .redundant }
         present.removeAll { gone.contains($0) }
         notePresence(of: gone.sorted(), false, at: command.time)
+        // The other ranks may end before the leader knows that a node is lost. That is no failure of the engine.
+        for (index, record) in groups.enumerated() {
+            guard record.phase != .running, record.failures > 0, let failure = record.lastFailure,
+                failure.generation == record.generation, failure.cause.isFailure,
+                command.time - failure.time < deployment?.policy.timing.stableView ?? .zero,
+                let ranks = record.launched?.ranks,
+                let rank = ranks.firstIndex(where: { gone.contains($0.node) }),
+                ranks[rank].node != failure.cause.node
+            else { continue }
+            let place = RankPlace(NodeRank(rank), on: ranks[rank].node)
+            let cause = EndCause(.nodeLost(place), diagnosis: failure.cause.diagnosis)
+            groups[index].failures -= 1
+            groups[index].phase = .ended(cause)
+            groups[index].lastFailure?.cause = cause
+            noteLoss(cause.reason, at: command.time)
+        }
         note(command, .lost(gone.sorted()))
         return nil
     }
