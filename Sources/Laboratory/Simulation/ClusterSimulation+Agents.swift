@@ -67,6 +67,9 @@ extension ClusterSimulation {
     static let loadLimit = Duration.seconds(12)
     /// No engine takes longer to load.
     static let longestLoad = Duration.seconds(3)
+    /// No engine that does not hang takes longer to stop.
+    static let longestStop = Duration.milliseconds(1500)
+    static let returnHold = Duration.seconds(6)
 
     /// The agent ends without a message. Its engines continue to run.
     mutating func crashAgent(_ index: Int) {

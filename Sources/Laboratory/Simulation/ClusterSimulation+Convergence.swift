@@ -6,13 +6,22 @@ import Consensus
 import Node
 import Planning
 import Supervision
+import WireProtocol
 
 extension ClusterSimulation {
     /// After all repairs, the cluster must converge in time and then stay stable.
     mutating func awaitConvergence() {
         // Random launch obstacles continue after the repairs, and each delays a launch by up to ten seconds.
         let limit = configuration.convergenceLimit * (configuration.obstacleChance > 0 ? 2 : 1)
-        let converged = advance(upTo: limit) { $0.hasConverged }
+        let end = now + limit
+        var converged = false
+        while !converged, now < end, invariants.violation == nil {
+            converged = advance(upTo: .seconds(3)) {
+                $0.hasConverged && $0.newestMachine?.state.isFallback == false
+            }
+            if !converged { reportRepairs() }
+        }
+
         if !converged {
             invariants.broken(
                 "not converged \(limit) after the last fault: \(missing)")
@@ -23,15 +32,28 @@ extension ClusterSimulation {
         // probation for ten seconds.
         advance(upTo: .seconds(12)) { $0.isRosterSettled }
         invariants.checkEnd(self)
+        if !serves { invariants.broken("the cluster has converged, and a client gets no answer") }
         invariants.broken(unreportedRank)
         if counters["launches"] != launches || !hasConverged {
             invariants.broken("the cluster had converged and did not stay so: \(missing)")
         }
     }
 
+    /// An operator ends a fallback, and tells the cluster that the nodes with a long hold are repaired.
+    private mutating func reportRepairs() {
+        guard let state = newestMachine?.state else { return }
+        for lost in state.lostNodes where lost.losses > 1 {
+            askAnyMember(.propose(.uncordon(lost.node)))
+        }
+        if state.isFallback, let wanted = state.wantedRevision {
+            askAnyMember(.propose(.apply(wanted.deployment, atOnce: false)))
+        }
+    }
+
     /// Whether all nodes know the same leader and report that everything wanted serves, and whether that is true.
     var hasConverged: Bool {
-        guard areEnginesAsPlanned, isRosterSettled, let leader = newestMachine?.consensus.leader
+        guard newestMachine?.state.plan?.unplaced.isEmpty == true, arePlacedGroupsAsPlanned,
+            doAllPairsTransfer, isRosterSettled, let leader = newestMachine?.consensus.leader
         else {
             return false
         }
@@ -50,9 +72,8 @@ extension ClusterSimulation {
 
     /// Whether exactly the engines of the plan run, each on its node. No engine may
     /// hang, and the router must know all workers.
-    private var areEnginesAsPlanned: Bool {
+    var arePlacedGroupsAsPlanned: Bool {
         guard let newest = newestMachine, let plan = newest.state.plan else { return false }
-        guard plan.unplaced.isEmpty else { return false }
         var running = 0
         for group in plan.groups {
             let record = newest.state.record(of: group.name)

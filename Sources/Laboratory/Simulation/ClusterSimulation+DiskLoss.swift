@@ -105,7 +105,9 @@ extension ClusterSimulation {
     private func servingEngines(_ state: ReplicatedState) -> [ShardID: Int] {
         let owner = state.plan?.storeOwner
         let isStoreThere = owner.map { state.record(of: $0).phase == .running } ?? true
-        let idle = isStoreThere ? [] : owner.map(state.sharers) ?? []
+        // The version of MemFabric is lost with the log, so a new cluster must assume that the store is shared.
+        let idle =
+            isStoreThere ? [] : state.plan?.groups.filter { !$0.needs.isEmpty }.map(\.name) ?? []
         let mayRouterMove =
             configuration.obstacleChance > 0 || state.groups.contains { $0.phase != .running }
         var engines: [ShardID: Int] = [:]

@@ -21,10 +21,13 @@ extension ClusterSimulation {
         let group = machines[index]?.state.record(of: shard.group).launched
         nextProcessID += 1
         hosts[index].engines[shard] = SimulatedHost.Engine(
-            processID: nextProcessID, rankCount: group?.ranks.count ?? 1,
+            processID: nextProcessID, group: group,
             cluster: machines[index]?.consensus.participants.cluster, loadedAt: now + loads,
             workers: machines[index]?.state.record(of: shard.group).workers.map(\.url) ?? [])
+        hosts[index].engines[shard]?.isDisaggregated =
+            spec?.argv.contains("--pd-disaggregation") == true
         after(delay) { $0.engineStarted(index, shard) }
+        after(loads) { $0.connectEngines() }
     }
 
     mutating func engineStarted(_ index: Int, _ shard: ShardID) {
@@ -59,7 +62,7 @@ extension ClusterSimulation {
                 nodes[index].node, on: shard, isLaunch: false, disk: hosts[index].disk)
         }
         hosts[index].engines[shard]?.isStopping = true
-        let delay = generator.duration(in: .milliseconds(10)...(.milliseconds(1500)))
+        let delay = generator.duration(in: .milliseconds(10)...Self.longestStop)
         let isWedged = hosts[index].engines[shard]?.isWedged == true
         after(delay + (isWedged ? grace : .zero)) { $0.engineStopped(index, shard) }
     }
@@ -123,14 +126,20 @@ extension ClusterSimulation {
 
     /// The answer of rank 0 to a probe.
     func answer(of shard: ShardID) -> ProbeResult {
-        let engines = hosts.flatMap(\.engines)
-            .filter { $0.key.group == shard.group && $0.key.generation == shard.generation }
-            .map(\.value)
+        var engines: [SimulatedHost.Engine] = []
+        for index in hosts.indices {
+            for (other, engine) in hosts[index].engines
+            where other.generation == shard.generation && other.group == shard.group {
+                engines.append(engine)
+            }
+        }
         if engines.contains(where: \.isWedged), configuration.plantedBug != .wedgedEnginePasses {
             return .failing("no answer in time")
         }
         guard let last = engines.last else { return .refused }
-        let isLoaded = engines.count == last.rankCount && engines.allSatisfy { $0.loadedAt <= now }
+        let isLoaded =
+            engines.count == last.group?.ranks.count ?? 1
+            && engines.allSatisfy { $0.loadedAt <= now }
         return isLoaded ? .answers : .starting("loading")
     }
 
@@ -154,6 +163,7 @@ extension ClusterSimulation {
         case .list: answer = .listed(engine.workers.map { .init(identity: $0, url: $0) })
         case .add(let worker):
             hosts[index].engines[router]?.workers.append(worker.url)
+            connectEngines()
             answer = .done
         case .remove(let identity, _):
             hosts[index].engines[router]?.workers.removeAll { $0 == identity }
@@ -169,7 +179,7 @@ extension ClusterSimulation {
         later(input, index, after: delay)
     }
 
-    private func isReachable(_ one: Int, _ other: Int) -> Bool {
+    func isReachable(_ one: Int, _ other: Int) -> Bool {
         one == other || !network[.init(one, other)].isCut
     }
 }

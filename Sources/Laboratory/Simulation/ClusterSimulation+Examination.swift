@@ -70,7 +70,9 @@ extension ClusterSimulation {
         let specs = engine.isSGLang ? specs : []
         return InstalledSoftware(
             sglang: specs.contains { $0.role.isEngine } ? hosts[index].sglang : nil,
-            router: specs.contains { $0.routerPython != nil } ? hosts[index].router : nil)
+            router: specs.contains { $0.routerPython != nil } ? hosts[index].router : nil,
+            memfabric: specs.contains { [.prefill, .decode].contains($0.role) }
+                ? .known(configuration.memfabric) : nil)
     }
 
     mutating func prepare(_ shard: ShardID, _ request: LaunchRequest, on index: Int) {

@@ -198,7 +198,7 @@ extension ClusterSimulation {
         if counts.chance(0.5) {
             let prefill = Int.random(
                 in: 1...max(1, new.profile.groups(of: .prefill)), using: &counts)
-            new.profile = new.profile.scaled(to: [.prefill: prefill, .router: counts.pick([1, 2])])
+            new.scale(to: [.prefill: prefill, .router: counts.pick([1, 2])])
         }
         let longest = generator.chance(0.5) ? fault.lasts : fault.lasts / 20
         if generator.chance(0.8) {

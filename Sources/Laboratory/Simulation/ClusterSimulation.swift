@@ -82,7 +82,7 @@ public struct ClusterSimulation {
         machines = Array(repeating: nil, count: count)
         armed = Array(repeating: nil, count: count)
         network = SimulatedNetwork(nodeCount: count)
-        invariants = Invariants(nodes: nodes.map(\.node))
+        invariants = Invariants(nodes: nodes.map(\.node), fabric: SimulatedFabric(configuration))
     }
 
     /// Runs until the end or until an invariant is broken.
@@ -90,6 +90,7 @@ public struct ClusterSimulation {
         start()
         if keepsCoverage { sample() }
         runFaults()
+        if configuration.lostNodeCount > 0 { loseNodes() }
         if configuration.losesManyDisks { loseManyDisks() }
         return result
     }
@@ -269,7 +270,7 @@ public struct ClusterSimulation {
             afterAnswer(.shard(shard, .probed(answer(of: shard))), index)
         case .callRouter(let router, _, let call): callRouter(router, call, on: index)
         case .forget(let shard): hosts[index].ended.removeAll { $0 == shard }
-        case .callCanary: break  // Simulated engines have no requests.
+        case .callCanary(let call): callCanary(call, from: index)
         case .probeMaster(let group, _): probeMaster(group, from: index)
         case .readLogsNow(let shard):
             count("logs consulted")

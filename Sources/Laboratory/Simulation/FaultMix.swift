@@ -9,6 +9,9 @@ struct FaultMix: Sendable {
     private let drawn: [Fault.Kind]
     private let longestPause: Duration
 
+    /// No drawn fault lasts longer.
+    static let longestFault = Duration.seconds(15)
+
     /// One mix in four contains all kinds with their usual weights.
     init(using generator: inout SeededGenerator, without unwanted: Set<Fault.Kind> = []) {
         longestPause = generator.pick([.seconds(1), .seconds(5)])
@@ -63,7 +66,7 @@ struct FaultMix: Sendable {
             Fault(
                 kind: generator.pick([.cordon, .drain, .drain, .forcedDrain]),
                 at: start + generator.milliseconds(in: 0...period.wholeMilliseconds / 2),
-                lasts: generator.milliseconds(in: 1000...15_000),
+                lasts: generator.milliseconds(in: 1000...longestFault.wholeMilliseconds),
                 nodes: [Int.random(in: 0..<nodeCount, using: &generator)],
                 choice: generator.next() >> 40)
         }

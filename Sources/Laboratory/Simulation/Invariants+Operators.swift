@@ -23,6 +23,7 @@ extension Invariants {
         orderedDeployments = []
         isApplyOrdered = false
         maintenance.drained = []
+        maintenance.everCordoned = []
     }
 
     /// A node posts an event to the webhooks.

@@ -25,10 +25,11 @@ struct Invariants {
     /// Nodes that cannot communicate with a majority of the voters.
     var alone: Disturbances
     var isApplyOrdered = false
-    private let indexOfNode: [NodeID: Int]
+    let fabric: SimulatedFabric
+    let indexOfNode: [NodeID: Int]
 
     // The committed data.
-    private var leaders: [Term: NodeID] = [:]
+    private(set) var leaders: [Term: NodeID] = [:]
     private(set) var newestTerm = Term.zero
     private(set) var committed: [LogIndex: LogEntry] = [:]
     /// The highest log index that was first applied in each term.
@@ -40,9 +41,9 @@ struct Invariants {
     private var generations: [GroupName: Generation] = [:]
     /// The newest generation of each group whose end is committed.
     private var endedUpTo: [GroupName: Generation] = [:]
-    private var histories: [Launch: History] = [:]
+    private(set) var histories: [Launch: History] = [:]
     private var revision: UInt64 = 0
-    private var rosters = RosterWatch()
+    private(set) var rosters = RosterWatch()
     /// The deployments that operators have applied.
     var orderedDeployments: [Deployment] = []
     /// The log index up to which the proposals of each leader have been checked.
@@ -62,13 +63,13 @@ struct Invariants {
     var questions: [RequestID: Question] = [:]
 
     /// One generation of a group.
-    fileprivate struct Launch: Hashable {
+    struct Launch: Hashable {
         let group: GroupName
         let generation: Generation
     }
 
     /// What has happened to one launch.
-    private struct History {
+    struct History {
         /// The group and the model path, according to the committed launch.
         var group: Assignment?
         var model: String?
@@ -83,9 +84,12 @@ struct Invariants {
         var sglang: Set<String?> = []
         /// Whether one of its engines has ended or hangs.
         var hasFailed = false
+        /// Whether a test request through it failed in the transfer.
+        var hasFailedTransfer = false
+        var endReason: EndReason?
     }
 
-    private subscript(launch: Launch) -> History {
+    subscript(launch: Launch) -> History {
         get { histories[launch] ?? History() }
         set { histories[launch] = newValue }
     }
@@ -98,7 +102,8 @@ struct Invariants {
         let after: LogIndex
     }
 
-    init(nodes: [NodeID]) {
+    init(nodes: [NodeID], fabric: SimulatedFabric) {
+        self.fabric = fabric
         indexOfNode = Dictionary(
             uniqueKeysWithValues: nodes.enumerated().map { ($0.element, $0.offset) })
         checked = Array(repeating: nil, count: nodes.count)
@@ -111,7 +116,8 @@ struct Invariants {
 
     /// Starts again for a new cluster. Disturbances of nodes and the network continue.
     mutating func startOver() {
-        var new = Invariants(nodes: indexOfNode.sorted { $0.value < $1.value }.map(\.key))
+        var new = Invariants(
+            nodes: indexOfNode.sorted { $0.value < $1.value }.map(\.key), fabric: fabric)
         new.disturbances = disturbances
         new.unreachable = unreachable
         new.asleep = asleep
@@ -151,7 +157,7 @@ struct Invariants {
         if applied > highestAgreed { (agreedIn[term], highestAgreed) = (applied, applied) }
         rosters.note(machine.state.roster, at: now)
         checkState(machine.state, hosts: hosts, at: now)
-        checkDeployment(machine.state)
+        checkDeployment(machine.state, at: now)
     }
 
     /// A leader without contact to a majority must step down.
@@ -195,11 +201,22 @@ struct Invariants {
         read[index] = machine.consensus.lastIndex
     }
 
-    /// After the first one, a deployment may be committed only if an operator orders it.
-    private mutating func checkDeployment(_ state: ReplicatedState) {
+    /// After the first one, a deployment may be committed only if an operator orders it, or as the fallback of one that
+    /// does not fit.
+    private mutating func checkDeployment(_ state: ReplicatedState, at now: Instant) {
         guard state.revision > revision, let deployment = state.deployment else { return }
         revision = state.revision
-        if revision > 1, !orderedDeployments.contains(deployment) {
+        if state.isFallback, let wanted = state.wantedRevision?.deployment {
+            isApplyOrdered = true
+            let closed = maintenance.everCordoned.compactMap { indexOfNode[$0] }
+            let usable = members(of: state).count {
+                !closed.contains($0)
+                    && !disturbances.lasted(.zero, of: $0, within: Self.lateAgreement, at: now)
+            }
+            if usable >= wanted.profile.leastNodeCount {
+                broken("a fallback begins, although \(usable) nodes are usable")
+            }
+        } else if revision > 1, !orderedDeployments.contains(deployment) {
             broken("revision \(revision) is agreed on, and no operator has ordered it")
         }
     }
@@ -320,7 +337,7 @@ struct Invariants {
     /// A group that uses the transfer store may be launched only while the store's owner runs. The owner may be
     /// launched only while no group runs that used the old store.
     private mutating func checkStore(_ group: Assignment, _ state: ReplicatedState) {
-        guard group.store != nil, let owner = state.plan?.storeOwner, state.sharesStore else {
+        guard group.store != nil, let owner = state.plan?.storeOwner, fabric.sharesStore else {
             return
         }
         guard owner == group.name else {
@@ -332,102 +349,6 @@ struct Invariants {
         for sharer in state.sharers(ofStoreIn: owner)
         where state.record(of: sharer).phase == .running {
             broken("\(owner) is proposed while \(sharer) runs, which used its previous store")
-        }
-    }
-
-    /// A leader may lose its quorum after a proposal. The proposal may be committed later, when the node concerned has
-    /// already returned.
-    private static let lateAgreement = Duration.seconds(20)
-
-    /// A generation may end only for one of these reasons: one of its engines ended, the owner of its transfer store
-    /// ended, one of its nodes was absent for longer than the stable view, an operator ordered it, or its plan changed.
-    private mutating func checkEnd(
-        _ record: GroupRecord, _ cause: EndCause, _ state: ReplicatedState,
-        hosts: [SimulatedHost], at now: Instant
-    ) {
-        let planned = state.plan?.group(record.name)
-        let history = self[Launch(record)]
-        let isJustified: Bool
-        switch cause.reason {
-        case .rankFailed, .loadStalled, .canaryFailed, .accused:
-            isJustified =
-                history.hasFailed || wasAwayInLoad(record, at: now)
-        case .nodeLost, .failedAfterLoss:
-            let index = cause.node.flatMap { indexOfNode[$0] } ?? 0
-            // If loading takes too long, the cause may be a node that is absent at that moment.
-            isJustified =
-                history.hasFailed || wasAwayInLoad(record, at: now)
-                || disturbances.lasted(
-                    ClusterSimulation.stableView - .seconds(2), of: index,
-                    within: Self.lateAgreement, at: now)
-            if !history.hasFailed, serves(record, hosts: hosts, at: now) {
-                broken("\(record.name) is ended for a lost node, although its engine answers")
-            }
-        case .stopped, .restarted, .forcedOut, .revoked:
-            isJustified =
-                everythingTouched || touched.contains(record.name)
-                || maintenance.excuses(record.launched)
-                || record.launched?.ranks.contains {
-                    state.roster.credentials[$0.node]?.isRevoked == true
-                } == true
-        case .softwareChanged:
-            // An adopted launch has no version. Otherwise only an operator changes the software or the engine.
-            isJustified =
-                record.sglang == nil || touched.contains(record.name)
-                || isApplyOrdered
-        case .storeLost(let name, _):
-            let owner = state.record(of: name)
-            isJustified = owner.phase != .running || owner.generation != record.storeGeneration
-        case .preempted: isJustified = planned == nil
-        case .jointRestart, .decodeRankLimit: isJustified = record.pairing.dueEnd != nil
-        // The simulated routers change their workers while they run.
-        case .workersChanged: isJustified = false
-        case .planChanged, .deploymentChanged, .removed, .drained, .launchLost:
-            // Every engine depends on the address of the transfer
-            // store, which is on the node of rank 0 of the first prefill group. Ranks move only while the group does
-            // not run.
-            let hasMoved = planned?.ranks != record.launched?.ranks
-            // If a former cluster launched the generation and it has ended since, the launch is unknown here.
-            isJustified =
-                isApplyOrdered || record.launched == nil || !hasMoved || planned?.role == .router
-                || record.launched?.ranks.contains { rosters.departed.contains($0.node) } ?? false
-                || maintenance.excuses(record.launched)
-        }
-        if !isJustified {
-            broken(
-                "\(record.name) of generation \(record.generation) is ended without a reason: "
-                    + cause.reason.text)
-        }
-    }
-
-    /// Whether the leader must have probed this generation by now: all ranks have been up, and rank 0 has been
-    /// reachable from the leader, for long enough.
-    private func serves(
-        _ record: GroupRecord, hosts: [SimulatedHost], at now: Instant
-    ) -> Bool {
-        let long = ClusterSimulation.stableView + ClusterSimulation.probeLimit
-        let ranks = (record.launched?.ranks ?? []).compactMap { indexOfNode[$0.node] }
-        guard let master = ranks.first, unreachable.isSteady(master, for: long, at: now),
-            let leader = leaders[newestTerm].flatMap({ indexOfNode[$0] }),
-            unreachable.isSteady(leader, for: long, at: now)
-        else { return false }
-        return ranks.enumerated().allSatisfy { rank, index in
-            let shard = ShardID(
-                group: record.name, generation: record.generation, rank: NodeRank(rank))
-            return hosts[index].engines[shard].map { $0.loadedAt + long <= now } ?? false
-        }
-    }
-
-    /// Whether a node was absent while the generation loaded. An absent node cannot start its rank, so the others
-    /// cannot serve. The simulated load limit is short, so even a short absence may exceed it. A generation that has
-    /// served does not load any more.
-    private func wasAwayInLoad(_ record: GroupRecord, at now: Instant) -> Bool {
-        guard record.servesSince == nil else { return false }
-        return (record.launched?.ranks ?? []).compactMap { indexOfNode[$0.node] }.contains {
-            disturbances.lasted(
-                ClusterSimulation.loadLimit - ClusterSimulation.probeLimit
-                    - ClusterSimulation.longestLoad, of: $0,
-                within: ClusterSimulation.loadLimit, at: now)
         }
     }
 
@@ -487,7 +408,7 @@ struct Invariants {
     /// An agent may stop an engine only if the end of its generation is committed and known to the agent (fail-static).
     mutating func stopping(_ shard: ShardID, by machine: NodeMachine?) {
         stopsAsked.insert(shard)
-        if shard.generation > endedUpTo[shard.group] ?? .none {
+        if !hasEnded(shard) {
             broken("\(shard) is stopped, but nobody agreed on the end of its generation")
         }
         guard let machine, !machine.isFenced(shard) else { return }
@@ -525,6 +446,17 @@ struct Invariants {
     mutating func engineFailed(_ shard: ShardID) {
         self[Launch(shard)].hasFailed = true
     }
+
+    /// Records that a test request failed, because MemFabric could not transfer.
+    mutating func transferFailed(between shards: [ShardID]) {
+        for shard in shards { self[Launch(shard)].hasFailedTransfer = true }
+    }
+
+    /// Why the generation of this record has ended. Nil if it has not.
+    func endReason(of record: GroupRecord) -> EndReason? { self[Launch(record)].endReason }
+
+    /// Whether the end of this generation is committed.
+    func hasEnded(_ shard: ShardID) -> Bool { shard.generation <= endedUpTo[shard.group] ?? .none }
 
     // MARK: - At the end
 

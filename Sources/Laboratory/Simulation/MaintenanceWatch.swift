@@ -8,6 +8,8 @@ import Planning
 struct MaintenanceWatch {
     /// All nodes that an operator has ever drained. Groups on them may end for that reason.
     var drained: Set<NodeID> = []
+    /// All nodes that an operator has ever cordoned. A fallback may begin for that reason.
+    var everCordoned: Set<NodeID> = []
     private var cordoned: Set<NodeID> = []
     private var turns = TurnWatch()
     private var plan: Plan?
@@ -19,7 +21,9 @@ struct MaintenanceWatch {
     mutating func agreed(_ action: Command.Action?, _ rosters: RosterWatch) -> String? {
         let sentence = turns.agreed(action, plan, rosters.departed)
         switch action {
-        case .cordon(let node, _, _): cordoned.insert(node)
+        case .cordon(let node, _, _):
+            cordoned.insert(node)
+            everCordoned.insert(node)
         case .uncordon(let node): cordoned.remove(node)
         case .removeNode(let node) where rosters.members?.contains(node) != true:
             cordoned.remove(node)
@@ -45,12 +49,13 @@ struct MaintenanceWatch {
         }
     }
 
-    /// A cordoned node must not get a new rank.
+    /// A cordoned node must not get a new rank. A rank that still runs there is not new.
     private func newRank(in next: Plan) -> String? {
         for node in cordoned.sorted() {
             for group in next.groups where group.role != .store {
                 guard let rank = group.rank(of: node),
-                    plan?.nodes(of: group.name).firstIndex(of: node) != rank.value
+                    plan?.nodes(of: group.name).firstIndex(of: node) != rank.value,
+                    turns.running[group.name]?.rank(of: node) != rank
                 else { continue }
                 return "\(node) is cordoned, and epoch \(next.epoch) gives it rank \(rank) of "
                     + "\(group.name)"

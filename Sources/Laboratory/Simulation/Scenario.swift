@@ -4,11 +4,14 @@ import Base
 import Node
 import Planning
 public import Profiles
+import Supervision
 
 extension SimulationConfiguration {
     /// Additional topologies: several prefill groups with one node each, and one decode group with two nodes.
     private static let shapes = ["3p1d": 3, "5p1d": 5]
     private static let shapesBase = "glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms"
+
+    private static let fallbackName = "glm-5.1-w4a8-16p-in3k5-out1k5-50ms"
 
     static let profileNames = ProfileCatalog.firstPage + shapes.keys.sorted()
 
@@ -47,7 +50,34 @@ extension SimulationConfiguration {
         if generator.chance(0.1) {
             configuration.restartBudget = Int.random(in: 1...3, using: &generator)
         }
+        configuration.drawAvailability()
         return configuration
+    }
+
+    /// Draws what decides how the cluster serves with fewer nodes, and whether nodes stay lost.
+    private mutating func drawAvailability() {
+        var generator = SeededGenerator(seed: seed ^ 0xFAB_41C)
+        memfabric = generator.pick(SimulatedFabric.versions)
+        breaksLoneRestarts = generator.chance(0.1)
+        // The leader knows nothing of a generation that served only for a moment. Then a regular test request must find
+        // the broken pair.
+        if generator.chance(0.3) || breaksLoneRestarts {
+            deployment.policy.timing.canaryInterval = .seconds(4)
+        }
+        lostNodeCount = generator.chance(0.25) ? Int.random(in: 1...3, using: &generator) : 0
+        hasFallback = generator.chance(0.4)
+    }
+
+    /// Whether prefill and decode groups fall back to the mixed deployment.
+    var hasFallback: Bool {
+        get { !deployment.fallbacks.isEmpty }
+        set {
+            guard newValue, profile.role(.mixed) == nil,
+                let mixed = try? Self.profile(named: Self.fallbackName)
+            else { return deployment.fallbacks = [] }
+            deployment.fallbacks = [mixed]
+            deployment.scale(to: [.router: profile.groups(of: .router)])
+        }
     }
 
     /// Runs the transfer store as a separate process, as an operator may configure it.
@@ -112,4 +142,12 @@ extension SimulationConfiguration {
 extension Profile {
     /// The number of nodes that all groups need.
     fileprivate var nodeCount: Int { roles.map { $0.groups * $0.nodes }.reduce(0, +) }
+}
+
+extension Deployment {
+    /// Changes the numbers of groups. The fallbacks keep the same routers as the profile.
+    mutating func scale(to counts: [Role: Int]) {
+        profile = profile.scaled(to: counts)
+        fallbacks = fallbacks.map { $0.scaled(to: [.router: profile.groups(of: .router)]) }
+    }
 }

@@ -5,6 +5,7 @@ import Base
 import Node
 import Planning
 import Profiles
+import Supervision
 
 extension SimulationConfiguration {
     /// The scenario as text. Reading it gives the same scenario again.
@@ -27,6 +28,11 @@ extension SimulationConfiguration {
         routers \(deployment.profile.groups(of: .router))
         obstacles \(Int((obstacleChance * 100).rounded())) %
         budget \(restartBudget) failures
+        memfabric \(memfabric)
+        pairs \(breaksLoneRestarts ? "break" : "hold")
+        canary \(deployment.policy.timing.canaryInterval?.wholeMilliseconds ?? 0) ms
+        fallback \(hasFallback ? "mixed" : "none")
+        outage \(lostNodeCount) nodes
         logs \(losesManyDisks ? "lost" : "kept")
 
         """ + (plantedBug.map { "planted \($0.rawValue)\n" } ?? "")
@@ -74,28 +80,37 @@ extension SimulationConfiguration {
             return true
         }
         guard words.count >= 2, let key = words.first else { return false }
-        if ["profile", "seed", "nodes"].contains(key) { return true }
-        if key == "planted" {
-            plantedBug = PlantedBug(rawValue: String(words[1]))
+        if let number = Int64(words[1]) { return number >= 0 && take(key, number) }
+        switch (key, words[1]) {
+        case ("profile", _), ("store", "owner"): break
+        case ("planted", let name):
+            plantedBug = PlantedBug(rawValue: String(name))
             return plantedBug != nil
+        case ("logs", "lost"), ("logs", "kept"): losesManyDisks = words[1] == "lost"
+        case ("engine", "sglang"): deployment.engine = .sglang
+        case ("engine", "rehearsal"): deployment.engine = .rehearsal
+        case ("store", "standalone"):
+            if storeProcess == .owner { givesStoreAProcess() }
+            return storeProcess == .standalone
+        case ("memfabric", let version):
+            memfabric = String(version)
+            return SimulatedFabric.versions.contains(memfabric)
+        case ("pairs", "break"), ("pairs", "hold"): breaksLoneRestarts = words[1] == "break"
+        case ("fallback", "mixed"), ("fallback", "none"): hasFallback = words[1] == "mixed"
+        default: return key == "seed"
         }
-        if key == "logs" {
-            losesManyDisks = words[1] == "lost"
-            return ["lost", "kept"].contains(words[1])
-        }
-        if key == "engine" {
-            deployment.engine = words[1] == "sglang" ? .sglang : .rehearsal
-            return ["sglang", "rehearsal"].contains(words[1])
-        }
-        if key == "store" {
-            if words[1] == "standalone", storeProcess == .owner { givesStoreAProcess() }
-            return words[1] == "owner" || storeProcess == .standalone
-        }
-        guard let number = Int64(words[1]), number >= 0 else { return false }
+        return true
+    }
+
+    private mutating func take(_ key: Substring, _ number: Int64) -> Bool {
         switch key {
+        case "seed", "nodes": break
+        case "outage": lostNodeCount = Int(min(number, 100))
+        case "canary":
+            deployment.policy.timing.canaryInterval =
+                number == 0 ? nil : max(.milliseconds(number), Timing.canaryRange.lowerBound)
         case "newcomers": newcomerCount = Int(min(number, 100))
-        case "routers":
-            deployment.profile = deployment.profile.scaled(to: [.router: Int(min(number, 256))])
+        case "routers": deployment.scale(to: [.router: Int(min(number, 256))])
         case "quiet": quietStart = .milliseconds(number)
         case "faults": faultPeriod = .milliseconds(number)
         case "converge": convergenceLimit = .milliseconds(number)

@@ -14,13 +14,21 @@ struct SimulatedHost {
     /// One engine process on this host.
     struct Engine {
         let processID: Int32
-        let rankCount: Int
+        /// The group, as the agent knew it at the launch.
+        let group: Assignment?
         let cluster: ClusterNumber?
         let loadedAt: Instant
         /// Whether the agent was informed that the engine runs.
         var isStarted = false
         /// For a router: the URLs of its workers. The URL is also the worker's ID.
         var workers: [String] = []
+        /// For a router: whether it was started for prefill and decode groups.
+        var isDisaggregated = false
+        /// For rank 0: the process whose transfer store the group uses.
+        var store: ShardID?
+        /// For rank 0: the generations with which the group has exchanged a cache. For a decode group, with the number
+        /// of its ranks.
+        var partners: [ShardID: Int] = [:]
         /// Whether the process runs but answers nothing. Only SIGKILL ends it.
         var isWedged = false
         /// Whether it was ordered to end.

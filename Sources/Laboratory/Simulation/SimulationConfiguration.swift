@@ -4,6 +4,7 @@ import Base
 import Consensus
 import Node
 public import Planning
+import Profiles
 import Supervision
 
 public struct SimulationConfiguration: Sendable {
@@ -36,6 +37,10 @@ public struct SimulationConfiguration: Sendable {
     public var obstacleChance = 0.0
     /// The probability that an examination takes seconds.
     var slowExaminationChance = 0.1
+    /// Whether a pair cannot transfer after a lone restart, although its version of MemFabric should allow that.
+    var breaksLoneRestarts = false
+    /// How many nodes are lost for a long time after the cluster has converged.
+    var lostNodeCount = 0
     /// Whether disks are lost after the cluster has converged.
     public var losesManyDisks = false
     /// The nodes whose agents never end, by index. They show the effects of a long run time.
@@ -47,6 +52,19 @@ public struct SimulationConfiguration: Sendable {
     var restartBudget: Int {
         get { deployment.policy.timing.restartBudget }
         set { deployment.policy.timing.restartBudget = newValue }
+    }
+
+    /// The version of MemFabric on all hosts. The rehearsal engine imitates it.
+    var memfabric: String {
+        get {
+            let variables = deployment.profile.environment
+            let value = variables.last { $0.name == MemFabric.rehearsalVariable }?.value
+            return value ?? (deployment.engine == .rehearsal ? "1.3.0" : "1.0.8")
+        }
+        set {
+            deployment.profile.environment.removeAll { $0.name == MemFabric.rehearsalVariable }
+            deployment.profile.environment.append(NamedValue(MemFabric.rehearsalVariable, newValue))
+        }
     }
 
     var hostCount: Int { nodeCount + newcomerCount }
@@ -64,6 +82,7 @@ public struct SimulationConfiguration: Sendable {
         timing.loadLimit = ClusterSimulation.loadLimit
         timing.stopGrace = .seconds(3)
         timing.planGrace = .seconds(8)
+        timing.returnHold = ClusterSimulation.returnHold
         self.deployment.policy.timing = timing
     }
 }

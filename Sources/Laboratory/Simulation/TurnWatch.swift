@@ -7,6 +7,7 @@ import Supervision
 
 struct TurnWatch {
     private var launched: [GroupName: (group: Assignment, generation: Generation)] = [:]
+    private(set) var running: [GroupName: Assignment] = [:]
     private var serving: Set<GroupName> = []
     /// Groups that ended for a change and do not serve again yet.
     private var changing: Set<GroupName> = []
@@ -25,6 +26,7 @@ struct TurnWatch {
         switch action {
         case .launch(let group, let generation, _, _, _):
             launched[group.name] = (group, generation)
+            running[group.name] = group
             // The command `serves` of the last generation may have come after its end.
             serving.remove(group.name)
         case .serves(let group, let generation):
@@ -34,6 +36,7 @@ struct TurnWatch {
             displaced.remove(group)
         case .end(let group, let generation, let cause, let isTerminal, _):
             guard launched[group]?.generation == generation else { return nil }
+            running[group] = nil
             let wasServing = serving.remove(group) != nil
             // After a lost node or a terminal failure, a group may be down for long. The rollout does not wait for it.
             if cause.kind == .nodeLost || isTerminal { changing.remove(group) }
@@ -52,6 +55,7 @@ struct TurnWatch {
             return wasServing ? overlap(of: group, plan) : nil
         case .restart(let group, _): serving.remove(group)
         case .apply(_, let strategy): isAtOnce = strategy.isAtOnce
+        case .fallBack: isAtOnce = true
         case .stop(let group?, _): stopped.insert(group)
         case .start(let group?): stopped.remove(group)
         case .stop(nil, _): isStopped = true

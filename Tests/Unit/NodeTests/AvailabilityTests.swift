@@ -265,6 +265,8 @@ import Testing
         var cluster = try settled()
         let lost = try cluster.nodes(of: "decode-0")[1]
         let asked = try #require(cluster.indices.first { $0 != lost })
+        // If the other rank hangs, the generation ends only when the plan has given up the node.
+        cluster.simulation.configuration.hangChance = 0
         cluster.simulation.crashHost(lost)
         let text = "which holds rank 1; no other node can take it"
         cluster.wait { (try? $0.group("decode-0", by: asked).why.contains(text)) == true }

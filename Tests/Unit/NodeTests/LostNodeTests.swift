@@ -100,10 +100,6 @@ import Testing
         }
         cluster.settle()
         let wanted = try #require(cluster.machine(0).state.deployment)
-        cluster.simulation.invariants.orderedDeployments = [wanted.fallingBack(to: 0)].compactMap {
-            $0
-        }
-        cluster.simulation.invariants.isApplyOrdered = true
         cluster.simulation.crashHost(3)
         cluster.pass(.seconds(40))
         #expect(serving(cluster) == [hasFallback ? "mixed-0" : "prefill-0"])

@@ -22,6 +22,8 @@ import Testing
         let lost = try #require(cluster.nodes(of: "decode-0").first { $0 != cluster.leader })
         let before = cluster.serviceEvents.count
         let lostAt = cluster.simulation.wall(of: try #require(cluster.leader))
+        // If the other rank ended at once, the outage would begin as a failure.
+        cluster.simulation.configuration.hangChance = 1
         cluster.simulation.crashHost(lost)
         cluster.wait { $0.serviceEvents.count > before }
         let leader = try #require(cluster.leader)

@@ -77,8 +77,8 @@ import Testing
         #expect(sentence == nil)
     }
 
-    @Test func `orders of one period do not excuse failures in the next one`() {
-        var invariants = Invariants(nodes: [NodeID("node-1")])
+    @Test func `orders of one period do not excuse failures in the next one`() throws {
+        var invariants = ClusterSimulation(try .scenario(seed: 1)).invariants
         invariants.operatorTouched(nil)
         invariants.drains(NodeID("node-1"))
         invariants.excusesNothingMore()

@@ -3,7 +3,6 @@
 
 import Planning
 import Profiles
-import Profiles
 import Testing
 
 @testable import Simulation
@@ -26,7 +25,11 @@ import Testing
                 coverage.merge(result.coverage)
             }
         }
-        let missing = Fault.Kind.allCases.map(\.rawValue).filter { counters[$0] == nil }
+        let events = [
+            "test requests", "failed transfers", "nodes stay lost", "lost nodes flap",
+            "preemptions", "fallbacks",
+        ]
+        let missing = (Fault.Kind.allCases.map(\.rawValue) + events).filter { counters[$0] == nil }
         #expect(missing.isEmpty, "sixty seeds without \(missing)")
         #expect(
             Set(scenarios.map(\.deployment.profile.name)).count
@@ -54,7 +57,8 @@ import Testing
     /// Additional seeds that once showed a bug.
     @Test(
         arguments: [
-            407, 540, 574, 628, 675, 755, 826, 1157, 1714, 2025, 2522, 2969, 3616, 4163, 4193, 4334,
+            26, 60, 233, 407, 540, 574, 628, 675, 755, 826, 1157, 1714, 2025, 2522, 2969, 3616,
+            4163, 4193, 4334,
             4645, 5176,
             5365,
             6073, 6358, 6375, 6729, 7857, 8670, 8808, 9240, 9623, 9913,

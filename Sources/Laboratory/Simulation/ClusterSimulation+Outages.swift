@@ -1,0 +1,188 @@
+// After the cluster has converged, nodes are lost one after the other, and nobody repairs them. The cluster must serve
+// with the nodes that are left. Then one node flaps, and at last all return.
+
+import Base
+import ClusterState
+import Consensus
+import Node
+import Planning
+import Profiles
+import Supervision
+import WireProtocol
+
+extension ClusterSimulation {
+    mutating func loseNodes() {
+        // The repair of the last fault must not start a lost node again.
+        advance(to: faultsBegin + configuration.faultPeriod + FaultMix.longestFault)
+        areRepairsDone = true
+        (configuration.obstacleChance, configuration.slowExaminationChance) = (0, 0)
+        for lost in newestMachine?.state.lostNodes ?? [] {
+            askAnyMember(.propose(.uncordon(lost.node)))
+        }
+        awaitConvergence()
+        guard let state = newestMachine?.state, state.cordons.isEmpty, let wanted = state.deployment
+        else { return }
+        invariants.excusesNothingMore()
+        var chance = SeededGenerator(seed: configuration.seed ^ 0x0A7A6E)
+        var lost: [Int] = []
+        // Only a node whose loss has ended an engine must stay for the hold.
+        var held: [Int] = []
+        while lost.count < configuration.lostNodeCount, let index = victim(using: &chance) {
+            lost.append(index)
+            if hosts[index].engines.values.contains(where: { $0.group?.role.isEngine == true }) {
+                held.append(index)
+            }
+            lose(index, of: wanted)
+        }
+        if let index = held.randomElement(using: &chance), chance.chance(0.4), serves {
+            flap(index, using: &chance)
+        }
+        bringBack(lost, areHeld: held == lost)
+    }
+
+    /// The longest time from the loss of a node until the cluster serves: the sum of the limits on the way.
+    private func outageLimit(of deployment: Deployment) -> Duration {
+        let timing = deployment.policy.timing
+        let noticing = Self.streamTimeout + timing.stableView + Self.probeLimit
+        // Rank 0 stops before the other ranks.
+        let stopping = (Self.longestStop + timing.stopGrace) * 2
+        let waiting = max(timing.backoffLimit, deployment.profile.decodeHeartbeatTimeout)
+        // A store in its own process, the engines and the router start in turn. Only the engines load a model.
+        return noticing + stopping + waiting + (Self.longestLoad + Self.probeLimit) * 3
+    }
+
+    /// The next node to lose: the leader, the node of the store, of a router or of a decode group, or any. A quorum
+    /// must remain.
+    private func victim(using chance: inout SeededGenerator) -> Int? {
+        guard invariants.violation == nil, let machine = newestMachine else { return nil }
+        let raft = machine.consensus
+        let possible = memberIndices.filter { index in
+            hosts[index].isHostUp
+                && [raft.participants.voters, raft.agreedParticipants.voters].allSatisfy { voters in
+                    let left = voters.compactMap { indexOfNode[$0] }.filter {
+                        $0 != index && hosts[$0].isHostUp
+                    }
+                    return left.count > voters.count / 2
+                }
+        }
+        let groups = machine.state.plan?.groups ?? []
+        let kinds = [
+            groups.filter { $0.storeOwner == $0.name }, groups.filter { $0.role == .router },
+            groups.filter { $0.role == .decode }, groups,
+        ].map { $0.flatMap(\.ranks).map(\.node) }
+        let preferred = chance.pick(kinds + [[raft.leader].compactMap { $0 }])
+        return possible.filter { preferred.contains(nodes[$0].node) }.randomElement(using: &chance)
+            ?? possible.randomElement(using: &chance)
+    }
+
+    private mutating func lose(_ index: Int, of wanted: Deployment) {
+        let before = engineRecords
+        // The store ends only some time after another rank of its owner.
+        let holdsStore =
+            fabric.sharesStore
+            && hosts[index].engines.values.contains { $0.group?.storeOwner == $0.group?.name }
+        count("nodes stay lost")
+        crashHost(index)
+        let (node, begin, limit) = (nodes[index].node, now, outageLimit(of: wanted))
+        let left = memberIndices.count { hosts[$0].isHostUp }
+        let mustServe =
+            serves && !holdsStore ? "after the loss of \(node), which it did not need" : nil
+        advance(upTo: Self.stableView * 2, serving: mustServe) { _ in false }
+        guard ([wanted.profile] + wanted.fallbacks).contains(where: { $0.leastNodeCount <= left })
+        else { return }
+        if !advance(upTo: limit - (now - begin), serving: mustServe, until: { $0.hasAdapted }) {
+            invariants.broken(
+                "\(left) nodes suffice, and the cluster does not serve \(limit) after the loss of "
+                    + "\(node): \(missing)")
+        }
+        checkLoads(since: before, afterLossOf: node)
+        guard let state = newestMachine?.state, let profile = state.deployment?.profile else {
+            return
+        }
+        if state.isFallback { count("fallbacks") }
+        let idle = left - (state.plan?.groups.filter(\.role.isEngine).flatMap(\.ranks).count ?? 0)
+        for group in state.plan?.unplaced ?? []
+        where profile.role(group.role)?.nodes ?? .max <= idle {
+            invariants.broken("\(group.name) has no nodes, although \(idle) are idle")
+        }
+    }
+
+    /// A group loads once at most. A group that did not run on the lost node loads only if MemFabric requires it.
+    private mutating func checkLoads(since before: [GroupRecord], afterLossOf node: NodeID) {
+        // Only a test request can tell that a lone restart was in vain.
+        let allowed: UInt64 = fabric.breaksLoneRestarts ? 2 : 1
+        for record in engineRecords {
+            let old = before.first { $0.name == record.name } ?? GroupRecord(name: record.name)
+            let loads = record.generation.value - old.generation.value
+            if loads > allowed {
+                invariants.broken("\(record.name) loads \(loads) times after the loss of \(node)")
+            }
+            guard old.phase == .running, old.runningRank(on: node) == nil,
+                let reason = invariants.endReason(of: old)
+            else { continue }
+            if case .preempted = reason { count("preemptions") }
+            // A shared store that moves changes the launch of every group.
+            let isForStore = fabric.sharesStore && record.launched?.store != old.launched?.store
+            if loads > 0, reason.kind != .dependency, !isForStore {
+                invariants.broken(
+                    "\(record.name) loads again, although it did not need \(node): \(reason.text)")
+            }
+        }
+    }
+
+    /// Whether the cluster serves, and all groups that have nodes run and work together.
+    private var hasAdapted: Bool { arePlacedGroupsAsPlanned && doAllPairsTransfer && serves }
+
+    /// A node that returns again and again for less than the hold must cause no load.
+    private mutating func flap(_ index: Int, using chance: inout SeededGenerator) {
+        let before = generations
+        let cause = "while \(nodes[index].node) flaps"
+        count("lost nodes flap")
+        for _ in 1...2 {
+            boot(index)
+            let stay = chance.duration(in: .milliseconds(500)...Self.returnHold / 3)
+            advance(upTo: stay, serving: cause) { _ in false }
+            crashHost(index)
+            advance(upTo: Self.streamTimeout + .seconds(1), serving: cause) { _ in false }
+        }
+        if generations != before { invariants.broken("a group loads \(cause)") }
+    }
+
+    /// The missing groups must start again after the hold, without an interruption. A fallback must stay until the
+    /// operator ends it.
+    private mutating func bringBack(_ lost: [Int], areHeld: Bool) {
+        let before = generations
+        let mustServe = serves ? "when lost nodes return" : nil
+        for index in lost { boot(index) }
+        if mustServe != nil, areHeld {
+            advance(upTo: Self.returnHold, serving: mustServe) { _ in false }
+            if generations != before { invariants.broken("a group loads before the hold is over") }
+        }
+        advance(upTo: configuration.convergenceLimit, serving: mustServe) { $0.hasConverged }
+        awaitConvergence()
+    }
+
+    private var engineRecords: [GroupRecord] {
+        newestMachine?.state.groups.filter { $0.launched?.role.isEngine == true } ?? []
+    }
+
+    private var generations: [Generation] { engineRecords.map(\.generation) }
+
+    /// Continues like ``advance(upTo:until:)``. If `occasion` is given, the cluster must serve all the time.
+    @discardableResult
+    private mutating func advance(
+        upTo limit: Duration, serving occasion: String?, until isSo: (ClusterSimulation) -> Bool
+    ) -> Bool {
+        guard let occasion, !fabric.breaksLoneRestarts else {
+            return advance(upTo: limit, until: isSo)
+        }
+        let isReached = advance(upTo: limit) { !$0.serves || isSo($0) }
+        if !serves { invariants.broken("the service is interrupted \(occasion): \(missing)") }
+        return isReached
+    }
+}
+
+extension Profile {
+    /// The number of nodes that one group of each role needs.
+    var leastNodeCount: Int { roles.map(\.nodes).reduce(0, +) }
+}
