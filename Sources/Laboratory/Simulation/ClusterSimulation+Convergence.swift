@@ -39,14 +39,17 @@ extension ClusterSimulation {
         }
     }
 
-    /// An operator ends a fallback, and tells the cluster that the nodes with a long hold are repaired.
+    /// An operator ends a fallback, accepts an interruption, and tells the cluster that the nodes with a long hold are repaired.
     private mutating func reportRepairs() {
         guard let state = newestMachine?.state else { return }
         for lost in state.lostNodes where lost.losses > 1 {
             askAnyMember(.propose(.uncordon(lost.node)))
         }
         if state.isFallback, let wanted = state.wantedRevision {
-            askAnyMember(.propose(.apply(wanted.deployment, atOnce: false)))
+            askAnyMember(.propose(.apply(wanted.deployment)))
+        } else if !state.strategy.mayInterrupt, let deployment = state.deployment {
+            let restarted = state.groups.first { $0.isRestartOrdered && $0.phase == .running }
+            askAnyMember(.propose(restarted.map { .restart($0.name) } ?? .apply(deployment)))
         }
     }
 

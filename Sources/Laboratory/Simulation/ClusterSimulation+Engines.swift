@@ -18,7 +18,7 @@ extension ClusterSimulation {
         invariants.launched(
             shard, spec, on: node, beside: hosts[index].oldestShard(of: shard.group))
         invariants.acts(node, on: shard, isLaunch: true, disk: hosts[index].disk)
-        let group = machines[index]?.state.record(of: shard.group).launched
+        let group = machines[index]?.state.record(of: shard.id)?.launched
         nextProcessID += 1
         hosts[index].engines[shard] = SimulatedHost.Engine(
             processID: nextProcessID, group: group,
@@ -56,6 +56,7 @@ extension ClusterSimulation {
         checkSurvivor(shard, index)
         invariants.stopping(shard, by: machines[index])
         checkStopOrder(shard, on: index)
+        checkDrain(of: shard, grace: grace, on: index)
         // A removed node acts on reports of other nodes, not on its disk. It can get them again after a restart.
         if machines[index]?.isFenced(shard) != true {
             invariants.acts(
@@ -71,8 +72,8 @@ extension ClusterSimulation {
     /// If the engine has not been seen running yet, the order does not matter.
     private mutating func checkStopOrder(_ shard: ShardID, on index: Int) {
         guard shard.rank != .master, hosts[index].engines[shard]?.isStarted == true,
-            let record = machines[index]?.state.record(of: shard.group),
-            record.generation == shard.generation, case .ended(let cause) = record.phase,
+            let record = machines[index]?.state.record(of: shard.id),
+            case .ended(let cause) = record.phase,
             cause.leavesEngineSound,
             let master = record.launched?.ranks.first.flatMap({ indexOfNode[$0.node] })
         else { return }

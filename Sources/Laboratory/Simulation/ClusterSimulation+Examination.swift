@@ -54,7 +54,7 @@ extension ClusterSimulation {
         if !isLate, hasWeights, let group, let record = machines[index]?.state.record(of: group),
             record.phase != .running
         {
-            invariants.examined(nodes[index].node, for: group, after: record.generation)
+            invariants.examined(nodes[index].node, for: group, after: record.lastGeneration)
         }
         var found = NodeExamination(inventory: inventory, environment: [])
         found.address = nodes[index].address

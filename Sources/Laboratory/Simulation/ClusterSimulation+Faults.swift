@@ -157,7 +157,7 @@ extension ClusterSimulation {
         case .operatorRestart, .rapidChange:
             guard let group else { return }
             invariants.operatorTouched(group)
-            ask(index, .propose(.restart(group)))
+            ask(index, .propose(.restart(group, fault.strategy)))
         default:
             guard let group else { return }
             ask(index, .log(shard: "\(group)/0", lastLines: 10, from: nil))
@@ -169,7 +169,7 @@ extension ClusterSimulation {
     private mutating func cordon(_ node: NodeID, _ kind: Cordon.Kind, _ fault: Fault) {
         if kind != .cordon { invariants.drains(node) }
         let asked = Int(fault.choice % UInt64(nodes.count))
-        ask(asked, .propose(.cordon(node, kind)))
+        ask(asked, .propose(.cordon(node, kind, fault.strategy)))
         order(.uncordon(node), after: fault.lasts)
     }
 
@@ -192,7 +192,14 @@ extension ClusterSimulation {
     private mutating func rollOut(_ fault: Fault) {
         var new = configuration.deployment
         var generator = fault.generator
-        if generator.chance(0.8) { new.modelPath = "/models/glm-5.1-\(now.nanoseconds)" }
+        if generator.chance(0.5) {
+            new.modelPath = "/models/glm-5.1-\(now.nanoseconds)"
+        } else if let role = new.profile.roles.indices.randomElement(using: &generator),
+            generator.chance(0.7)
+        {
+            new.profile.roles[role].environment.append(
+                NamedValue("CHANGED_AT", "\(now.nanoseconds)"))
+        }
         new.policy.timing.settleAfter += .seconds(Int.random(in: 0...2, using: &generator))
         var counts = SeededGenerator(seed: configuration.seed ^ UInt64(now.nanoseconds))
         if counts.chance(0.5) {
@@ -203,7 +210,7 @@ extension ClusterSimulation {
         let longest = generator.chance(0.5) ? fault.lasts : fault.lasts / 20
         if generator.chance(0.8) {
             repair(after: generator.duration(in: .zero...longest)) { [new] in
-                if $0.faultsOn { $0.askAnyMember(.propose(.apply(new))) }
+                if $0.faultsOn { $0.askAnyMember(.propose(.apply(new, fault.strategy))) }
             }
         }
         for index in nodes.indices where generator.chance(0.8) {
@@ -274,5 +281,15 @@ extension ClusterSimulation {
         for delay in [2, 4, 8, 16, 32, 48] {
             repair(after: .seconds(delay)) { if !$0.areRepairsDone { $0.restoreMembers() } }
         }
+    }
+}
+
+extension Fault {
+    /// How an operator lets the order of this fault change what runs.
+    fileprivate var strategy: Strategy {
+        var generator = SeededGenerator(seed: choice ^ 0x57A7)
+        return Strategy(
+            isAtOnce: generator.chance(0.1), mayBorrow: generator.chance(0.8),
+            mayInterrupt: generator.chance(0.6))
     }
 }

@@ -116,8 +116,13 @@ extension ClusterSimulation {
                 }?.shard
         }
         let inUse = answeringMasters.filter { !invariants.hasEnded($0.shard) }
-        for (prefill, decode) in workersOfRouters(among: inUse).flatMap(pairs) {
-            meet(prefill, decode)
+        for (router, workers) in zip(
+            inUse.filter { $0.group.role == .router }, workersOfRouters(among: inUse))
+        {
+            for (prefill, decode) in pairs(among: workers) {
+                checkPair(prefill, decode, ofRouterOn: router.host)
+                meet(prefill, decode)
+            }
         }
     }
 

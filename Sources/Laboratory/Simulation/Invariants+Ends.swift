@@ -61,7 +61,11 @@ extension Invariants {
                 && (owner.phase != .running || owner.generation != record.storeGeneration
                     || state.plan?.storeOwner != name)
         case .preempted(let taker):
-            isJustified = planned == nil && (mustLeave || mayPreempt(record, for: taker, state))
+            let isBorrowed =
+                state.predecessors.contains { $0.name.role == taker.role && $0.name != record.name }
+                || state.isObsolete(record)
+            isJustified =
+                planned == nil && (mustLeave || isBorrowed || mayPreempt(record, for: taker, state))
         case .jointRestart:
             isJustified =
                 fabric.breaksLoneRestarts && histories.values.contains(where: \.hasFailedTransfer)

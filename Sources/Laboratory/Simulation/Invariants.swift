@@ -2,6 +2,7 @@
 // Tests/Support/simulation.md lists all conditions. They are checked after every step and every action, against everything
 // that was observed in the run.
 
+import Profiles
 import Base
 import CBOR
 import ClusterState
@@ -39,8 +40,10 @@ struct Invariants {
     private(set) var checked: [LogIndex?]
     var plans: [Epoch: Plan] = [:]
     private var generations: [GroupName: Generation] = [:]
-    /// The newest generation of each group whose end is committed.
+    /// The generation of each group up to which all ends are committed. `History.isOver` has the later ones.
     private var endedUpTo: [GroupName: Generation] = [:]
+    /// The state at `highestAgreed`.
+    private var newestState = ReplicatedState()
     private(set) var histories: [Launch: History] = [:]
     private var revision: UInt64 = 0
     private(set) var rosters = RosterWatch()
@@ -87,6 +90,9 @@ struct Invariants {
         /// Whether a test request through it failed in the transfer.
         var hasFailedTransfer = false
         var endReason: EndReason?
+        /// Whether it has been a predecessor, and whether its end is committed.
+        var hasRetired = false
+        var isOver = false
     }
 
     subscript(launch: Launch) -> History {
@@ -154,7 +160,12 @@ struct Invariants {
         let from = checked[index].map { $0 < applied ? $0.next : applied } ?? applied
         checked[index] = applied
         checkEntries(from, applied, machine.configuration.local, log: hosts[index])
-        if applied > highestAgreed { (agreedIn[term], highestAgreed) = (applied, applied) }
+        if applied > highestAgreed {
+            if applied == highestAgreed.next, case .rollOut = committed[applied]?.action {
+                checkStep(from: newestState, to: machine.state)
+            }
+            (agreedIn[term], highestAgreed, newestState) = (applied, applied, machine.state)
+        }
         rosters.note(machine.state.roster, at: now)
         checkState(machine.state, hosts: hosts, at: now)
         checkDeployment(machine.state, at: now)
@@ -190,7 +201,7 @@ struct Invariants {
             for member in present {
                 let host = indexOfNode[member.node] ?? 0
                 if let older = hosts[host].oldestShard(of: group.name),
-                    older.generation < generation
+                    older.generation < generation, !self[Launch(older)].hasRetired
                 {
                     broken(
                         "generation \(generation) of \(group.name) is proposed while \(older) runs "
@@ -215,6 +226,11 @@ struct Invariants {
             }
             if usable >= wanted.profile.leastNodeCount {
                 broken("a fallback begins, although \(usable) nodes are usable")
+            }
+        } else if case .undo(_, let failed, _) = state.revisions.last?.author {
+            orderedDeployments.append(deployment)
+            if state.record(of: failed.group).lastFailure == nil {
+                broken("a revision is undone, although \(failed.group) has not failed")
             }
         } else if revision > 1, !orderedDeployments.contains(deployment) {
             broken("revision \(revision) is agreed on, and no operator has ordered it")
@@ -256,7 +272,7 @@ struct Invariants {
                 }
                 if committed[index] == nil {
                     noteCommand(of: entry)
-                    broken(maintenance.agreed(entry.action, rosters))
+                    maintenance.agreed(entry.action, rosters)
                 }
                 committed[index] = entry
             }
@@ -292,6 +308,13 @@ struct Invariants {
                 }
             }
         }
+        for record in state.predecessors where !self[Launch(record)].hasRetired {
+            self[Launch(record)].hasRetired = true
+            // A retirement needs the same reasons as an end.
+            if let reason = record.retirement {
+                checkEnd(record, EndCause(reason), state, hosts: hosts, at: now)
+            }
+        }
         for record in state.groups {
             if record.generation > generations[record.name] ?? .none {
                 generations[record.name] = record.generation
@@ -299,13 +322,33 @@ struct Invariants {
                     state.deployment(ofRevision: record.revision)?.modelPath
                 checkLaunch(record, state, hosts: hosts, at: now)
             }
-            let isRunning = record.phase == .running
-            let ended = isRunning ? Generation(record.generation.value - 1) : record.generation
-            guard ended > endedUpTo[record.name] ?? .none else { continue }
-            endedUpTo[record.name] = ended
+            checkEnds(of: record, state, hosts: hosts, at: now)
+        }
+    }
+
+    private mutating func checkEnds(
+        of group: GroupRecord, _ state: ReplicatedState, hosts: [SimulatedHost], at now: Instant
+    ) {
+        var generation = endedUpTo[group.name] ?? .none
+        while generation < group.lastGeneration {
+            generation = generation.next
+            let (launch, record) = (
+                Launch(group: group.name, generation: generation),
+                state.record(of: GenerationID(group.name, generation))
+            )
+            guard record?.phase != .running else { continue }
+            if endedUpTo[group.name, default: .none].next == generation {
+                endedUpTo[group.name] = generation
+            }
+            guard !self[launch].isOver else { continue }
+            self[launch].isOver = true
+            // A successor that is given up for its predecessor needs no other reason.
+            guard let record, generation <= group.generation else { continue }
             switch record.phase {
             case .ended(let cause), .failed(let cause):
-                checkEnd(record, cause, state, hosts: hosts, at: now)
+                if cause.reason != self[launch].endReason {
+                    checkEnd(record, cause, state, hosts: hosts, at: now)
+                }
             case .idle, .running: break
             }
         }
@@ -326,7 +369,7 @@ struct Invariants {
         else { return }
         for index in members(of: state) where isHeard(index) {
             let older = hosts[index].oldestShard(of: record.name)
-            if let older, older.generation < record.generation {
+            if let older, older.generation < record.generation, !self[Launch(older)].hasRetired {
                 broken(
                     "generation \(record.generation) of \(record.name) is launched while \(older) "
                         + "runs on a node that the leader hears")
@@ -373,7 +416,8 @@ struct Invariants {
         if let spec, spec.role.isEngine, let model = history.model, !spec.argv.contains(model) {
             broken("\(node) starts \(shard) from another deployment than it was launched with")
         }
-        if let older {
+        // A router starts as soon as its predecessor has closed its ports.
+        if let older, shard.group.role != .router || !self[Launch(older)].hasRetired {
             broken("\(node) starts \(shard) while it still runs \(older)")
         }
         let later = Launch(group: shard.group, generation: shard.generation.next)
@@ -413,10 +457,10 @@ struct Invariants {
         }
         guard let machine, !machine.isFenced(shard) else { return }
         let record = machine.state.record(of: shard.group)
-        if record.generation == shard.generation, record.phase == .running {
+        if machine.state.record(of: shard.id)?.phase == .running {
             broken("\(shard) is stopped by an agent that knows that it is wanted")
         }
-        if record.generation < shard.generation {
+        if record.lastGeneration < shard.generation {
             broken("\(shard) is stopped by an agent that knows nothing of its generation")
         }
     }
@@ -456,7 +500,7 @@ struct Invariants {
     func endReason(of record: GroupRecord) -> EndReason? { self[Launch(record)].endReason }
 
     /// Whether the end of this generation is committed.
-    func hasEnded(_ shard: ShardID) -> Bool { shard.generation <= endedUpTo[shard.group] ?? .none }
+    func hasEnded(_ shard: ShardID) -> Bool { self[Launch(shard)].isOver }
 
     // MARK: - At the end
 

@@ -11,16 +11,22 @@ struct MaintenanceWatch {
     /// All nodes that an operator has ever cordoned. A fallback may begin for that reason.
     var everCordoned: Set<NodeID> = []
     private var cordoned: Set<NodeID> = []
-    private var turns = TurnWatch()
+    /// The launches whose end is not in the log.
+    private var running: [GenerationID: Assignment] = [:]
     private var plan: Plan?
     /// Plans in the log that must not take effect, with the reasons.
     private var forbidden: [Plan: String] = [:]
 
     /// Records a committed command. Each command is recorded once, in log order, after the rosters have recorded it.
-    /// - Returns: the message if an invariant is broken.
-    mutating func agreed(_ action: Command.Action?, _ rosters: RosterWatch) -> String? {
-        let sentence = turns.agreed(action, plan, rosters.departed)
+    mutating func agreed(_ action: Command.Action?, _ rosters: RosterWatch) {
         switch action {
+        case .launch(let group, let generation, _, _, _):
+            running[GenerationID(group.name, generation)] = group
+        case .adopt(let group, let generation, let launched, _):
+            running[GenerationID(group, generation)] = launched
+        case .end(let group, let generation, _, _, _):
+            running[GenerationID(group, generation)] = nil
+
         case .cordon(let node, _, _):
             cordoned.insert(node)
             everCordoned.insert(node)
@@ -30,7 +36,6 @@ struct MaintenanceWatch {
         case .plan(let next): planned(next, rosters.members)
         default: break
         }
-        return sentence
     }
 
     private mutating func planned(_ next: Plan, _ members: Set<NodeID>?) {
@@ -55,7 +60,9 @@ struct MaintenanceWatch {
             for group in next.groups where group.role != .store {
                 guard let rank = group.rank(of: node),
                     plan?.nodes(of: group.name).firstIndex(of: node) != rank.value,
-                    turns.running[group.name]?.rank(of: node) != rank
+                    !running.values.contains(where: {
+                        $0.name == group.name && $0.rank(of: node) == rank
+                    })
                 else { continue }
                 return "\(node) is cordoned, and epoch \(next.epoch) gives it rank \(rank) of "
                     + "\(group.name)"

@@ -81,6 +81,7 @@ public struct SimulationConfiguration: Sendable {
         timing.unresponsiveAfter = .seconds(5)
         timing.loadLimit = ClusterSimulation.loadLimit
         timing.stopGrace = .seconds(3)
+        timing.drainTimeout = .seconds(6)
         timing.planGrace = .seconds(8)
         timing.returnHold = ClusterSimulation.returnHold
         self.deployment.policy.timing = timing

@@ -1,0 +1,137 @@
+// Tests that orders cost no request: the successor serves before its predecessor ends, also if something fails meanwhile.
+
+import Base
+import ClusterState
+import Planning
+import Profiles
+import Supervision
+import Testing
+
+@testable import Node
+@testable import Simulation
+
+@Suite struct SuccessorTests {
+    private static let careful = Strategy(mayInterrupt: false)
+
+    private func settled(
+        _ shape: Shape, nodes: Int, _ change: (inout SimulationConfiguration) -> Void = { _ in }
+    ) throws -> Cluster {
+        var cluster = try Cluster(shape, nodes: nodes, change)
+        cluster.settle()
+        return cluster
+    }
+
+    /// Gives an order such as `change decode`.
+    private func order(_ text: String, _ cluster: inout Cluster) throws {
+        let words = text.split(separator: " ").map(String.init)
+        var new = try #require(cluster.machine(0).state.deployment)
+        var action: Command.Action?
+        switch words[0] {
+        case "restart": action = .restart(GroupName(words[1]), Self.careful)
+        case "drain":
+            cluster.simulation.invariants.drains(NodeID(words[1]))
+            action = .cordon(NodeID(words[1]), .drain, Self.careful)
+        case "weights": new.modelPath += "-new"
+        default:
+            let role = try #require(new.profile.roles.firstIndex { $0.role.rawValue == words[1] })
+            new.profile.roles[role].environment.append(
+                NamedValue("CHANGE_\(cluster.launches)", "1"))
+        }
+        #expect(try cluster.ask(0, .propose(action ?? .apply(new, Self.careful))).isAccepted)
+    }
+
+    /// Continues until the condition holds. A client must get an answer all the time, except while a router changes its pair.
+    private func keepServing(
+        _ cluster: inout Cluster, until isDone: (Cluster) -> Bool = { $0.simulation.hasConverged }
+    ) {
+        cluster.pass(.milliseconds(500))
+        var (answeredAt, longest) = (cluster.simulation.now, Duration.zero)
+        cluster.wait(.seconds(240)) {
+            if $0.simulation.serves { answeredAt = $0.simulation.now }
+            longest = max(longest, $0.simulation.now - answeredAt)
+            return isDone($0)
+        }
+        #expect(longest <= .seconds(1), "\(cluster.story)")
+    }
+
+    private func loads(_ cluster: Cluster) throws -> Int {
+        try cluster.machine(0).state.ledger.count {
+            $0.kind == .launched && $0.group?.role?.isEngine == true
+        }
+    }
+
+    @Test(arguments: [
+        (Shape.fourPrefills, 6, "restart prefill-3", 1), (.fourPrefills, 7, "drain node-4", 1),
+        (.fourPrefills, 6, "change prefill", 4),
+        (.fourPrefills, 6, "change decode", 3), (.fourPrefills, 6, "weights", 5),
+        (.onePrefill, 6, "change decode", 1),
+        (.onePrefill, 6, "drain node-4", 1), (.twoPrefills, 6, "restart decode-0", 2),
+    ])
+    func `an order interrupts nothing, and loads as often as its preview says`(
+        shape: Shape, nodes: Int, text: String, count: Int
+    ) throws {
+        var cluster = try settled(shape, nodes: nodes)
+        let before = try loads(cluster)
+        try order(text, &cluster)
+        keepServing(&cluster)
+        #expect(try loads(cluster) - before == count, "\(cluster.story)")
+        #expect(cluster.simulation.counters["drains"] ?? 0 > 0)
+    }
+
+    @Test func `decode changes again and again without reaching the limit of MemFabric`() throws {
+        var cluster = try settled(.fourPrefills, nodes: 6)
+        for _ in 1...3 {
+            try order("change decode", &cluster)
+            keepServing(&cluster)
+        }
+    }
+
+    @Test(arguments: ["change decode", "weights", "change prefill"])
+    func `a revision that does not start is undone, and the old one never stops serving`(
+        text: String
+    ) throws {
+        let failing = text == "change prefill" ? "prefill-0" : "decode-0"
+        var cluster = try settled(.fourPrefills, nodes: 6) {
+            $0.failsAtStart = { $0.group.name == failing && $0.generation == Generation(2) }
+        }
+        let (old, decode) = (
+            try cluster.machine(0).state.deployment, cluster.processes(of: "decode-0")
+        )
+        try order(text, &cluster)
+        keepServing(&cluster) {
+            (try? $0.machine(0).state.revision) == 3 && $0.simulation.hasConverged
+        }
+        #expect(try cluster.machine(0).state.deployment == old)
+        #expect(cluster.processes(of: "decode-0") == decode)
+        // The number of the successor that was given up is not used again.
+        try order("restart decode-0", &cluster)
+        keepServing(&cluster)
+    }
+
+    @Test func `a change continues under another leader`() throws {
+        var cluster = try settled(.fourPrefills, nodes: 6)
+        try order("weights", &cluster)
+        keepServing(&cluster) { $0.processes(of: "decode-0").count == 4 }
+        let leader = try #require(cluster.leader)
+        cluster.simulation.crashAgent(leader)
+        cluster.simulation.startAgent(leader, after: .seconds(3))
+        keepServing(&cluster)
+        #expect(try cluster.machine(0).state.provenRevision == 2)
+    }
+
+    @Test func `a group stays if its successor loses a node, and changes when the node is back`()
+        throws
+    {
+        var cluster = try settled(.onePrefill, nodes: 6)
+        let old = cluster.processes(of: "decode-0")
+        try order("change decode", &cluster)
+        keepServing(&cluster) { $0.processes(of: "decode-0").count == 4 }
+        cluster.simulation.crashHost(5)
+        keepServing(&cluster) {
+            ((try? $0.group("decode-0", by: 0).why) ?? "").contains("would interrupt")
+        }
+        #expect(old.isSubset(of: cluster.processes))
+        cluster.simulation.boot(5)
+        keepServing(&cluster)
+    }
+}
