@@ -9,7 +9,6 @@ extension EndToEnd {
         private func settings(_ topology: Topology) -> ClusterSettings {
             var settings = ClusterSettings()
             settings.topology = topology
-            settings.hasOwnStore = topology.hasRouter
             settings.timing = ["canary_interval": "2s", "unresponsive_after": "20s"]
             settings.environment["GLM_REHEARSAL_TOKEN_SECONDS"] = "0.2"
             return settings
@@ -40,10 +39,14 @@ extension EndToEnd {
             #expect(why.contains("(not-serving)") && why.contains("\(group) is to blame"), "\(why)")
         }
 
-        @Test func `only the hung side of a pair restarts, and a busy side does not`() throws {
+        /// Each side has its own cluster, because a hang just after a lone restart fails the check of the pair.
+        @Test(arguments: ["prefill-0", "decode-0"])
+        func `only the hung side of a pair restarts`(group: String) throws {
+            try TestCluster.run(settings(.onePrefill)) { try hang(group, $0) }
+        }
+
+        @Test func `a busy side of a pair does not restart`() throws {
             try TestCluster.run(settings(.onePrefill)) { cluster in
-                try hang("decode-0", cluster)
-                try hang("prefill-0", cluster)
                 let before = try cluster.waitUntilReady()
                 try post("/rehearsal/fault", ["fault": "busy"], to: "prefill-0", before)
                 try cluster.wait(for: "a test request that waits") {

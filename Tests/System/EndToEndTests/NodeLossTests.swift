@@ -76,7 +76,8 @@ extension EndToEnd {
                 var answers: Set<String> = []
                 for _ in 0..<9 { answers.insert(cluster.complete(waiting)) }
                 #expect(answers == Set(known.all))
-                for launch in before.launches where launch.group != name {
+                let moved = [name] + (before.router?.ranks[0].node == lost.name ? ["router"] : [])
+                for launch in before.launches where !moved.contains(launch.group) {
                     #expect(waiting.launches.contains(launch), "\(launch)")
                 }
             }
