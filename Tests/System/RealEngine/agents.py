@@ -1,4 +1,4 @@
-"""Three agents on loopback addresses that run profile.yaml. The scripts beside this file use them."""
+"""Three agents, by default on loopback addresses, that run profile.yaml. The scripts beside this file use them."""
 
 import contextlib
 import json
@@ -12,6 +12,8 @@ import urllib.error
 import urllib.request
 
 ADDRESSES = ["127.0.77.1", "127.0.77.2", "127.0.77.3"]
+# SGLang takes ranks that share memory for one node, and connects them through 127.0.0.1.
+WITH_OWN_SHARED_MEMORY = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs tmpfs /dev/shm && exec "$@"', "-"]
 WITHOUT_PROXY = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
@@ -49,19 +51,22 @@ def wait_for(what, condition, seconds=120):
 class Agents:
     """Use it in `with`. Agents and engines end with this process, even if it is killed."""
 
-    def __init__(self, program, directory, settings):
+    def __init__(self, program, directory, settings, network=None):
+        self.addresses = [network.address(node) for node in network.nodes] if network else ADDRESSES
         self.program = program
         self.directory = directory
         secret = directory / "secret"
         secret.touch(mode=0o600)
         secret.write_text(secrets.token_hex(32))
-        self.processes = [self.start(address, settings) for address in ADDRESSES]
+        self.processes = [
+            self.start(address, settings, network.inside(node, *WITH_OWN_SHARED_MEMORY) if network else [])
+            for node, address in enumerate(self.addresses, 1)]
 
-    def start(self, address, settings):
+    def start(self, address, settings, launcher):
         file = self.directory / f"{address}.yaml"
         file.write_text(json.dumps({
             "cluster": "real-engine",
-            "nodes": ADDRESSES,
+            "nodes": self.addresses,
             "node": address,
             "secret_file": "secret",
             "state_directory": address,
@@ -74,7 +79,7 @@ class Agents:
         } | settings))
         with open(self.directory / f"{address}.log", "w") as log:
             return subprocess.Popen(
-                [self.program, "run", "--with-input", "--config", file],
+                [*launcher, self.program, "run", "--with-input", "--config", file],
                 stdin=subprocess.PIPE, stderr=log)
 
     def __enter__(self):
@@ -96,7 +101,7 @@ class Agents:
             yield
 
     def status(self):
-        code, text = ask(f"http://{ADDRESSES[0]}:7601/v1/status")
+        code, text = ask(f"http://{self.addresses[-1]}:7601/v1/status")
         return json.loads(text) if code == 200 else {}
 
     def group(self, name):
