@@ -1,0 +1,179 @@
+#!/usr/bin/env python3
+"""check.py PROGRAM DIRECTORY [VERSION…] compares memfabric.yaml and the standalone store with the real wheels of MemFabric.
+
+DIRECTORY has the wheels that wheels.py has put there. Run it in a network of its own, because MemFabric listens on random
+ports. The logs remain after a failure.
+"""
+
+import contextlib
+import itertools
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+
+from agents import Agents, expect, wait_for
+from wheels import RULES, rules_of
+
+HERE = pathlib.Path(__file__).resolve().parent
+PORTS = itertools.count(10000)
+# Enough decode ranks to exceed every limit of the table.
+MANY = max(rules.get("decode_ranks", 0) for rules in RULES.values()) + 1
+
+
+def unused_store():
+    return f"tcp://127.0.0.1:{next(PORTS)}"
+
+
+class Rank(contextlib.AbstractContextManager):
+    """A process of rank.py. It is killed at the end of `with`."""
+
+    def __init__(self, wheel, role, store, *owner):
+        # MemFabric 1.3.0 cannot write to a decode rank that has drawn the port of a dead one.
+        port = str(next(PORTS))
+        environment = {
+            "PYTHONPATH": str(wheel), "LD_PRELOAD": str(wheel / "devices.so"),
+            "MF_CONFIG_STORE_PORT_START": port, "MF_CONFIG_STORE_PORT_END": port,
+        }
+        self.log = pathlib.Path(f"{wheel.name}-{role}-{port}.log")
+        self.answers = 0
+        with open(self.log, "w") as log:
+            self.process = subprocess.Popen(
+                [sys.executable, HERE / "rank.py", role, store, *owner], env=os.environ | environment,
+                stdin=subprocess.PIPE, stdout=log, stderr=log, text=True)
+
+    def __exit__(self, *_):
+        self.process.kill()
+        self.process.communicate()
+
+    def answer(self, number):
+        def answers():
+            if self.process.poll() is not None:
+                raise ChildProcessError(f"a rank has ended; see {self.log}")
+            lines = self.log.read_text(errors="replace").split("\n")[:-1]
+            return [line.removeprefix("answer ") for line in lines if line.startswith("answer ")][number:]
+
+        return json.loads(wait_for(f"an answer in {self.log}", answers)[0])
+
+    def ask(self, order):
+        print(json.dumps(order), file=self.process.stdin, flush=True)
+        self.answers += 1
+        return self.answer(self.answers)
+
+    def reaches(self, decode):
+        """Whether a text arrives in the memory of the other rank. An old version learns of a new rank only after seconds."""
+        text = self.log.name
+        order = decode.answer(0) | {"write": text}
+        self.answer(0)
+        try:
+            wait_for("a transfer", lambda: self.ask(order) == 0, seconds=10)
+        except TimeoutError:
+            # A rank that does not answer at all is a failure of the check.
+            self.answer(self.answers)
+            return False
+        return decode.ask({"read": len(text)}) == text
+
+
+def check_store_and_port(wheel, rules):
+    """Each rank gets another address. A rank that needs a store opens its own; for the others nothing listens."""
+    shares_store = rules.get("shares_store", False)
+    owner = ["owner"] if shares_store else []
+    with Rank(wheel, "Prefill", unused_store(), *owner) as prefill, Rank(wheel, "Decode", unused_store(), *owner) as decode:
+        expect("a transfer needs a shared store", not prefill.reaches(decode), shares_store)
+        expect("an old SGLang would announce port 0", decode.answer(0)["early_port"] == 0, "needs_sglang" in rules)
+
+
+def check_lone_restarts(wheel, store):
+    with contextlib.ExitStack() as ranks:
+        def start(role):
+            return ranks.enter_context(Rank(wheel, role, store))
+
+        first, second, decode = start("Prefill"), start("Prefill"), start("Decode")
+        expect("both prefill ranks transfer", [first.reaches(decode), second.reaches(decode)], [True, True])
+        first.process.kill()
+        first = start("Prefill")
+        expect("after a lone restart of prefill", [second.reaches(decode), first.reaches(decode)], [True, True])
+        decode.process.kill()
+        decode = start("Decode")
+        expect("after a lone restart of decode", [first.reaches(decode), second.reaches(decode)], [True, True])
+
+
+def check_decode_ranks(wheel, rules):
+    """Decode ranks start in groups, and each group is killed before the next one starts."""
+    store, reached = unused_store(), []
+    with Rank(wheel, "Prefill", store, "owner") as prefill:
+        while len(reached) < MANY:
+            with contextlib.ExitStack() as group:
+                decodes = [group.enter_context(Rank(wheel, "Decode", store)) for _ in range(min(16, MANY - len(reached)))]
+                reached += map(prefill.reaches, decodes)
+    limit = rules.get("decode_ranks")
+    expect(f"how many of {MANY} decode ranks are reached before the first failure", (reached + [False]).index(False), limit or MANY)
+    if limit:
+        expect("the error of the rehearsal engine is logged", f"invalid id: {limit} valid range: [0, {limit})" in prefill.log.read_text(), True)
+
+
+def check_standalone_store(program, wheel):
+    """The agents start the store with the real wheel, and rehearsal engines for the other groups."""
+    directory = pathlib.Path(tempfile.mkdtemp(dir=".")).resolve()
+    start = f'if [ "$2" = -c ]; then PYTHONPATH={wheel} exec "$@"; fi; exec {program} rehearsal-engine "$@"'
+    overrides = {
+        "store": {"port": 26670, "process": "standalone"},
+        "environment": {"ASCEND_MF_STORE_URL": "tcp://{store}", "GLM_REHEARSAL_LOAD_SECONDS": 0},
+        "arguments": {"--disaggregation-transfer-backend": "ascend"},
+    }
+    settings = {"engine": {"command": ["/bin/sh", "-c", start, "sh"]}, "model_path": "/nonexistent/weights", "overrides": overrides}
+    with Agents(program, directory, settings) as agents:
+        wait_for("a ready cluster", lambda: agents.status().get("ready"))
+        store = agents.group("store")
+        url = store["url"]
+        check_lone_restarts(wheel, url)
+
+        pid = store["ranks"][0]["pid"]
+        command = pathlib.Path(f"/proc/{pid}/cmdline").read_text().split("\0")[:-1]
+        environment = os.environ | {"PYTHONPATH": str(wheel), "ASCEND_MF_STORE_URL": url}
+        second = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=60, check=False)
+        expect("a second store", (second.returncode, second.stderr.splitlines()[-1]), (1, f"the transfer store cannot listen at {url}"))
+
+        expect("launches of the store", agents.group("store")["generation"], 1)
+        os.kill(pid, signal.SIGTERM)
+        wait_for("the next store", lambda: agents.group("store")["generation"] == 2 and agents.status()["ready"])
+
+
+def check_mixed_versions(old, new):
+    """The doctor calls this pair an error. A new prefill rank even crashes when it writes to an old decode rank."""
+    for sender, receiver in ((old, new), (new, old)):
+        store = unused_store()
+        with Rank(sender, "Prefill", store, "owner") as prefill, Rank(receiver, "Decode", store) as decode:
+            for rank in (prefill, decode):
+                rank.answer(0)
+            is_reached = False
+            with contextlib.suppress(ChildProcessError):
+                is_reached = prefill.reaches(decode)
+            expect(f"a transfer from {sender.name} to {receiver.name}", is_reached, False)
+
+
+def main(program, installed, *versions):
+    program, installed = pathlib.Path(program).resolve(), pathlib.Path(installed).resolve()
+    wheels = [installed / version for version in versions or (installed / "versions").read_text().split()]
+    directory = tempfile.mkdtemp(prefix="glm-fabric-")
+    print(f"    the logs are in {directory}", flush=True)
+    os.chdir(directory)
+    for wheel in wheels:
+        print(f"memfabric-hybrid {wheel.name}", flush=True)
+        check_store_and_port(wheel, rules_of(wheel.name))
+        check_standalone_store(program, wheel)
+        check_decode_ranks(wheel, rules_of(wheel.name))
+    for pair in itertools.pairwise(wheels):
+        if len({rules_of(wheel.name).get("shares_store") for wheel in pair}) == 2:
+            check_mixed_versions(*pair)
+    shutil.rmtree(directory)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 3:
+        sys.exit(__doc__)
+    main(*sys.argv[1:])
