@@ -115,7 +115,7 @@ class Lab:
         with open(home / "agent.log", "ab") as log:
             self.agents[node] = subprocess.Popen(
                 self.network.inside(node, self.program, "run", "--config", str(home / "agent.yaml")),
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment, start_new_session=True)
 
     # Observations
 
