@@ -144,12 +144,10 @@ def check_standalone_store(program, wheel):
 
 
 def check_mixed_versions(old, new):
-    """The doctor calls this pair an error. A new prefill rank even crashes when it writes to an old decode rank."""
+    """The doctor calls this pair an error. One of the ranks may even end, at its start or at its first write."""
     for sender, receiver in ((old, new), (new, old)):
         store = unused_store()
         with Rank(sender, "Prefill", store, "owner") as prefill, Rank(receiver, "Decode", store) as decode:
-            for rank in (prefill, decode):
-                rank.answer(0)
             is_reached = False
             with contextlib.suppress(ChildProcessError):
                 is_reached = prefill.reaches(decode)
