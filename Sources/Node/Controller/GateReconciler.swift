@@ -154,7 +154,12 @@ struct GateReconciler: Sendable {
         var findings = examination.gate(accepting: accepted)
         if gate.subject.isRunning { findings.removeAll(where: rules.isOfRunningEngine) }
         gate.sglang = group.nodes.first.flatMap { examination.software[$0]?.version }
-        gate.memfabric = group.nodes.compactMap { examination.software[$0]?.memfabricVersion }.min()
+        // If the nodes differ, the version with the strictest rule counts.
+        let found = group.nodes.compactMap { examination.software[$0]?.memfabricVersion }.sorted()
+            .map(TransferRule.init)
+        gate.transfer =
+            found.first(where: \.sharesStore) ?? found.first { $0.decodeRankLimit != nil }
+            ?? found.first
         let software = group.nodes.first.flatMap { examination.software[$0] }
         findings = rules.unsupportedSettings(of: group, for: software) + findings
         gate.round = nil

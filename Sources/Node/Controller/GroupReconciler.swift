@@ -210,7 +210,7 @@ struct GroupReconciler: Sendable {
         guard group.store != nil, let deployment = cluster.state.deployment,
             let role = deployment.profile.role(group.role)
         else { return nil }
-        guard deployment.engine == .rehearsal else { return gate?.memfabric.map(TransferRule.init) }
+        guard deployment.engine == .rehearsal else { return gate?.transfer }
         return TransferRule(
             MemFabric.rehearsed(
                 deployment.profile.environment(of: role)[MemFabric.rehearsalVariable]))

@@ -11,6 +11,7 @@
 
 import Base
 import ClusterState
+import ClusterState
 import Doctor
 import Planning
 import Profiles
@@ -35,8 +36,8 @@ struct LaunchGate: Equatable, Sendable {
     var findings: [GateFinding]?
     /// The version of SGLang on the nodes. Nil if the group does not run SGLang.
     var sglang: Version?
-    /// The version of MemFabric on the nodes. Nil if it is unknown or not needed.
-    var memfabric: Version?
+    /// The MemFabric on the nodes. Nil if it is unknown or not needed.
+    var transfer: TransferRule?
     /// When the last examination ended.
     var foundAt = Instant.zero
     var examinations = 0

@@ -45,9 +45,16 @@ extension Worker {
         }
     }
 
-    /// How long rank 0 of a generation may take to end. Only a predecessor that ends as planned finishes its requests.
+    /// How long a shard may take to end. Only rank 0 of a predecessor that ends as planned finishes its requests. After the
+    /// loss of a node, an engine would wait in vain for its requests, and the next load waits for its devices.
     func grace(of shard: ShardID) -> Duration {
-        state.record(of: shard.id)?.retirement == nil ? timing.stopGrace : timing.drainTimeout
+        guard let record = state.record(of: shard.id), case .ended(let cause) = record.phase else {
+            return timing.stopGrace
+        }
+        if record.retirement != nil, shard.rank == .master { return timing.drainTimeout }
+        let givesWay = cause.kind == .planChanged && state.service.current?.level == .notServing
+        return cause.kind == .nodeLost || givesWay
+            ? min(timing.stopGrace, .seconds(3)) : timing.stopGrace
     }
 
     /// Whether an unwanted shard may be ended. The record on disk may be older than the shard, or the record of its
@@ -85,9 +92,7 @@ extension Worker {
     private mutating func perform(_ effect: ShardAction, on shard: ShardID) {
         switch effect {
         case .prepare: prepare(shard)
-        case .stop(let grace):
-            actions.append(
-                .stop(shard, grace: shard.rank == .master ? self.grace(of: shard) : grace))
+        case .stop: actions.append(.stop(shard, grace: grace(of: shard)))
         case .probe(let kind):
             guard let group = launchedGroup(of: shard) else { return drive(shard, .unasked) }
             actions.append(.probe(shard, ProbeTarget(kind, of: group)))

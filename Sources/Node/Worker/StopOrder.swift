@@ -26,7 +26,9 @@ extension Worker {
             return false
         }
         let limit =
-            stopLimits[shard] ?? now + grace(of: shard) + Self.propagationTime
+            stopLimits[shard] ?? now
+            + grace(of: ShardID(group: shard.group, generation: shard.generation, rank: .master))
+            + Self.propagationTime
         stopLimits[shard] = now < limit ? limit : nil
         return now < limit
     }
