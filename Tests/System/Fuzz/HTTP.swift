@@ -190,8 +190,9 @@ private func readMetrics(_ text: String) {
         }
         for target in [nil, 0.05] {
             _ = TrafficStatus(
-                groups, targets: .init(timeToFirstTokenSeconds: target, timePerTokenSeconds: target)
-            )
+                groups,
+                targets: .init(timeToFirstTokenSeconds: target, timePerTokenSeconds: target),
+                advisor: LayoutAdvisor(groups: groups) { $0.values.reduce(0, +) > 8 ? nil : 0 })
         }
     }
 }

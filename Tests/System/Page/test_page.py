@@ -130,7 +130,7 @@ class Page(unittest.TestCase):
             expect(self.find(".figures strong")).to_have_text([re.compile("[1-9]")] * 4)
             expect(self.find(".chain li")).to_have_count(5)
             expect(self.find(".chain > .warning")).to_have_text(re.compile("waiting for prefill.*bottleneck"))
-            expect(self.find("#traffic .sentence")).to_contain_text("prefill nodes")
+            expect(self.find("#traffic .sentence")).to_contain_text("for prefill")
             expect(self.find("#verdict")).to_have_text("▲ Serving, but slow")
             expect(self.find("#time_to_first_token_seconds .warning")).to_have_count(1)
             expect(self.find("#time_per_token_seconds")).to_contain_text("published: 55.2 ms")

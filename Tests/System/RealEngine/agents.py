@@ -1,4 +1,4 @@
-"""Three agents, by default on loopback addresses, that run profile.yaml. The scripts beside this file use them."""
+"""Agents, by default three on loopback addresses, that run profile.yaml. The scripts beside this file use them."""
 
 import contextlib
 import json
@@ -51,8 +51,8 @@ def wait_for(what, condition, seconds=120):
 class Agents:
     """Use it in `with`. Agents and engines end with this process, even if it is killed."""
 
-    def __init__(self, program, directory, settings, network=None):
-        self.addresses = [network.address(node) for node in network.nodes] if network else ADDRESSES
+    def __init__(self, program, directory, settings, network=None, addresses=ADDRESSES):
+        self.addresses = [network.address(node) for node in network.nodes] if network else addresses
         self.program = program
         self.directory = directory
         secret = directory / "secret"

@@ -45,7 +45,7 @@ CASES = [
 
 
 @contextlib.contextmanager
-def cluster(program, model, profile, **overrides):
+def cluster(program, model, profile, addresses=ADDRESSES, **overrides):
     directory = pathlib.Path(tempfile.mkdtemp(prefix="glm-slow-"))
     print(f"    the logs are in {directory}", flush=True)
     model = {"LOAD_SECONDS": 0, "TOKEN_SECONDS": 0.1} | model
@@ -55,28 +55,31 @@ def cluster(program, model, profile, **overrides):
         "engine": "rehearsal", "model_path": str(directory), "timing": {"canary_interval": "4s"},
         "overrides": overrides | {"environment": environment}, "profile_file": str(directory / "profile.yaml"),
     }
-    with Agents(program, directory, settings) as agents:
+    with Agents(program, directory, settings, addresses=addresses) as agents:
         wait_for("a ready cluster", lambda: agents.status().get("ready"))
         yield agents
     shutil.rmtree(directory)
 
 
 @contextlib.contextmanager
-def requests(agents):
+def requests(agents, request=REQUEST, count=CLIENTS):
+    """Each client sends one request after the other. Yields a growing list of the times of the answers."""
     status = agents.status()
     url = (status["routers"] or status["groups"])[0]["url"] + "/v1/completions"
     done = threading.Event()
+    times = []
 
     def client():
         while not done.is_set():
-            code, text = ask(url, REQUEST)
+            code, text = ask(url, request)
             if code != 200:
                 sys.exit(f"FAILED  a request was answered with {code}: {text}")
+            times.append(time.monotonic())
 
-    with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
-        clients = [pool.submit(client) for _ in range(CLIENTS)]
+    with concurrent.futures.ThreadPoolExecutor(count) as pool:
+        clients = [pool.submit(client) for _ in range(count)]
         try:
-            yield
+            yield times
         finally:
             done.set()
         for finished in clients:

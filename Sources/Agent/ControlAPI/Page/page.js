@@ -165,6 +165,7 @@ function trafficPanel({ status: { traffic }, history }) {
         element("strong", {}, isMissed(field) ? badge("warning", format(traffic[field])) : format(traffic[field])),
         traffic.targets[field] && remark(`published: ${format(traffic.targets[field])}`)),
       sparkline(history, field));
+  const advice = traffic.bottleneck.advice;
   const most = Math.max(1, ...traffic.chain.map((link) => link.requests));
   const links = traffic.chain.map((link) => {
     const isBottleneck = link.stage === traffic.bottleneck.stage;
@@ -184,7 +185,7 @@ function trafficPanel({ status: { traffic }, history }) {
       figure("Time per token", "time_per_token_seconds", duration)),
     element("div.card", {},
       links.length > 0 && element("ol.chain", { "aria-label": "Where requests are" }, links),
-      sentence(traffic.bottleneck.sentence)));
+      sentence(traffic.bottleneck.sentence + (advice?.command ? ` ${advice.sentence} Run \`${advice.command}\`.` : ""))));
 }
 
 // Groups and nodes

@@ -16,7 +16,7 @@ extension CommandSpec {
 }
 
 extension OptionSpec {
-    static let slow = OptionSpec("slow", "name the bottleneck of the cluster, and what would help")
+    static let slow = OptionSpec("slow", "name the bottleneck of the cluster, and the best layout")
 }
 
 extension ControlClient {
@@ -49,7 +49,10 @@ func showTop(_ invocation: Invocation) throws -> ExitCode {
 
 func showWhySlow(_ invocation: Invocation) throws -> ExitCode {
     let bottleneck = try invocation.control.traffic().bottleneck
-    return invocation.show(bottleneck) { _ in bottleneck.sentence.printable + "\n" }
+    return invocation.show(bottleneck) { _ in
+        let advice = [bottleneck.advice?.sentence, bottleneck.advice?.command.map { "    " + $0 }]
+        return paragraphs([bottleneck.sentence.printable], advice.compactMap { $0?.printable })
+    }
 }
 
 /// The totals, the stages of a request, the bottleneck and the groups.
@@ -60,7 +63,10 @@ struct TopView {
     private static let barWidth = 16.0
 
     var text: String {
-        let sentence = [traffic.bottleneck.sentence.printable]
+        let command = traffic.bottleneck.advice?.command.map {
+            "`glm-agent why --slow` explains this advice: " + $0
+        }
+        let sentence = [traffic.bottleneck.sentence, command].compactMap { $0?.printable }
         return traffic.chain.isEmpty ? sentence.text : paragraphs([totals], chain, sentence, groups)
     }
 

@@ -89,8 +89,14 @@ struct RequestChain {
 }
 
 extension TrafficStatus {
-    init(_ groups: [GroupMetrics], targets: Targets) {
+    init(_ groups: [GroupMetrics], targets: Targets, advisor: LayoutAdvisor? = nil) {
         let chain = RequestChain(groups)
+        var verdict = Verdict(chain: chain, targets: targets)
+        let lacking = Bottleneck(lacking: groups)
+        let advice = advisor?.advice(for: (lacking ?? verdict.bottleneck).kind)
+        verdict.hasLayout = advice?.command != nil
+        var bottleneck = lacking ?? verdict.bottleneck
+        bottleneck.advice = advice
         let measured = groups.filter { $0.metrics != nil }
         // A stage without a measured group is left out. A zero would claim that no request is there.
         let stages = chain.stages.filter { stage in
@@ -102,8 +108,7 @@ extension TrafficStatus {
             total: measured.contains { $0.role != .prefill } ? chain.decode.figures : Figures(),
             chain: stages.map(chain.link),
             groups: groups.map { Group($0, isIdle: chain.isIdle) },
-            bottleneck: Bottleneck(lacking: groups)
-                ?? Verdict(chain: chain, targets: targets).bottleneck,
+            bottleneck: bottleneck,
             targets: targets)
     }
 }
@@ -138,7 +143,7 @@ extension EngineMetrics {
 
 extension Double {
     /// Rounded for the status. The limit keeps a wrong metric from overflowing an integer later.
-    fileprivate var figure: Double { (Swift.min(self, 1e9) * 10_000).rounded() / 10_000 }
+    var figure: Double { (Swift.min(self, 1e9) * 10_000).rounded() / 10_000 }
 
     /// The quotient as a figure. Nil if the divisor is zero.
     func per(_ divisor: Double) -> Double? { divisor > 0 ? (self / divisor).figure : nil }

@@ -3,6 +3,7 @@
 
 import Base
 import ClusterState
+import Membership
 import Planning
 import Profiles
 import WireProtocol
@@ -20,7 +21,30 @@ extension StatusReport {
         let targets = TrafficStatus.Targets(
             timeToFirstTokenSeconds: published?.ttftSeconds,
             timePerTokenSeconds: published?.tpotSeconds)
-        return TrafficStatus(groups, targets: targets)
+        return TrafficStatus(groups, targets: targets, advisor: advisor(groups))
+    }
+
+    private func advisor(_ groups: [GroupMetrics]) -> LayoutAdvisor? {
+        guard let deployment = state.deployment else { return nil }
+        let profile = deployment.profile
+        let limit = profile.roles.last.flatMap { role in
+            profile.arguments(of: role).last { $0.flag == "--max-running-requests" }?.values.first
+        }
+        return LayoutAdvisor(
+            groups: groups, runningLimit: limit.flatMap { Int($0) },
+            timePerTokenTarget: profile.published?.tpotSeconds,
+            obstacle: rollout != nil
+                ? .change : state.isFallback ? .fallback : profile.router == nil ? .noRouter : nil
+        ) { layout in
+            var scaled = deployment
+            scaled.profile = profile.scaled(to: layout)
+            let candidates = members.map {
+                let isAlive = membership.member($0.node)?.state == .alive
+                return $0.candidate(isAlive ? state.eligibility(of: $0.node) : .unusable)
+            }
+            let plan = Scheduler.schedule(scaled, on: candidates, keeping: Holdings(state.plan))
+            return plan.unplaced.contains { $0.role.isEngine } ? nil : plan.spares.count
+        }
     }
 
     private func metrics(of record: GroupRecord) -> Result<EngineMetrics, MissingMetrics> {

@@ -73,6 +73,30 @@ public struct TrafficStatus: Codable, Hashable, Sendable {
         public var stage: Stage?
         /// The evidence and what would help.
         public var sentence: String
+        public var advice: Advice?
+    }
+
+    /// The best numbers of groups for the nodes and the measured traffic.
+    public struct Advice: Codable, Hashable, Sendable {
+        /// What the groups of one role can do.
+        public struct Capacity: Codable, Hashable, Sendable {
+            public var role: Role
+            /// The present number of groups.
+            public var groups: Int
+            /// The share of the role's capacity in use, from 0 to 1.
+            public var utilization: Double
+            /// The capacity of one group. It is an estimate unless the utilization is 1.
+            public var groupRequestsPerSecond: Double
+        }
+
+        /// Empty if the data does not suffice.
+        public var roles: [Capacity] = []
+        /// The expected increase of the requests per second that the cluster can answer. 0.5 means 50 % more.
+        public var gain: Double?
+        /// The command that makes the layout. Nil if no other layout is advised.
+        public var command: String?
+        /// The layout and its gain, or why there is no advice.
+        public var sentence: String
     }
 
     /// The figures that were published for the deployment. A figure is nil if it was not published, or if no group

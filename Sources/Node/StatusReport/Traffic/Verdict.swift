@@ -10,11 +10,13 @@ struct Verdict {
 
     let chain: RequestChain
     let targets: TrafficStatus.Targets
+    /// Whether a layout is advised. It takes the place of the remedy to add nodes.
+    var hasLayout = false
 
     /// Without a published time to first token, a request may wait this long, or its prefill time if that is longer.
     private static let toleratedWaitSeconds = 1.0
     /// SGLang keeps a part of the cache free for the tokens that running requests will generate.
-    private static let usableCacheShare = 0.9
+    static let usableCacheShare = 0.9
 
     var bottleneck: Bottleneck {
         let window = MetricsWindow.length.wholeSeconds
@@ -37,7 +39,7 @@ struct Verdict {
         let isCompared =
             tokenExcess > 0 || targets.timeToFirstTokenSeconds != nil && firstTokenExcess > 0
         let finding = isCompared ? "The targets are met" : "Requests hardly wait"
-        return found(.targetsMet, nil, finding, "nothing needs to change")
+        return found(.targetsMet, nil, finding, hasLayout ? nil : "nothing needs to change")
     }
 
     // MARK: - The targets
@@ -115,13 +117,16 @@ struct Verdict {
             return isCacheFull
                 ? found(.memory, stage, finding, "give \(role) a larger --mem-fraction-static")
                 : found(
-                    .decode, stage, finding, add("decode") + ", or raise --max-running-requests")
+                    .decode, stage, finding,
+                    (add("decode").map { "\($0), or " } ?? "") + "raise --max-running-requests")
         }
     }
 
     // MARK: - The sentence
 
-    private func add(_ role: String) -> String { chain.isMixed ? "add nodes" : "add \(role) nodes" }
+    private func add(_ role: String) -> String? {
+        hasLayout ? nil : chain.isMixed ? "add nodes" : "add \(role) nodes"
+    }
 
     private var evidence: String {
         let times = [
@@ -135,10 +140,11 @@ struct Verdict {
     }
 
     private func found(
-        _ kind: TrafficStatus.Kind, _ stage: Stage?, _ finding: String, _ remedy: String
+        _ kind: TrafficStatus.Kind, _ stage: Stage?, _ finding: String, _ remedy: String?
     ) -> Bottleneck {
         let comparison = evidence.isEmpty ? "" : "; \(evidence)"
-        return Bottleneck(kind: kind, stage: stage, sentence: "\(finding): \(remedy)\(comparison).")
+        let help = remedy.map { ": \($0)" } ?? ""
+        return Bottleneck(kind: kind, stage: stage, sentence: "\(finding)\(help)\(comparison).")
     }
 }
 
