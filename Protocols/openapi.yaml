@@ -150,6 +150,17 @@ paths:
           description: The deployment.
           content: {application/json: {schema: {$ref: "#/components/schemas/Deployment"}}}
         default: {$ref: "#/components/responses/Refused"}
+  /v1/state:
+    get:
+      x-role: change
+      summary: The replicated state, for `glm-agent maintain`
+      responses:
+        "200":
+          description: The state as in a snapshot (wire.cddl), in hexadecimal digits, without keys and join tokens.
+          content:
+            application/json:
+              schema: {type: object, required: [cbor], properties: {cbor: {type: string}}}
+        default: {$ref: "#/components/responses/Refused"}
   /v1/revisions:
     get:
       x-role: read

@@ -104,6 +104,7 @@ public final class ControlServer {
             "/v1/revisions": (.read, revisions),
             // A profile may contain secrets.
             "/v1/deployment": (.change, deployment),
+            "/v1/state": (.change, state),
         ]
     }
 
@@ -219,6 +220,8 @@ public final class ControlServer {
         }
         exchange.answer(WhyAnswer(found, status, source.state))
     }
+
+    private func state(_ exchange: Exchange) { exchange.answer(StateAnswer(source.state)) }
 
     private func revisions(_ exchange: Exchange) {
         exchange.answer(RevisionsAnswer(source.state))

@@ -57,6 +57,14 @@ extension ReplicatedState {
     /// The state before the first command.
     public init() { self.init(revisions: []) }
 
+    /// The state without the keys and the join tokens of the nodes.
+    public var withoutCredentials: ReplicatedState {
+        var state = self
+        state.roster.entries = roster.entries.map { Roster.Entry($0.node, mayVote: $0.mayVote) }
+        state.roster.departures = []
+        return state
+    }
+
     /// Whether there is no plan yet and no operator has given an order.
     public var isUntouched: Bool {
         revision <= 1 && ledger.allSatisfy { $0.kind.isFrequent || $0.kind == .deployed }

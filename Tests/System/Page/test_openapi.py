@@ -75,6 +75,7 @@ class OpenAPI(unittest.TestCase):
 
         deployment = json.loads(self.check("/v1/deployment"))
         self.check("/v1/revisions")
+        self.check("/v1/state")
         self.check("/v1/diff", {"deployment": deployment | {"model_path": deployment["model_path"] + "/other"}})
         # The files of the nodes do not allow these changes.
         for change in [{"model_path": "/other/weights"}, {"engine": {"command": ["x"]}}, {"engine": {"image": "x", "mounts": []}}]:

@@ -53,12 +53,28 @@ public struct Preview: Codable, Hashable, Sendable {
         of order: Command.Action, in state: ReplicatedState, _ facts: RolloutFacts = RolloutFacts(),
         candidates: @escaping (ReplicatedState) -> [Candidate]
     ) {
+        var orders = [[order]]
+        self.init(in: state, facts, candidates: candidates) { _ in orders.popLast() }
+    }
+
+    /// The course of several orders. Whenever nothing changes any more, `orders` gives the next ones, or nil at the end.
+    public init(
+        in state: ReplicatedState, _ facts: RolloutFacts = RolloutFacts(),
+        candidates: @escaping (ReplicatedState) -> [Candidate],
+        orders: (ReplicatedState) -> [Command.Action]?
+    ) {
         var run = DryRun(state: state, facts: facts, candidates: candidates)
         let served = run.answers
         lowest = run.capacity
-        var actions = [order]
+        while let next = orders(run.state) { complete(next, in: &run, served: served) }
+        (final, servesAtEnd) = (run.capacity, run.answers)
+        stuck = run.state.groups.filter { run.rollout.change(of: $0) != nil }.map(\.name)
+    }
+
+    private mutating func complete(_ orders: [Command.Action], in run: inout DryRun, served: Bool) {
+        var actions = orders
         // Each group needs about ten commands. The limit only guards against a rollout that does not end.
-        for _ in 0..<50 * (state.groups.count + 10) {
+        for _ in 0..<50 * (run.state.groups.count + 10) {
             for action in actions { take(action, in: &run) }
             lowest = run.capacity.map { now in
                 lowest.first { $0.role == now.role && $0.serving < now.serving } ?? now
@@ -70,8 +86,6 @@ public struct Preview: Codable, Hashable, Sendable {
             guard !actions.isEmpty else { break }
             if served, !run.answers { loadsWithoutAnswer += 1 }
         }
-        (final, servesAtEnd) = (run.capacity, run.answers)
-        stuck = run.state.groups.filter { run.rollout.change(of: $0) != nil }.map(\.name)
     }
 
     private mutating func take(_ action: Command.Action, in run: inout DryRun) {
@@ -184,8 +198,9 @@ private struct DryRun {
     }
 
     mutating func finishLoads() -> [Command.Action] {
-        rounds += 1
-        return serves { $0.isEngine }
+        let actions = serves { $0.isEngine }
+        if !actions.isEmpty { rounds += 1 }
+        return actions
     }
 
     private func serves(where isSelected: (Role) -> Bool) -> [Command.Action] {

@@ -1,0 +1,20 @@
+// `GET /v1/state`: the replicated state in the encoding of a snapshot. With it, a command can try many orders on a copy,
+// and the agent stays free for its work.
+
+import Base
+import CBOR
+public import ClusterState
+
+public struct StateAnswer: Codable, Sendable {
+    /// In hexadecimal digits.
+    let cbor: String
+
+    init(_ state: ReplicatedState) { cbor = hexadecimal(state.withoutCredentials.encoded) }
+
+    public func state() throws -> ReplicatedState {
+        let digits = cbor.compactMap(\.hexDigitValue)
+        return try ReplicatedState(
+            decoding: (0..<digits.count / 2).map { UInt8(digits[2 * $0] * 16 + digits[2 * $0 + 1]) }
+        )
+    }
+}
