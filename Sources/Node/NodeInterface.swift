@@ -56,6 +56,8 @@ public enum NodeInput: Sendable {
 /// A request that an operator can send to any agent.
 public enum OperatorRequest: Hashable, Sendable {
     case propose(Command.Action)
+    /// Ask the leader what these orders would do together. The answer is a document with a `Preview`.
+    case preview([Command.Action])
     /// Change the nodes of the cluster, if the leader finds it safe.
     case members(MembersOrder)
     /// Show what a deployment would change, without changing anything. The answer is a document.

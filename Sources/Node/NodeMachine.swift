@@ -418,6 +418,7 @@ public struct NodeMachine: Sendable {
         switch request {
         // The ledger uses the clock of the leader, so only the action of the command counts.
         case .propose(let command): propose(command.action, for: asker, by: requester)
+        case .preview(let orders): answer(asker, admission?.answer(previewing: orders) ?? deposed)
         case .members(let order): serve(order, for: asker, by: requester)
         // A replaced leader may not know yet that it no longer leads. Therefore a majority must confirm this leader.
         case .confirm: driveConsensus(.read(requests.newRead(for: asker)))
@@ -518,8 +519,7 @@ public struct NodeMachine: Sendable {
         let command = AppliedLog.command(of: entry)
         var result = PeerAnswer.accepted(.done)
         if requests.isAwaited(entry), let order = command?.action {
-            let unmoved = admission?.unmoved(by: order)
-            result = .accepted(state.consequence(of: order, unmoved: unmoved))
+            result = .accepted(state.consequence(of: order))
         }
         let (refusal, events) = agreed.apply(entry, command)
         actions += events.map {

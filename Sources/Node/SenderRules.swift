@@ -74,6 +74,8 @@ struct SenderRules: Sendable {
         case .inventory(let inventory): return speaks(sender, of: inventory.node)
         case .request(_, .propose(let command), _) where !command.action.isOrder:
             return .drop(.notAnOrder)
+        case .request(_, .preview(let orders), _) where !orders.allSatisfy(\.isOrder):
+            return .drop(.notAnOrder)
         case .revoke where !directory.nodes.contacts.isMember(sender):
             return .drop(.notMember)
         default: return .accept

@@ -54,7 +54,6 @@ public struct WhyAnswer: Codable, Sendable {
     public let lastRestart: RestartSummary?
     /// The ranks that report a problem. It may explain a group that seems to be healthy.
     public let ranks: [Rank]
-    public let outage: Outage
 
     public struct Rank: Codable, Sendable {
         public let rank: Int
@@ -63,11 +62,6 @@ public struct WhyAnswer: Codable, Sendable {
         public let why: String
     }
 
-    /// What users notice if the group ends now. Nil if they notice nothing.
-    public struct Outage: Codable, Sendable {
-        public let restart: String?
-        public let stop: String?
-    }
 }
 
 /// An event of the ledger with its sentence.
@@ -126,22 +120,35 @@ public struct ProgressLine: Codable, Sendable {
 public struct OrderBody: Codable, Sendable {
     public var group: String?
     public var node: String?
+    /// Several nodes for a drain, in place of `node`. A group with ranks on several of them loads only once.
+    public var nodes: [String]?
     public var force: Bool?
     public var deployment: Deployment?
+    /// The numbers of groups by role, for `/v1/scale`.
+    public var groups: NamedValues<Int>?
+    /// Whether the answer only tells what the order would do.
+    public var dryRun: Bool?
     public var atOnce: Bool?
+    public var noBorrow: Bool?
+    /// Whether the order may interrupt the service.
+    public var interrupt: Bool?
     /// What the client changes by other means, for `/v1/record`.
     public var text: String?
 
     public init(
-        group: String? = nil, node: String? = nil, force: Bool? = nil,
-        deployment: Deployment? = nil, atOnce: Bool? = nil
+        group: String? = nil, node: String? = nil, nodes: [String]? = nil, force: Bool? = nil,
+        deployment: Deployment? = nil, dryRun: Bool? = nil, atOnce: Bool? = nil,
+        noBorrow: Bool? = nil, interrupt: Bool? = nil
     ) {
-        self.group = group
-        self.node = node
-        self.force = force
-        self.deployment = deployment
-        self.atOnce = atOnce
+        (self.group, self.node, self.nodes, self.force) = (group, node, nodes, force)
+        (self.deployment, self.dryRun, self.atOnce) = (deployment, dryRun, atOnce)
+        (self.noBorrow, self.interrupt) = (noBorrow, interrupt)
     }
+}
+
+/// The answer to an order with `dry_run`.
+public struct PreviewAnswer: Codable, Sendable {
+    public let preview: Preview
 }
 
 /// The body of `POST /v1/members`.

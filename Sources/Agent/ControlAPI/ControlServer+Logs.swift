@@ -48,10 +48,10 @@ extension ControlServer {
     private func shardLog(_ question: LogQuestion) throws {
         let (shard, follows) = (question.name, question.follows)
         let newest = source.state.newestShard(shard)?.description
-        if !follows, let rank = source.state.nodeOfShard(shard), let how = absence(of: rank.node) {
+        if !follows, let node = source.state.nodeOfShard(shard), let how = absence(of: node) {
             throw Rejection(
                 .serviceUnavailable,
-                "the agent of \(rank.node) (\(rank.address)) \(how), and \(shard) is there",
+                "the agent of \(node) \(how), and \(shard) is there",
                 "start that agent, or read the file there, below that node's own state_directory: "
                     + "shards/\(newest ?? shard)/log/engine.log")
         }
@@ -114,7 +114,7 @@ extension ControlServer {
     private func groupLog(_ question: LogQuestion, _ planned: [PlannedRank]) throws {
         var ranks = planned.enumerated().map { index, place in
             let name = "\(question.name)/\(index)"
-            let node = source.state.nodeOfShard(name)?.node ?? place.node
+            let node = source.state.nodeOfShard(name) ?? place.node
             return FollowedRank(
                 name: name, label: RankLabel(rank: index, node: node.name),
                 shard: source.state.newestShard(name)?.description,
@@ -136,7 +136,7 @@ extension ControlServer {
         }
         for index in ranks.indices {
             let name = ranks[index].name
-            let node = source.state.nodeOfShard(name)?.node
+            let node = source.state.nodeOfShard(name)
             guard let shard = ranks[index].shard else {
                 missing.append("\(name) has no log: it was never started")
                 try answered()

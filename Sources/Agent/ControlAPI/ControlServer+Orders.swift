@@ -10,29 +10,31 @@ import WireProtocol
 import YAML
 
 extension ControlServer {
+    /// An order that may not interrupt the service is previewed first. If the cluster changes meanwhile, the rollout waits.
     func order(_ exchange: Exchange) throws {
         let body: OrderBody = try exchange.body()
-        let group = body.group.map { GroupName($0) }
-        let order: OperatorRequest
-        switch (exchange.command, group, body.node.map { NodeID($0) }) {
-        case ("apply", _, _):
-            order = .propose(
-                .apply(try body.requiredDeployment, Strategy(isAtOnce: body.atOnce ?? false)))
-        case ("record", _, _):
-            guard let text = body.text else { throw Rejection(.badRequest, "\"text\" is missing") }
-            order = .propose(.record(.external(text)))
-        case ("stop", _, _): order = .propose(.stop(group))
-        case ("start", _, _): order = .propose(.start(group))
-        case ("restart", let group?, _): order = .propose(.restart(group))
-        case ("restart", _, _):
-            throw Rejection(.badRequest, "a restart needs the name of a group", Advice.groups)
-        case ("cordon", _, let node?): order = .propose(.cordon(node, .cordon))
-        case ("uncordon", _, let node?): order = .propose(.uncordon(node))
-        case ("drain", _, let node?):
-            order = .propose(.cordon(node, body.force == true ? .force : .drain))
-        default: throw Rejection(.badRequest, "this order needs the name of a node", Advice.nodes)
+        let (isDryRun, mayInterrupt) = (body.dryRun == true, body.interrupt == true)
+        let actions = try body.actions(exchange.command, mayInterrupt: mayInterrupt)
+        let propose = { [self] in
+            give(actions.map { .propose($0) }, group: body.group, node: body.node, exchange)
         }
-        give(order, group: body.group, node: body.node, exchange)
+        let isHarmless = ["cordon", "record"].contains(exchange.command)
+        guard isDryRun || actions.count > 1 || !mayInterrupt && !isHarmless else {
+            return propose()
+        }
+        let request = OperatorRequest.preview(
+            try body.actions(exchange.command, mayInterrupt: true))
+        operate(request, for: exchange) { answer in
+            guard case .document(let document) = answer else { throw Rejection(answer) }
+            let preview = try document.value(as: Preview.self)
+            if isDryRun { return exchange.answer(PreviewAnswer(preview: preview)) }
+            guard preview.interrupts, !mayInterrupt else { return propose() }
+            var rejection = Rejection(
+                .conflict, "the order would interrupt the service; nothing is changed",
+                "to accept that, repeat it with --yes, or with \"interrupt\": true in the API")
+            rejection.preview = preview
+            throw rejection
+        }
     }
 
     func orderMembers(_ exchange: Exchange) throws {
@@ -60,10 +62,10 @@ extension ControlServer {
         case .demote: order = .demote(node)
         case .lead:
             return record(.lead(node), exchange) { [self] in
-                give(.members(.lead(node)), group: nil, node: body.node, exchange)
+                give([.members(.lead(node))], group: nil, node: body.node, exchange)
             }
         }
-        give(.members(order), group: nil, node: body.node, exchange)
+        give([.members(order)], group: nil, node: body.node, exchange)
     }
 
     private func configuredNode(_ body: MembersBody, _ help: String) throws -> ConfiguredNode {
@@ -80,16 +82,22 @@ extension ControlServer {
         return ConfiguredNode(node: NodeID(body.node), address: address, superPod: body.superPod)
     }
 
-    private func give(_ order: OperatorRequest, group: String?, node: String?, _ exchange: Exchange)
-    {
+    /// Gives the orders one after the other. `told` has the texts of those that are agreed.
+    private func give(
+        _ orders: [OperatorRequest], group: String?, node: String?, _ exchange: Exchange,
+        told: [String] = []
+    ) {
         let generation = group.map { source.state.record(of: GroupName($0)).generation.value }
-        operate(order, for: exchange) { answer in
-            guard case .accepted(let consequence) = answer else {
-                throw Rejection(answer)
+        let order = orders[told.count]
+        operate(order, for: exchange) { [self] answer in
+            guard case .accepted(let consequence) = answer else { throw Rejection(answer) }
+            let told = told + [consequence.text]
+            guard told.count == orders.count else {
+                return give(orders, group: group, node: node, exchange, told: told)
             }
             var accepted = OrderAnswer(
                 accepted: true, order: exchange.command, group: group, node: node,
-                generation: generation, text: consequence.text)
+                generation: generation, text: told.joined(separator: "\n"))
             if case .members(.invite(_, let token)) = order { accepted.token = token.text }
             exchange.answer(accepted)
         }
@@ -162,7 +170,7 @@ extension ControlServer {
         }
         guard let shard = state.newestShard(body.target),
             state.record(of: shard.group).phase == .running,
-            let node = state.nodeOfShard(body.target)?.node
+            let node = state.nodeOfShard(body.target)
         else {
             throw Rejection(
                 .notFound, "nothing of that name runs: \(body.what.rawValue) \(body.target)",
@@ -186,6 +194,51 @@ extension ControlServer {
 }
 
 extension OrderBody {
+    /// The commands of an order. There is at least one.
+    fileprivate func actions(_ order: String, mayInterrupt: Bool) throws -> [Command.Action] {
+        let strategy = Strategy(
+            isAtOnce: atOnce == true, mayBorrow: noBorrow != true, mayInterrupt: mayInterrupt)
+        let group = group.map { GroupName($0) }
+        let nodes = (nodes ?? node.map { [$0] } ?? []).uniqued.map { NodeID($0) }
+        switch (order, group) {
+        case ("apply", _): return [.apply(try requiredDeployment, strategy)]
+        case ("scale", _): return [.scale(try counts, strategy)]
+        case ("record", _):
+            guard let text else { throw Rejection(.badRequest, "\"text\" is missing") }
+            return [.record(.external(text))]
+        case ("stop", _): return [.stop(group, strategy)]
+        case ("start", _): return [.start(group)]
+        case ("restart", let group?): return [.restart(group, strategy)]
+        case ("restart", nil):
+            throw Rejection(.badRequest, "a restart needs the name of a group", Advice.groups)
+        case _ where nodes.isEmpty:
+            throw Rejection(.badRequest, "this order needs the name of a node", Advice.nodes)
+        case ("cordon", _): return nodes.map { .cordon($0, .cordon) }
+        case ("uncordon", _): return nodes.map { .uncordon($0) }
+        default: return nodes.map { .cordon($0, force == true ? .force : .drain, strategy) }
+        }
+    }
+
+    private var counts: [RoleCount] {
+        get throws {
+            let help = "`glm-agent scale --help` explains the arguments"
+            guard let elements = groups?.elements, !elements.isEmpty else {
+                throw Rejection(.badRequest, "\"groups\" is missing", help)
+            }
+            return try elements.map { element in
+                guard let role = Role(rawValue: element.name), role.isEngine else {
+                    let known = Role.allCases.filter(\.isEngine).map(\.rawValue)
+                    throw Rejection(.badRequest, unknown("role", element.name, known: known), help)
+                }
+                guard RoleCount.range.contains(element.value) else {
+                    throw Rejection(
+                        .badRequest, "a role has 1 to \(RoleCount.range.upperBound) groups", help)
+                }
+                return RoleCount(role, groups: element.value)
+            }
+        }
+    }
+
     fileprivate var requiredDeployment: Deployment {
         get throws {
             guard let deployment else { throw Rejection(.badRequest, "\"deployment\" is missing") }

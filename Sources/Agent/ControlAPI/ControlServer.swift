@@ -114,7 +114,7 @@ public final class ControlServer {
             "/v1/restart": order, "/v1/stop": order, "/v1/start": order, "/v1/apply": order,
             "/v1/cordon": order, "/v1/uncordon": order, "/v1/drain": order,
             "/v1/members": orderMembers, "/v1/drill": drill, "/v1/diff": difference,
-            "/v1/notify": notify, "/v1/record": order,
+            "/v1/scale": order, "/v1/notify": notify, "/v1/record": order,
         ]
     }
 
@@ -171,7 +171,7 @@ public final class ControlServer {
     private func status(_ exchange: Exchange) { exchange.answer(source.status) }
 
     private func problems(_ exchange: Exchange) {
-        exchange.answer(ProblemsAnswer(source.status, source.state, distrust: source.distrust))
+        exchange.answer(ProblemsAnswer(source.status, distrust: source.distrust))
     }
 
     private func restarts(_ exchange: Exchange) {
@@ -218,7 +218,7 @@ public final class ControlServer {
                 .notFound, unknown("group", group, known: known), Advice.groups, isUnknownName: true
             )
         }
-        exchange.answer(WhyAnswer(found, status, source.state))
+        exchange.answer(WhyAnswer(found, status))
     }
 
     private func state(_ exchange: Exchange) { exchange.answer(StateAnswer(source.state)) }
@@ -251,11 +251,12 @@ public final class ControlServer {
                 .notFound, "there is nothing to go back to: the deployment was never changed",
                 "`glm-agent apply FILE` runs another one")
         }
-        // While a rollout runs or has stopped, the pending groups still run the last good deployment.
-        let pending = (source.status.rollout?.pending ?? []).map {
-            source.state.record(of: GroupName($0)).revision
-        }
-        return pending.filter { $0 < source.state.revision }.max() ?? source.state.revision - 1
+        let state = source.state
+        // The cluster has gone back by itself. One more step would return to the revision that has failed.
+        if case .undo = state.revisions.last?.author { return state.revision }
+        // While a rollout runs or has stopped, some generations still run the last good deployment.
+        return state.runningGenerations.map(\.revision).filter { $0 < state.revision }.max()
+            ?? state.revision - 1
     }
 
     private func events(_ exchange: Exchange) throws {

@@ -1,6 +1,7 @@
 // One request of the control API, and the ways to answer or reject it.
 
 import Base
+import ClusterState
 import HTTP
 import Node
 import WireProtocol
@@ -9,6 +10,8 @@ import WireProtocol
 struct Rejection: Error {
     let status: HTTPStatus
     let answer: RefusalAnswer
+    /// What the order would have done.
+    var preview: Preview?
 
     /// `isUnknownName` is true if the cluster does not know the requested name. This is the user's mistake.
     init(
@@ -67,7 +70,9 @@ struct Exchange {
     }
 
     func reject(_ rejection: Rejection) {
-        let response = HTTPResponse.json(rejection.answer.json, status: rejection.status)
+        let parts = [rejection.answer.json, rejection.preview.map(PreviewAnswer.init)?.json]
+        let response = HTTPResponse.json(
+            .object(parts.flatMap { $0?.objectValue ?? [] }), status: rejection.status)
         var headers = response.headers
         // This header makes a browser ask for the token.
         if rejection.status == .unauthorized {

@@ -14,7 +14,7 @@ public struct ProblemsAnswer: Codable, Sendable {
     /// Errors come first.
     public let problems: [Problem]
 
-    init(_ status: ClusterStatus, _ state: ReplicatedState, distrust: [String] = []) {
+    init(_ status: ClusterStatus, distrust: [String] = []) {
         // A refused node looks like one that is stopped or cut off, so this comes first.
         var all = distrust.map {
             Problem(severity: .error, title: "A node is refused", sentences: [$0])
@@ -22,8 +22,8 @@ public struct ProblemsAnswer: Codable, Sendable {
         all += Problem.ofCluster(status)
         let lacksEngine = status.groups.contains { $0.availability.serving == false }
         // If the whole deployment is stopped, the problem of the cluster explains all groups.
-        for group in status.allGroups where status.wanted != .stopped {
-            let answer = WhyAnswer(group, status, state)
+        for group in status.allGroups where status.wanted != .stopped && !group.isHandingOver {
+            let answer = WhyAnswer(group, status)
             guard var problem = Problem(answer, group.availability) else { continue }
             // A router without engines is a consequence, and must not look like a second cause.
             if group.role == .router, group.state == .degraded, lacksEngine {

@@ -7,7 +7,7 @@ public import Node
 import Supervision
 
 extension WhyAnswer {
-    init(_ group: ClusterStatus.Group, _ status: ClusterStatus, _ state: ReplicatedState) {
+    init(_ group: ClusterStatus.Group, _ status: ClusterStatus) {
         let name = group.name
         let ranks = group.ranks.filter { !$0.why.isEmpty }
         self.init(
@@ -16,10 +16,7 @@ extension WhyAnswer {
             serving: group.availability.serving, nextLaunch: group.availability.nextLaunch,
             restarts: group.restarts, lastFailure: group.lastFailure,
             lastRestart: group.lastRestart,
-            ranks: ranks.map { Rank(rank: $0.rank, node: $0.node, state: $0.state, why: $0.why) },
-            outage: Outage(
-                restart: state.outage(restarting: GroupName(name))?.text,
-                stop: state.outage(stopping: GroupName(name))?.text))
+            ranks: ranks.map { Rank(rank: $0.rank, node: $0.node, state: $0.state, why: $0.why) })
     }
 
     private static func waits(_ group: ClusterStatus.Group, isAllStopped: Bool) -> String? {
@@ -77,10 +74,19 @@ extension WhyAnswer {
         of failure: ClusterStatus.Failure, emphasized: (String) -> String = { $0 }
     ) -> (what: String, why: String, remedy: String) {
         let wait = state == .failed ? " The group waits for `glm-agent restart \(group)`." : ""
-        guard let diagnosis = failure.diagnosis else {
+        let (what, why, remedy) = failure.sentences(emphasized: emphasized)
+        return (what, why, remedy + wait)
+    }
+}
+
+extension ClusterStatus.Failure {
+    public func sentences(emphasized: (String) -> String = { $0 })
+        -> (what: String, why: String, remedy: String)
+    {
+        guard let diagnosis else {
             return (
-                "What failed first: \(failure.why.printable)", "Why: no log names a cause.",
-                "What to do: run `glm-agent doctor`, and read the logs (`glm-agent logs`).\(wait)"
+                "What failed first: \(why.printable)", "Why: no log names a cause.",
+                "What to do: run `glm-agent doctor`, and read the logs (`glm-agent logs`)."
             )
         }
         // If the table has no cause for a line, the line itself is the best information.
@@ -95,7 +101,7 @@ extension WhyAnswer {
         return (
             "What failed first: \(place): \(emphasized(diagnosis.title)) (\(diagnosis.kind))",
             "Why: \(diagnosis.meaning)." + (needsLine ? " Seen: \(diagnosis.line.printable)" : ""),
-            "What to do: \(diagnosis.remedy).\(wait)"
+            "What to do: \(diagnosis.remedy)."
         )
     }
 }

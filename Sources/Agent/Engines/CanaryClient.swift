@@ -118,11 +118,6 @@ public struct LoadsAnswer: Decodable {
 
     let loads: [Rank]
 
-    /// The number of running and waiting requests. Nil if no rank has reported.
-    public var requestCount: Int? {
-        loads.isEmpty ? nil : loads.reduce(0) { $0 &+ $1.numRunningReqs &+ $1.numWaitingReqs }
-    }
-
     var sum: EngineLoad? {
         guard !loads.isEmpty else { return nil }
         // An absurd number gives an absurd load, and no overflow.

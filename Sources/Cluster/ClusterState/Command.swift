@@ -68,6 +68,8 @@ public struct Command: Hashable, Sendable {
         case uncordon(NodeID)
         /// The operator changes the deployment.
         case apply(Deployment, Strategy = Strategy())
+        /// The operator applies the deployment in force with other numbers of groups.
+        case scale([RoleCount], Strategy = Strategy())
         /// Records an order that changes no replicated state, such as a drill.
         case record(RecordedOrder)
         /// These nodes have joined with these keys. Takes effect only for nodes whose key the roster awaits.

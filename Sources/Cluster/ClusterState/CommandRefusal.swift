@@ -13,6 +13,9 @@ public enum CommandRefusal: Codable, Hashable, Sendable {
     /// The command does not fit this generation, which is the newest of the group, or its phase.
     case wrongGeneration(GroupName, Generation)
     case unknownGroup(GroupName)
+    case unknownRole(Role, known: [Role])
+    /// A fallback runs in place of this revision.
+    case fallbackRuns(wanted: UInt64)
     /// The plan gives a new rank to a cordoned node.
     case cordoned(NodeID, HeldRank)
 

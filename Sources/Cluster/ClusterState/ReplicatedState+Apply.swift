@@ -24,6 +24,7 @@ extension ReplicatedState {
         switch command.action {
         case .seed(let deployment, let node): return seed(command, deployment, from: node)
         case .apply(let deployment, let strategy): return apply(command, deployment, strategy)
+        case .scale(let counts, let strategy): return scale(command, counts, strategy)
         case .rollOut(let step, let sequence): return rollOut(command, step, at: sequence)
         case .plan(let plan): return replan(command, plan)
         case .fallBack(let revision, let index): return fallBack(command, from: revision, to: index)
@@ -58,7 +59,7 @@ extension ReplicatedState {
         case .setVoter(let node, let mayVote): return setVoter(command, node, mayVote: mayVote)
         case .recoverAlone(let node): return recoverAlone(command, node)
         case .cordon(let node, let kind, let strategy):
-            if kind == .drain { self.strategy = strategy }
+            if kind != .cordon { self.strategy = strategy }
             return cordon(command, node, kind)
         case .uncordon(let node): return uncordon(command, node)
         case .identify(let nodes): return identify(command, nodes)

@@ -34,13 +34,26 @@ extension ReplicatedState {
         }
     }
 
-    /// The node on which the rank was last launched. The name may be short or complete.
-    public func nodeOfShard(_ name: String) -> PlannedRank? {
-        guard let shard = newestShard(name) ?? ShardID(directoryName: name),
-            let ranks = record(of: shard.group).launched?.ranks,
-            ranks.indices.contains(shard.rank.value)
-        else { return nil }
-        return ranks[shard.rank.value]
+    /// The node on which the rank was launched. The name may be short or complete.
+    public func nodeOfShard(_ name: String) -> NodeID? {
+        guard let shard = newestShard(name) ?? ShardID(directoryName: name) else { return nil }
+        let nodes =
+            record(of: shard.id)?.launched?.ranks.map(\.node) ?? recordedNodes(of: shard.id)
+            ?? record(of: shard.group).launched?.ranks.map(\.node) ?? []
+        return nodes.indices.contains(shard.rank.value) ? nodes[shard.rank.value] : nil
+    }
+
+    /// The nodes of a generation that has no record any more. The ledger has the plan that it was launched with.
+    private func recordedNodes(of id: GenerationID) -> [NodeID]? {
+        var nodes: [NodeID]?
+        for event in ledger {
+            switch event.content {
+            case .planned(_, let groups): nodes = groups.first { $0.group == id.group }?.nodes
+            case .launched(id.group, id.generation, _): return nodes
+            default: break
+            }
+        }
+        return nil
     }
 }
 

@@ -23,6 +23,8 @@ extension Command.Action {
     public var validationError: ValidationError? {
         switch self {
         case .plan(let plan): plan.validationError
+        case .scale(let counts, _):
+            counts.allSatisfy { RoleCount.range.contains($0.groups) } ? nil : .counterTooHigh
         case .adopt(let group, let generation, _, _):
             group.validationError ?? (generation.value < countLimit / 2 ? nil : .counterTooHigh)
         case .initializeRoster(let nodes): nodes.firstError(\.validationError)
@@ -34,7 +36,7 @@ extension Command.Action {
     /// Whether an operator may ask for this command. Only a leader decides on all others.
     public var isOrder: Bool {
         switch self {
-        case .apply, .stop, .start, .restart, .cordon, .uncordon, .record: true
+        case .apply, .scale, .stop, .start, .restart, .cordon, .uncordon, .record: true
         default: false
         }
     }

@@ -164,6 +164,7 @@ extension PeerRequest: CBORRecord {
         case .inventory(let node): output.record(4, node)
         case .members(let order): output.record(5, order)
         case .confirm: output.record(6)
+        case .preview(let orders): output.record(7, orders)
         }
     }
 
@@ -178,6 +179,7 @@ extension PeerRequest: CBORRecord {
         case 4: self = try .inventory(fields.next())
         case 5: self = try .members(fields.next())
         case 6: self = .confirm
+        case 7: self = try .preview(fields.next())
         default: throw fields.invalid(Self.self)
         }
     }

@@ -198,6 +198,8 @@ public struct GroupSummary: Hashable, Sendable {
 public enum PeerRequest: Hashable, Sendable {
     /// Asks the leader to propose this command.
     case propose(Command)
+    /// Asks the leader what these orders would do together. The answer is a document with a `Preview`.
+    case preview([Command.Action])
     /// Asks for the log of a shard on that node: the last lines, or the text from an offset on.
     case log(shard: String, lastLines: Int, from: UInt64?)
     /// Asks a question of the doctor. The node begins when it has applied the log up to `after`.

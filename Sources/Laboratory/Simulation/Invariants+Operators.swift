@@ -73,14 +73,14 @@ extension Invariants {
         case (.members(let order), .accepted):
             if let action = order.action { checkCommitted(action, id, question) }
         case (.examine, .document), (.inventory, .document),
-            (.compare, .document), (.refresh, .accepted):
+            (.preview, .document), (.compare, .document), (.refresh, .accepted):
             break
         case (.confirm, .confirmed(let index)):
             guard index < question.after else { return }
             broken(
                 "request \(id.value) is confirmed up to \(index), and \(question.after) was agreed on "
                     + "when it was asked")
-        case (.log, _), (.propose, _), (.examine, _), (.inventory, _), (.compare, _),
+        case (.log, _), (.propose, _), (.examine, _), (.inventory, _), (.preview, _), (.compare, _),
             (.members, _), (.confirm, _), (.refresh, _):
             broken("request \(id.value) gets the answer to another request")
         }

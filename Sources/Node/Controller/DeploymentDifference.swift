@@ -13,10 +13,6 @@ public struct DeploymentDifference: Codable, Hashable, Sendable {
     public let from: String?
     public let settings: [SettingChange]
     public let groups: [Group]
-    /// Groups whose launch stays the same, but which restart together with the owner of their transfer store.
-    public let restartWithTheStore: [GroupName]
-    public let storeOwner: GroupName?
-
     public enum Change: String, Codable, Hashable, Sendable {
         case none, starts, restarts, ends
     }
@@ -55,18 +51,11 @@ struct DeploymentPreview: ClusterReader {
         let nodes = admission.nodes
         let next = Scheduler.schedule(new, on: nodes.candidates(), keeping: nodes.holdings)
         let groups = next.groups.map { difference(of: $0, to: new) }
-        let restarting = Set(groups.filter { $0.change == .restarts }.map(\.group))
         let ended = (state.plan?.names ?? []).filter { !next.contains($0) }
-        let also = next.groups.filter {
-            state.sharesStore && !restarting.contains($0.name)
-                && !restarting.isDisjoint(with: $0.needs)
-        }
         return DeploymentDifference(
             profile: new.profile.name, from: state.deployment?.profile.name,
             settings: state.deployment.map(new.changes) ?? [],
-            groups: groups + ended.map { .init(group: $0, change: .ends) },
-            restartWithTheStore: also.map(\.name),
-            storeOwner: state.sharesStore ? next.storeOwner : nil)
+            groups: groups + ended.map { .init(group: $0, change: .ends) })
     }
 
     private func difference(

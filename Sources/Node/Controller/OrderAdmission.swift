@@ -1,4 +1,4 @@
-// Why the leader refuses an operator's order before it proposes it.
+// Why the leader refuses an operator's order before it proposes it, and what the order would do.
 
 import Base
 import CBOR
@@ -18,11 +18,28 @@ struct OrderAdmission: ClusterReader {
 
     /// Why this leader cannot propose an order. Nil if it can.
     func refusal(of action: Command.Action) -> Refusal? {
+        if let refusal = flaw(of: action) { return refusal }
+        guard case .cordon(let node, .drain, _) = action else { return nil }
+        return noSpare(for: action, stuck: preview(of: [.cordon(node, .drain)]).stuck)
+    }
+
+    /// The preview of orders that are given together, or why one of them would be refused.
+    func answer(previewing orders: [Command.Action]) -> PeerAnswer {
+        if let refusal = orders.lazy.compactMap(flaw).first { return .refused(refusal) }
+        let preview = preview(of: orders)
+        let refusal = orders.lazy.compactMap { noSpare(for: $0, stuck: preview.stuck) }.first
+        return refusal.map { .refused($0) } ?? .document(Document(preview))
+    }
+
+    private func flaw(of action: Command.Action) -> Refusal? {
+
         if let error = action.validationError { return .state(.invalid(error)) }
         return switch action {
-        case .cordon(let node, let kind, _):
-            Refusal(unknown: node, among: members) ?? (kind == .drain ? noSpare(for: node) : nil)
-        case .uncordon(let node): Refusal(unknown: node, among: members)
+        case .cordon(let node, _, _), .uncordon(let node): Refusal(unknown: node, among: members)
+        case .scale(let counts, _):
+            tooLarge(action, limitBytes: 2000) ?? state.refusal(toScale: counts).map { .state($0) }
+                ?? state.deployment(scaledTo: counts).flatMap(mismatch)
+
         case .apply(let deployment, _):
             tooLarge(action, limitBytes: 256 << 10) ?? notAllowed(deployment)
                 ?? mismatch(of: deployment)
@@ -62,8 +79,8 @@ struct OrderAdmission: ClusterReader {
         return .unknownName(.group, group.name, known: known)
     }
 
-    /// What an order would do. The preview assumes that the launch gate finds nothing, and that the routers follow.
-    func preview(of order: Command.Action) -> Preview {
+    /// What orders would do. The preview assumes that the launch gate finds nothing, and that the routers follow.
+    func preview(of orders: [Command.Action]) -> Preview {
         var ideal = RolloutFacts()
         ideal.hasFixedWorkers = { [facts, state] router in
             state.groups.contains { $0.name.role == .router && facts.hasFixedWorkers($0) }
@@ -71,22 +88,13 @@ struct OrderAdmission: ClusterReader {
         ideal.answers = { [facts, state] in
             state.record(of: $0.id)?.hasServed != true || facts.answers($0) != false
         }
-        return Preview(of: order, in: state, ideal, candidates: nodes.candidates(in:))
-    }
-
-    /// The groups that lose a rank without replacement if this node is drained by force. Nil for every other order.
-    func unmoved(by action: Command.Action) -> [GroupName]? {
-        guard case .cordon(let node, .force, _) = action, let deployment = state.deployment else {
-            return nil
-        }
-        let next = Scheduler.schedule(
-            deployment, on: nodes.candidates(assuming: [node: .unusable]), keeping: nodes.holdings)
-        return state.ranks(of: node).map(\.group).filter { next.group($0) == nil }
+        return Preview(of: orders, in: state, ideal, candidates: nodes.candidates(in:))
     }
 
     /// Refuses a drain before anything moves if no other node can take a rank.
-    private func noSpare(for node: NodeID) -> Refusal? {
-        let stuck = preview(of: .cordon(node, .drain)).stuck
+    private func noSpare(for action: Command.Action, stuck: [GroupName]) -> Refusal? {
+        guard case .cordon(let node, .drain, _) = action else { return nil }
+
         let left = state.ranks(of: node).filter { stuck.contains($0.group) }
         guard let plan = state.plan, !left.isEmpty else { return nil }
         return .noSpare(node, left, nodes.rejectedSpares(for: node, in: plan))

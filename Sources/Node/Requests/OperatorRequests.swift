@@ -20,6 +20,7 @@ extension Requests {
             }
             forLeader = .members(.revoke(node))
         case .members(let order): forLeader = .members(order)
+        case .preview(let orders): forLeader = .preview(orders)
         case .confirm: forLeader = .confirm
         case .inventory(let node): forLeader = .inventory(node)
         case .compare(let deployment): return [.compare(deployment, id)]
@@ -73,7 +74,7 @@ extension Requests {
         _ id: RequestID, _ name: String, lastLines: Int, from: UInt64?, seeing view: NodeView
     ) -> [Output] {
         let state = view.agreed.state
-        guard let node = state.nodeOfShard(name)?.node else {
+        guard let node = state.nodeOfShard(name) else {
             return [
                 .act(.answer(id, .refused(.unknownName(.shard, name, known: state.shardNames))))
             ]
@@ -100,7 +101,7 @@ extension PeerRequest {
     var isOrder: Bool {
         switch self {
         case .propose, .members, .examine(.inject, _): true
-        case .log, .examine, .inventory, .confirm: false
+        case .log, .examine, .inventory, .confirm, .preview: false
         }
     }
 }

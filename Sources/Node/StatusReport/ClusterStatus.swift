@@ -41,28 +41,57 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var reasons: [String]
     /// Facts that an operator should know, although they do not prevent serving.
     public var notes: [String] = []
-    /// The rollout under way. Nil if no group runs an outdated deployment.
+    /// The rollout under way. Nil if everything runs as ordered.
     public var rollout: Rollout?
+    /// The last change, if the cluster has undone it.
+    public var undone: UndoneChange?
     /// How fast requests are answered, and where they wait. Nil while no engine group serves.
     public var traffic: TrafficStatus?
 
     public enum Wanted: String, Codable, Sendable { case running, stopped }
 
-    /// The progress of a changed deployment.
+    /// The progress of the orders that replace groups.
     public struct Rollout: Codable, Hashable, Sendable {
         public var profile: String
-        /// The groups that still run an older deployment, in the plan's order.
+        /// The groups that do not run as ordered yet, or that have a predecessor, in the plan's order.
         public var pending: [String]
         /// The reason why the next of these groups waits. Nil if it does not wait.
         public var waits: String?
         /// Whether the rollout has stopped and needs an operator.
         public var isHalted: Bool
+        public var predecessors: [Predecessor] = []
 
         enum CodingKeys: String, CodingKey {
             case profile, pending
             case waits = "waits_for"
-            case isHalted
+            case isHalted, predecessors
         }
+    }
+
+    /// A generation that is replaced or removed, and whose processes may still exist.
+    public struct Predecessor: Codable, Hashable, Sendable {
+        public enum State: String, Codable, Sendable {
+            /// It gets requests until its successor does.
+            case serving
+            /// It gets no new requests, and finishes the others.
+            case finishing
+            case stopping
+        }
+
+        public var group: String
+        public var generation: UInt64
+        public var nodes: [String]
+        public var state: State
+    }
+
+    /// A revision whose first generation has failed before it got requests.
+    public struct UndoneChange: Codable, Hashable, Sendable {
+        public var revision: UInt64
+        public var group: String
+        public var generation: UInt64
+        public var why: String
+        /// Nil if a later failure of the group has replaced its record.
+        public var failure: Failure?
     }
 
     public struct Quorum: Codable, Hashable, Sendable {
@@ -131,7 +160,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     /// How reliable the status of a group is now. The state alone does not show whether a degraded group still serves,
     /// or whether the observation is outdated.
     public struct Availability: JSONInlined, Hashable, Sendable {
-        /// Whether its engine answers requests. Nil if this is not known.
+        /// Whether it answers the requests of clients, possibly through its predecessor. Nil if this is not known.
         public var serving: Bool?
         /// Seconds since the leader last reported on the group. Nil if no leader has.
         public var ageSeconds: Double?

@@ -27,14 +27,22 @@ extension StatusReport {
 
     func status(of name: GroupName, _ role: Role) -> ClusterStatus.Group {
         let record = state.record(of: name)
-        let judgement = judgement(of: record)
+        var judgement = judgement(of: record)
         let condition = judgement.condition
+        if condition == .ready, record.traffic == .pending {
+            judgement.condition = .starting
+            judgement.why = "it has loaded, and waits \(GroupWait.admission.text)"
+        }
+        let answers = judgement.availability.serving
+        judgement.availability.serving = state.serves(name) {
+            $0.retirement == nil ? answers : consensus.hasQuorum ? summary(of: $0)?.serves : nil
+        }
         let shown = state.shownGroup(name)
         let ledger = state.restartLedger
         let restart = ledger.last(of: name)
         return ClusterStatus.Group(
             name: name.name, role: role,
-            generation: record.generation.value, state: condition, why: judgement.why,
+            generation: record.generation.value, state: judgement.condition, why: judgement.why,
             availability: judgement.availability,
             master: shown?.distInit.flatMap { _ in shown?.ranks.first?.node.name },
             url: shown.map { "\(role == .store ? "tcp" : "http")://\($0.http)" },

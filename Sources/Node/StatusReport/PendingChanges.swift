@@ -15,38 +15,64 @@ struct RolloutProgress: Hashable {
         /// The launch gate keeps the change of this group from beginning.
         case gate(GroupName, GateFinding)
         case service(of: GroupName)
+        /// This group cannot be replaced without an interruption, or not at all, so the rollout needs an operator.
+        case nodes(GroupName, GroupWait)
         /// This group has failed for good, so the rollout needs an operator.
         case failure(GroupName, EndReason)
     }
 
     let profile: String
-    /// The groups that still run an older deployment, in the plan's order.
+    /// The groups that do not run as ordered yet, or that have a predecessor, in the plan's order.
     let pending: [GroupName]
     /// Nil if the next of these groups does not wait.
     let wait: Wait?
+    let predecessors: [ClusterStatus.Predecessor]
 }
 
 extension StatusReport {
     // MARK: - The roll-out
 
-    /// The rollout under way. Every node can compute it. Nil if every group runs the agreed deployment.
+    /// The rollout under way. Every node can compute it. Nil if everything runs as ordered.
     var rollout: RolloutProgress? {
         guard let deployment = state.deployment, let plan = state.plan else { return nil }
-        let pending = (plan.names + state.predecessors.map(\.name)).uniqued.filter { name in
+        let names = plan.names + (state.groups + state.predecessors).map(\.name)
+        let pending = names.uniqued.filter { name in
             let record = state.record(of: name)
             return record.phase == .running
                 && (record.revision != state.revision || record.traffic == .pending
                     || state.change(of: record) != nil)
                 || state.predecessors.contains { $0.name == name }
-
         }
         guard !pending.isEmpty else { return nil }
-        let down = plan.groups.map(\.name).first { name in
-            state.isWanted(name) && !pending.contains(name) && !state.record(of: name).hasServed
+        let held = pending.compactMap { name -> (group: GroupName, wait: GroupWait)? in
+            guard case .serving(let wait?, _) = summary(of: state.record(of: name))?.reason else {
+                return nil
+            }
+            return (name, wait)
         }
+        // Other groups may be down for their own reasons.
+        let down = plan.groups.map(\.name).filter { name in
+            state.isWanted(name) && !state.record(of: name).takesTraffic
+                && (pending.contains(name) || held.contains { $0.wait == .service(of: name) })
+        }.map(wait(for:))
+        let blocked = held.first { [.interruption, .spare].contains($0.wait) }
         return RolloutProgress(
             profile: deployment.profile.name, pending: pending,
-            wait: gateWait(among: pending) ?? down.map(wait(for:)))
+            wait: gateWait(among: pending) ?? down.first(where: \.needsOperator) ?? down.first
+                ?? (state.predecessors.isEmpty ? blocked.map { .nodes($0.group, $0.wait) } : nil),
+            predecessors: state.predecessors.map { ClusterStatus.Predecessor($0) })
+    }
+
+    /// Nil unless the revision in force has undone a change.
+    var undone: ClusterStatus.UndoneChange? {
+        guard case .undo(let revision, let id, let reason) = state.revisions.last?.author else {
+            return nil
+        }
+        let failure = state.record(of: id.group).lastFailure
+        return ClusterStatus.UndoneChange(
+            revision: revision, group: id.group.name, generation: id.generation.value,
+            why: reason.text,
+            failure: failure.flatMap { $0.generation == id.generation ? .init($0) : nil })
     }
 
     private func gateWait(among groups: [GroupName]) -> RolloutProgress.Wait? {
@@ -73,6 +99,26 @@ extension StatusReport {
             cordon.kind != .force || state.record(of: $0.group).phase == .running
         }
         let runsNothing = report(of: node)?.shards.allSatisfy(\.state.isOver) == true
-        return left.isEmpty && runsNothing ? .drained : .draining
+        let hasPredecessor = state.predecessors.contains { $0.launched?.rank(of: node) != nil }
+        return left.isEmpty && runsNothing && !hasPredecessor ? .drained : .draining
+    }
+}
+
+extension RolloutProgress.Wait {
+    var needsOperator: Bool {
+        switch self {
+        case .failure, .nodes: true
+        case .gate, .service: false
+        }
+    }
+}
+
+extension ClusterStatus.Predecessor {
+    fileprivate init(_ record: GroupRecord) {
+        self.init(
+            group: record.name.name, generation: record.generation.value,
+            nodes: record.launched?.nodes.map(\.name) ?? [],
+            state: record.takesTraffic
+                ? .serving : record.retirement == nil ? .stopping : .finishing)
     }
 }

@@ -43,7 +43,7 @@ extension StatusReport {
         if state.plan == nil, consensus.hasQuorum, let why = whyNoPlan {
             reasons.append(.noPlan(why))
         }
-        let ofGroups = groups.filter { $0.state != .ready }.map { group in
+        let ofGroups = groups.filter(isMissing).map { group in
             let serves = groups.contains {
                 $0.role == group.role && $0.availability.serving != false
             }
@@ -51,7 +51,7 @@ extension StatusReport {
                 urgency: urgency(group.state), reason: NotReady.group(group, isRoleDown: !serves)
             )
         }
-        let ofRouters = routers.filter { $0.state != .ready }.map { router in
+        let ofRouters = routers.filter(isMissing).map { router in
             // If the router lacks workers, the reasons above already explain it.
             let follows = router.state == .degraded && !ofGroups.isEmpty
             let reason = NotReady.router(router, isOnlyRouter: routers.count == 1)
@@ -60,6 +60,11 @@ extension StatusReport {
         // Groups that need an operator come first. Groups of the same urgency stay in the plan's order.
         reasons += (ofGroups + ofRouters).sorted { $0.urgency < $1.urgency }.map(\.reason)
         return reasons + (isAddressUnheld ? [.addressUnheld(addressReports)] : [])
+    }
+
+    /// A group is not missing while its predecessor serves, unless its successor is in trouble.
+    private func isMissing(_ group: ClusterStatus.Group) -> Bool {
+        group.state != .ready && !group.isHandingOver
     }
 
     private func urgency(_ state: GroupCondition) -> Int {
@@ -120,5 +125,13 @@ extension StatusReport {
         else { return .onProbation(consensus.onProbation, need: quorum.intactSize) }
         let refusing = consensus.refusingVoters.filter(here.contains)
         return refusing.isEmpty ? .electing : .notElected(by: refusing)
+    }
+}
+
+extension ClusterStatus.Group {
+    /// Whether a predecessor serves while the next generation starts normally.
+    public var isHandingOver: Bool {
+        availability.serving == true && !availability.needsOperator
+            && [.stopping, .waiting, .starting].contains(state)
     }
 }

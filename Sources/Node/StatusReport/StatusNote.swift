@@ -15,6 +15,7 @@ enum StatusNote: Hashable {
     /// No deployment is agreed yet. The file of that node names this profile.
     case unagreed(profile: String, on: NodeID)
     case rollout(RolloutProgress)
+    case undone(ClusterStatus.UndoneChange)
     /// A fallback runs in place of the wanted revision.
     case fallback(profile: String, wanted: Revision)
     case jointRestarts(FailedLoneRestart)
@@ -45,7 +46,7 @@ extension StatusReport {
         let single: [StatusNote?] = [
             state.deployment == nil
                 ? .unagreed(profile: configuration.deployment.profile.name, on: local) : nil,
-            fallback, rollout.map { .rollout($0) }, differingFiles,
+            fallback, undone.map { .undone($0) }, rollout.map { .rollout($0) }, differingFiles,
             unasked.isEmpty ? nil : .unasked(unasked),
             consensus.onProbation.isEmpty ? nil : .onProbation(consensus.onProbation),
         ]

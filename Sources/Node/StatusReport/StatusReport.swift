@@ -39,12 +39,9 @@ struct StatusReport: NodePart {
         let reasons = reasons(engines, routers: routers.map(\.group))
         let all = engines + routers.map(\.group)
         let judge = ServiceJudge(view) { name in
-            state.serves(name) { record in
-                record.retirement == nil
-                    ? all.first { $0.name == name.name }?.availability.serving
-                    : summary(of: record)?.serves
-            }
+            all.first { $0.name == name.name }?.availability.serving
         }
+
         return ClusterStatus(
             node: local.name, cluster: configuration.cluster,
             version: configuration.version, page: agent.page, term: consensus.term.value,
@@ -57,7 +54,7 @@ struct StatusReport: NodePart {
             ready: reasons.isEmpty, serving: serving(judge), service: serviceStatus(judge),
             reasons: reasons.map(\.text),
             notes: notes.map(\.text), rollout: rollout.map { ClusterStatus.Rollout($0) },
-            traffic: traffic)
+            undone: undone, traffic: traffic)
     }
 
     /// Why each rank of the plan is on its node. Nil before the first plan.

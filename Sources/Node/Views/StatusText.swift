@@ -75,6 +75,7 @@ extension StatusNote {
             "nothing is agreed yet; the file of \(node) names \(profile); the file of the first leader decides "
                 + "the deployment"
         case .rollout(let rollout): rollout.text
+        case .undone(let change): "\(change.text); more: glm-agent why \(change.group)"
         case .fallback(let profile, let wanted):
             "the fallback \(profile) runs, because \(wanted.deployment.profile.name) did not fit on the usable nodes. "
                 + "When the nodes are back, return with `glm-agent apply --revision \(wanted.number)`; this interrupts the service"
@@ -113,18 +114,34 @@ extension StatusNote {
     }
 }
 
+extension ClusterStatus.UndoneChange {
+    public var text: String {
+        "revision \(revision) is undone, because generation \(generation) of \(group) failed: \(why)"
+    }
+}
+
+extension ClusterStatus.Predecessor {
+    public var text: String {
+        let activity =
+            switch state {
+            case .serving: "serves"
+            case .finishing: "finishes its requests"
+            case .stopping: "stops"
+            }
+        return "generation \(generation) on \(nodes.joined(separator: ", ")) \(activity)"
+    }
+}
+
 extension RolloutProgress {
-    fileprivate var isHalted: Bool { if case .failure = wait { true } else { false } }
+    fileprivate var isHalted: Bool { wait?.needsOperator == true }
 
     fileprivate var text: String {
         let names = pending.map(\.name).joined(separator: ", ")
         guard let wait, isHalted else {
-            return "\(profile) is rolled out group by group: \(names) still to come"
-                + (wait.map { ", \($0.text)" } ?? "")
+            return "a change is under way for \(names)"
+                + (wait.map { "; it waits \($0.text)" } ?? "")
         }
-        return "the roll-out of \(profile) has stopped, since \(wait.text); \(names) "
-            + "\(pending.count == 1 ? "is" : "are") left as before. Correct the file and "
-            + "apply it again (glm-agent apply FILE), or apply the previous file"
+        return "the change of \(names) has stopped: \(wait.text)"
     }
 }
 
@@ -134,7 +151,13 @@ extension RolloutProgress.Wait {
         case .gate(let group, let finding):
             "until \(group) can start with it (\(finding.node.map { "\($0): " } ?? "")\(finding.text))"
         case .service(let group): "until \(group) serves"
-        case .failure(let group, let reason): "\(group) does not come up: \(reason.text)"
+        case .nodes(let group, .interruption):
+            "\(group) can be replaced only with an interruption. Free nodes for it, or repeat the order with --yes"
+        case .nodes(let group, let wait):
+            "\(group) waits \(wait.text). Add or uncordon a node, or drain with --force"
+        case .failure(let group, let reason):
+            "\(group) does not come up: \(reason.text). Remove the cause and run `glm-agent restart \(group)`, "
+                + "or take a changed deployment back with `glm-agent apply --undo`"
         }
     }
 }
@@ -143,7 +166,8 @@ extension ClusterStatus.Rollout {
     init(_ rollout: RolloutProgress) {
         self.init(
             profile: rollout.profile, pending: rollout.pending.map(\.name),
-            waits: rollout.wait?.text, isHalted: rollout.isHalted)
+            waits: rollout.wait?.text, isHalted: rollout.isHalted,
+            predecessors: rollout.predecessors)
     }
 }
 

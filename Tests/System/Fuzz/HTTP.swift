@@ -48,7 +48,7 @@ extension FuzzTarget {
                 let answer = try LoadsAnswer(json: JSONValue(parsing: $0))
                 var before = EngineLoad()
                 before.work = -1
-                _ = (answer.requestCount, answer.sum?.isEmpty)
+                _ = answer.sum?.isEmpty
                 _ = answer.sum?.showsWork(since: before, as: .decode)
             },
             FuzzedDecoder(

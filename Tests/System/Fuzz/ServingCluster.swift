@@ -71,7 +71,7 @@ struct ServingCluster {
         for index in order {
             guard let machine = simulation.machines[index] else { continue }
             let status = machine.status(at: simulation.now, wall: simulation.wall(of: index))
-            _ = ProblemsAnswer(status, machine.state)
+            _ = ProblemsAnswer(status)
             _ = RestartsAnswer(machine.state.restartLedger)
             _ = machine.planExplanation?.sentences
             _ = machine.hostPlan()

@@ -223,3 +223,12 @@ extension SimulationConfiguration {
         deployment.profile.environment.append(NamedValue(MemFabric.rehearsalVariable, "1.0.8"))
     }
 }
+
+extension Cluster {
+    /// What the leader expects of these orders, asked at any node.
+    mutating func preview(_ orders: [Command.Action], at index: Int) throws -> Preview {
+        let answer = try ask(index, .preview(orders))
+        guard case .document(let document) = answer else { throw PlainError("\(answer)") }
+        return try document.value(as: Preview.self)
+    }
+}

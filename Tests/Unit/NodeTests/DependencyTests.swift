@@ -58,18 +58,16 @@ import WireProtocol
         #expect(cluster.processes(outside: "prefill-3") == others)
     }
 
-    @Test func `the answer to a restart of the store's owner names the groups that restart too`()
+    @Test func `the preview of a restart of the store's owner names the groups that restart too`()
         throws
     {
         var cluster = try Cluster(.twoPrefills, nodes: 6) { $0.sharesStore() }
         cluster.settle()
-        let answer = try cluster.ask(3, .propose(.restart(GroupName("prefill-0"))))
-        #expect(
-            answer.text
-                == "prefill-0: restart agreed; generation 1 ends, generation 2 follows; prefill-1, "
-                + "decode-0 restart too: they share its transfer store; decode-0 is the only "
-                + "decode group that runs: no request is answered while it restarts and loads. "
-                + "Watch: glm-agent status")
+        let order = Command.Action.restart(GroupName("prefill-0"))
+        let preview = try cluster.preview([order], at: 3)
+        #expect(preview.interrupts && preview.loads == 3, "\(preview)")
+        #expect(try cluster.ask(3, .propose(order)).isAccepted)
+
         for name in ["prefill-0", "prefill-1", "decode-0"] {
             cluster.wait(.seconds(60)) { (try? $0.group(name, by: 0).generation) == 2 }
         }

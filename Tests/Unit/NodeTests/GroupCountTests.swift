@@ -34,7 +34,7 @@ import WireProtocol
         var cluster = try Cluster(.twoPrefills, nodes: 6)
         cluster.settle()
         let others = cluster.processes(outside: "prefill-1")
-        #expect(try scale(&cluster, [.prefill: 1]) == .accepted(.noRestart))
+        #expect(try cluster.ask(0, .propose(.scale([RoleCount(.prefill, groups: 1)]))).isAccepted)
         wait(&cluster, for: ["prefill-0", "decode-0", "router"])
         #expect(cluster.processes == others)
         #expect(cluster.engine("router", rank: 0)?.workers.count == 2)
@@ -67,7 +67,7 @@ import WireProtocol
         wait(&cluster, for: ["mixed-0", "router", "router-1"])
         #expect(cluster.processes(of: "mixed-0") == engines)
         #expect(Set(try cluster.status(0).routers.map(\.node)).count == 2)
-        #expect(try cluster.machine(0).state.outage(stopping: GroupName("router")) == nil)
+        #expect(try !cluster.preview([.stop(GroupName("router"))], at: 0).interrupts)
         #expect(try cluster.ask(0, .propose(.stop(GroupName("router")))).isAccepted)
         cluster.wait { $0.processes(of: "router").isEmpty }
         cluster.pass(.seconds(3))

@@ -102,11 +102,8 @@ import WireProtocol
         for index in cluster.indices {
             let generation = try cluster.group("decode-0", by: index).generation
             let answer = try cluster.ask(index, .propose(.restart(GroupName("decode-0"))))
-            #expect(
-                answer.text
-                    == "decode-0: restart agreed; generation \(generation) ends, generation "
-                    + "\(generation + 1) follows; decode-0 is the only decode group that runs: no "
-                    + "request is answered while it restarts and loads. Watch: glm-agent status")
+            #expect(answer.text == "decode-0: restart agreed. Watch: glm-agent status")
+
             cluster.wait { (try? $0.group("decode-0", by: index).generation) == generation + 1 }
             cluster.settle()
         }

@@ -52,6 +52,7 @@ extension Command.Action: CBORRecord {
         case .cordon(let node, let kind, let strategy): output.record(20, node, kind, strategy)
         case .uncordon(let node): output.record(21, node)
         case .apply(let deployment, let strategy): output.record(22, deployment, strategy)
+        case .scale(let counts, let strategy): output.record(31, counts, strategy)
         case .rollOut(let step, let sequence): output.record(30, step, sequence)
         case .record(let order): output.record(23, order)
         case .identify(let nodes): output.record(24, nodes)
@@ -95,6 +96,7 @@ extension Command.Action: CBORRecord {
         case 20: self = try .cordon(fields.next(), fields.next(), fields.next())
         case 21: self = try .uncordon(fields.next())
         case 22: self = try .apply(fields.next(), fields.next())
+        case 31: self = try .scale(fields.next(), fields.next())
         case 30: self = try .rollOut(fields.next(), at: fields.next())
         case 23: self = try .record(fields.next())
         case 24: self = try .identify(fields.next())
@@ -109,6 +111,14 @@ extension Command.Action: CBORRecord {
 }
 
 extension Cordon.Kind: CBORWrapper {}
+
+extension RoleCount: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(role, groups) }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(fields.next(), groups: fields.next())
+    }
+}
 
 extension ConfiguredNode: CBORRecord {
     public func write(to output: inout CBORWriter) { output.record(node, address, superPod) }

@@ -45,15 +45,16 @@ public struct Preview: Codable, Hashable, Sendable {
     public var loads: Int { steps.count { $0.kind == .load && $0.group.role?.isEngine == true } }
 
     /// - Parameters:
-    ///   - order: the order. Its strategy counts.
+    ///   - orders: the orders that are given together. Their strategy counts.
     ///   - state: the agreed state.
     ///   - facts: what the leader knows now about routers and groups that do not answer.
     ///   - candidates: the nodes as the scheduler would see them in a state.
     public init(
-        of order: Command.Action, in state: ReplicatedState, _ facts: RolloutFacts = RolloutFacts(),
+        of orders: [Command.Action], in state: ReplicatedState,
+        _ facts: RolloutFacts = RolloutFacts(),
         candidates: @escaping (ReplicatedState) -> [Candidate]
     ) {
-        var orders = [[order]]
+        var orders = [orders]
         self.init(in: state, facts, candidates: candidates) { _ in orders.popLast() }
     }
 

@@ -4,6 +4,7 @@ import Profiles
 import Base
 
 private let watch = "Watch: glm-agent status"
+private let waitsForStart = "; the whole deployment is stopped, so it waits for: glm-agent start"
 private let watchMembers = "Watch: glm-agent members"
 
 extension OrderConsequence {
@@ -11,28 +12,21 @@ extension OrderConsequence {
         switch self {
         case .done: "agreed"
         case .unchanged(let fact): "\(fact.text); nothing changes"
-        case .restart(let group, let outage):
-            "\(group.name): restart agreed; \(group.restartText(outage))"
-        case .stop(let group, let outage): "\(group.name): stop agreed; \(group.stopText(outage))"
-        case .start(let group): "\(group.name): start agreed; \(group.startText)"
-        case .stopAll(let running):
-            "the deployment: stop agreed; what runs of it ends\(running.isEmpty ? "" : " (\(running.list))"), "
-                + "and nothing is launched until: glm-agent start"
-        case .startAll:
-            "the deployment: start agreed; every group that does not run is launched. \(watch)"
-        case .noRestart: "agreed; no group restarts"
-        case .deploy(let profile, atOnce: true, _, let outage):
-            "\(profile): agreed; the changed groups restart all at once\(outage.clause). \(watch)"
-        case .deploy(let profile, atOnce: false, let owner, let outage):
-            "\(profile): agreed; the changed groups restart one at a time, each when the previous group serves"
-                + (owner.map { $0.sharersText(after: "; if \($0.name) is among them, ") } ?? "")
-                + "\(outage.clause). \(watch)"
+        case .restart(let group, let isWanted):
+            "\(group): restart agreed\(isWanted ? ". \(watch)" : waitsForStart)"
+        case .stop(let group?):
+            "\(group): stop agreed; it is not launched until: glm-agent start \(group)"
+        case .stop(nil): "the deployment: stop agreed; nothing is launched until: glm-agent start"
+        case .start(let group, let isWanted):
+            "\(group?.name ?? "the deployment"): start agreed\(isWanted ? ". \(watch)" : waitsForStart)"
+        case .deploy(let revision): "revision \(revision): agreed. \(watch)"
+
         case .cordon(let node, let kept):
             "\(node): cordon agreed; it gets no rank until: glm-agent uncordon \(node)"
                 + (kept.isEmpty ? "" : "; it keeps \(kept.text) as long as it serves")
-        case .drain(let node, let moving, let ending, let restarts, let stops):
-            "\(node): drain agreed; \(Self.drainText(node, moving, ending, restarts, stops)), "
-                + "and \(node) gets no rank until: glm-agent uncordon \(node)"
+        case .drain(let node):
+            "\(node): drain agreed; it gets no rank until: glm-agent uncordon \(node)"
+
         case .uncordon(let node, let kept):
             "\(node): uncordon agreed; \(kept.isEmpty ? "it is a spare" : "it keeps \(kept.text)") while it is there"
         case .admit(let node):
@@ -54,23 +48,6 @@ extension OrderConsequence {
         }
     }
 
-    private static func drainText(
-        _ node: NodeID, _ moving: [HeldRank], _ ending: [HeldRank]?, _ restarts: Outage?,
-        _ stops: Outage?
-    ) -> String {
-        var parts: [String] = []
-        if !moving.isEmpty {
-            let caveat = ending == nil ? ", and a group whose rank no spare can take ends" : ""
-            parts.append("\(moving.text) moves to a spare\(caveat)\(restarts.clause)")
-        }
-        if let ending, !ending.isEmpty {
-            let verbs = ending.count == 1 ? "ends and starts" : "end and start"
-            parts.append(
-                "no spare can take \(ending.text), so \(ending.map(\.group).list) \(verbs) again once a spare can, "
-                    + "or \(node) is uncordoned\(stops.clause)")
-        }
-        return parts.isEmpty ? "it holds no rank" : parts.joined(separator: "; ")
-    }
 }
 
 extension OrderConsequence.Fact {
@@ -90,58 +67,6 @@ extension OrderConsequence.Fact {
     }
 }
 
-extension OrderConsequence.Group {
-    fileprivate func restartText(_ outage: Outage?) -> String {
-        let ends = runs ? "generation \(generation) ends, " : ""
-        return isDeploymentWanted
-            ? "\(ends)generation \(generation.next) follows\(sharersText())\(outage.clause). \(watch)"
-            : "\(ends)the whole deployment is stopped, so generation \(generation.next) waits for: glm-agent start"
-    }
-
-    /// Connected engines keep working without the store. They restart only when the owner comes back with a new store.
-    fileprivate func stopText(_ outage: Outage?) -> String {
-        let ends = runs ? "generation \(generation) ends" : "no generation of it runs"
-        return "\(ends), and none is launched until: glm-agent start \(name)\(outage.clause)"
-            + sharersText(after: "; then ")
-    }
-
-    fileprivate var startText: String {
-        guard isDeploymentWanted else {
-            return "the whole deployment is stopped, so it waits for: glm-agent start"
-        }
-        if hasFailedForGood { return "it had failed too often, and starts again. \(watch)" }
-        guard runs else { return "generation \(generation.next) follows\(sharersText()). \(watch)" }
-        return isStoppedByOperator
-            ? "generation \(generation) goes on if it has not been ended. \(watch)"
-            : "generation \(generation) runs and goes on"
-    }
-
-    fileprivate func sharersText(after lead: String = "; ") -> String {
-        guard !sharers.isEmpty else { return "" }
-        let verbs = sharers.count == 1 ? "restarts too: it shares" : "restart too: they share"
-        return "\(lead)\(sharers.list) \(verbs) its transfer store"
-    }
-}
-
-extension Outage {
-    public var text: String {
-        let outage = "no request is answered"
-        guard let role = groups.first?.role, role.isEngine else {
-            return "\(outage) \(isStop ? "without the router" : "while the router restarts")"
-        }
-        let names = groups.map(\.name).joined(separator: " and ")
-        return groups.count == 1
-            ? "\(names) is the only \(role.rawValue) group that runs: \(outage) "
-                + (isStop ? "until it serves again" : "while it restarts and loads")
-            : "\(names) are the only groups of their roles that run: \(outage) "
-                + (isStop ? "until they serve again" : "while one restarts and loads")
-    }
-}
-
-extension Outage? {
-    fileprivate var clause: String { map { "; \($0.text)" } ?? "" }
-}
-
 extension CommandRefusal {
     public var text: String {
         switch self {
@@ -151,6 +76,11 @@ extension CommandRefusal {
         case .wrongGeneration(let group, let generation):
             "the order does not fit generation \(generation) of \(group)"
         case .unknownGroup(let group): "the plan has no group \(group) any more"
+        case .unknownRole(let role, let known):
+            "the deployment has no \(role.rawValue) groups; its roles are: \(known.map(\.rawValue).joined(separator: ", "))"
+        case .fallbackRuns(let wanted):
+            "a fallback runs in place of revision \(wanted), and is not scaled. Put the numbers under `groups` in the "
+                + "output of `glm-agent deployment --revision \(wanted)`, and apply that file"
         case .cordoned(let node, let held):
             "\(node) is cordoned, and would get rank \(held.rank) of \(held.group)"
         case .noRoster: "the nodes of the cluster are not agreed on yet"
@@ -180,8 +110,4 @@ extension ConfiguredNode {
 
 extension [HeldRank] {
     public var text: String { map { "\($0.group) rank \($0.rank)" }.joined(separator: ", ") }
-}
-
-extension [GroupName] {
-    fileprivate var list: String { map(\.name).joined(separator: ", ") }
 }

@@ -45,9 +45,8 @@ func showPlan(_ invocation: Invocation) throws -> ExitCode {
 
 func restartGroup(_ invocation: Invocation) throws -> ExitCode {
     let group = invocation.subject
-    guard try invocation.confirmsOutage(by: \.restart, of: group) else { return .failure }
-    return try invocation.order("/v1/restart", OrderBody(group: group)) { answer, _ in
-        ServingGoal(group: group, ended: answer.generation)
+    return try invocation.order("/v1/restart", OrderBody(group: group)) { answer, before in
+        RestartedGoal(group: group, ended: answer.generation, before: before)
     }
 }
 

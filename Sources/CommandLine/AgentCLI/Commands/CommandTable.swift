@@ -7,7 +7,7 @@ extension ArgumentParser {
             "Every day": [.status, .why, .logs, .restart, .doctor],
             "Look closer": [.events, .top, .plan, .inventory, .explain],
             "Change the deployment": [
-                .deployment, .deploymentHistory, .apply, .stop, .start, .wait, .profiles,
+                .deployment, .deploymentHistory, .apply, .scale, .stop, .start, .wait, .profiles,
                 .profilesShow, .profilesValidate,
                 .profilesImport, .render,
             ],
@@ -86,8 +86,8 @@ extension CommandSpec {
         name: "plan", run: showPlan,
         summary: "show where each rank runs, or what a file would change",
         discussion: """
-            With --diff, this command changes nothing. It shows for every group whether it would continue,
-            restart, start or end. For every rank, it shows which environment variables and which arguments
+            With --diff, this command changes nothing. It shows the same preview as `glm-agent apply --dry-run`, and
+            the changed settings. For every rank, it shows which environment variables and which arguments
             of the command would change. Values that depend on the node, such as the interface, are those of
             the node that answers.
             """,
@@ -133,17 +133,22 @@ extension CommandSpec {
     static let restart = CommandSpec(
         name: "restart", run: restartGroup, summary: "restart a group on all its nodes",
         discussion: """
-            This command also restarts a group that has failed too often, because it resets the restart budget
-            of the group. It waits until the new generation serves. At a terminal, it asks for confirmation if
-            no other group can answer requests meanwhile. It does not ask in a script, or with --yes.
+            The next generation loads on free nodes, passes a test request and gets the requests. Then the old one
+            finishes its requests and ends. Without free nodes, the group pauses if its role has other groups.
+            Otherwise it borrows nodes from a role that has several groups, and gives them back.
+
+            The command first shows these steps. If they interrupt the service, it asks for confirmation; in a
+            script, use --yes. It waits until the change is complete. It also restarts a group that has failed too
+            often, because it resets the restart budget of the group.
             """,
-        options: [.socket, .json, .yes] + OptionSpec.waiting, positionals: [.group],
+        options: OptionSpec.replacing, positionals: [.group],
+
         examples: ["glm-agent restart prefill-1": "restart all ranks of prefill-1"])
 
     static let start = CommandSpec(
         name: "start", run: startGroups, summary: "start a stopped group, or the whole deployment",
         discussion: "This command waits until the started groups serve.",
-        options: [.socket, .json] + OptionSpec.waiting, positionals: [.anyGroup],
+        options: OptionSpec.previewing + OptionSpec.waiting, positionals: [.anyGroup],
         examples: ["glm-agent start decode-0": "start decode-0 again"])
 }
 

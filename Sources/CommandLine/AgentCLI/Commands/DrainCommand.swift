@@ -3,50 +3,53 @@
 import ControlAPI
 import Node
 
-/// Handles `cordon` and `uncordon`.
-func orderNode(_ invocation: Invocation) throws -> ExitCode {
-    let path = "/v1/" + invocation.arguments.command.name
-    return try invocation.give(path, OrderBody(node: invocation.subject))
+func cordonNode(_ invocation: Invocation) throws -> ExitCode {
+    try invocation.give("/v1/cordon", OrderBody(node: invocation.subject))
 }
 
-func drainNode(_ invocation: Invocation) throws -> ExitCode {
-    let node = invocation.subject
+func uncordonNodes(_ invocation: Invocation) throws -> ExitCode {
+    try invocation.order("/v1/uncordon", OrderBody(nodes: invocation.arguments.positionals))
+}
+
+func drainNodes(_ invocation: Invocation) throws -> ExitCode {
+    let nodes = invocation.arguments.positionals
     let isForced = invocation.arguments.has(.force)
-    let before = try invocation.control.status()
-    return try invocation.order("/v1/drain", OrderBody(node: node, force: isForced)) { _, _ in
-        DrainedGoal(node: node, isForced: isForced, before: before)
+    return try invocation.order("/v1/drain", OrderBody(nodes: nodes, force: isForced)) {
+        _, before in
+        DrainedGoal(nodes: nodes, isForced: isForced, before: before)
     }
 }
 
 extension CommandSpec {
     static let drain = CommandSpec(
-        name: "drain", run: drainNode,
-        summary: "move the ranks of a node to spares, and keep it empty",
+        name: "drain", run: drainNodes,
+        summary: "move the groups of nodes elsewhere, and keep them empty",
         discussion: """
-            Each rank of the node moves to a spare in the same super pod, and its group restarts. If the group
-            with the transfer store moves, the groups that use the store restart too. The router restarts if
-            it runs on the node, or if a rank 0 moves. The command waits until the node is empty and its
-            groups serve again. Ctrl-C ends the waiting, not the drain. The node then gets no rank until
+            Each group with a rank on these nodes is replaced as by `glm-agent restart`. Name all nodes of a group
+            in one command, and it loads only once. The command waits until the nodes are empty and their groups
+            serve again. Ctrl-C ends the waiting, not the drain. The nodes then get no rank until
             `glm-agent uncordon`.
 
-            Without a spare, the command changes nothing, and gives the reason. With --force, groups without
-            another place stop. They start again when there is a spare, or after `glm-agent uncordon`.
+            If no other node can take a rank, the command changes nothing, and gives the reason. With --force, such
+            a group stops. It starts again when there is a spare, or after `glm-agent uncordon`.
             """,
-        options: [.socket, .json, .force] + OptionSpec.waiting, positionals: [.node],
+        options: OptionSpec.replacing + [.force], positionals: [.nodes],
+
         examples: [
             "glm-agent drain node-2": "before work on the node",
+            "glm-agent drain node-2 node-3 --dry-run": "show what it would cost",
             "glm-agent drain node-2 --force": "even if its groups then stop",
         ])
 
     static let cordon = CommandSpec(
-        name: "cordon", run: orderNode,
+        name: "cordon", run: cordonNode,
         summary: "give a node no new ranks; it keeps those that it has",
         options: [.socket, .json], positionals: [.node],
         examples: ["glm-agent cordon node-5": "do not use node-5 as a spare"])
 
     static let uncordon = CommandSpec(
-        name: "uncordon", run: orderNode,
+        name: "uncordon", run: uncordonNodes,
         summary: "allow a node to get ranks again, after cordon or drain",
-        options: [.socket, .json], positionals: [.node],
+        options: OptionSpec.previewing, positionals: [.nodes],
         examples: ["glm-agent uncordon node-2": "use node-2 as a spare again"])
 }

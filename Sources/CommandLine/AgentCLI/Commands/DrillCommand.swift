@@ -101,9 +101,16 @@ private func run(_ order: DrillOrder, _ invocation: Invocation) throws -> ExitCo
     if let unknown = order.unknownTarget(in: before) { throw invocation.misuse(unknown) }
     let lastEvent = try invocation.control.events().last?.sequence ?? 0
     if order.what != .thawShard, !invocation.arguments.has(.yes) {
-        let outage =
-            order.isOfShard ? try invocation.control.why(order.group).outage.restart : nil
-        let warning = [order.warning, outage].compactMap { $0 }.joined(separator: ". ")
+        var warning = order.warning
+        if order.isOfShard {
+            // For clients, a failure is like a restart at once.
+            let body = OrderBody(group: order.group, dryRun: true, atOnce: true)
+            let restart: PreviewAnswer = try invocation.control.post("/v1/restart", body)
+            if restart.preview.interrupts {
+                warning += ". No request is answered until it serves again"
+            }
+        }
+
         guard try invocation.confirms(warning) else { return .failure }
     }
     let injection: DrillAnswer = try invocation.control.post(

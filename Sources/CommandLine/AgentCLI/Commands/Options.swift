@@ -29,7 +29,11 @@ extension OptionSpec {
         "show what this configuration file would change, and which groups would restart")
     static let undo = OptionSpec("undo", "restore the deployment that ran before the last change")
     static let atOnce = OptionSpec(
-        "at-once", "restart all groups together, if old and new groups cannot work together")
+        "at-once", "end the groups now, without a successor and without finishing their requests")
+    static let noBorrow = OptionSpec(
+        "no-borrow", "never pause a group of another role to get nodes for a successor")
+    static let preview = OptionSpec("dry-run", "show the steps and what they cost; change nothing")
+
     static let confirmed = OptionSpec(
         "confirmed", "answer only if a majority confirms that the information is complete")
     static let watch = OptionSpec("watch", "refresh the output every second until Ctrl-C")
@@ -89,6 +93,8 @@ extension PositionalSpec {
     static let member = PositionalSpec("NAME", completion: .node, "the node, as members names it")
     static let profile = PositionalSpec(
         "PROFILE", optional: true, completion: .profile, "a published name")
+    static let nodes = PositionalSpec(
+        "NODE", repeats: true, completion: .node, "the nodes, as status names them")
     static let node = PositionalSpec("NODE", completion: .node, "the node, as status names it")
 }
 

@@ -1,5 +1,5 @@
 // `glm-agent plan --diff FILE` shows every difference of a changed deployment. `glm-agent apply FILE` rolls it out and
-// waits until all groups run it.
+// waits until all groups run it. `glm-agent scale` changes only the numbers of groups.
 
 import AgentRuntime
 import Base
@@ -10,9 +10,32 @@ import Profiles
 import YAML
 
 func showDifference(_ path: String, _ invocation: Invocation) throws -> ExitCode {
-    let body = OrderBody(deployment: try invocation.deployment(in: path))
+    let body = OrderBody(deployment: try invocation.deployment(in: path), dryRun: true)
     let answer: DeploymentDifference = try invocation.control.post("/v1/diff", body)
-    return invocation.show(answer) { DifferenceView(answer: answer, screen: $0).text }
+    let status = try invocation.control.status()
+    // Every node knows the differences. Only a leader knows the steps.
+    let dryRun: PreviewAnswer? =
+        status.leader == nil ? nil : try invocation.control.post("/v1/apply", body)
+    return invocation.show(JSONValue(merging: answer, dryRun)) { screen in
+        let preview = dryRun.map { PreviewView($0.preview, status, screen: screen).text }
+        return (preview ?? "the steps are not known, because there is no leader\n") + "\n"
+            + DifferenceView(answer: answer, screen: screen).text
+    }
+}
+
+func scaleGroups(_ invocation: Invocation) throws -> ExitCode {
+    var body = OrderBody()
+    body.groups = NamedValues(
+        try invocation.arguments.positionals.map { word in
+            let parts = word.split(separator: "=", omittingEmptySubsequences: false)
+            guard parts.count == 2, let count = Int(parts[1]) else {
+                throw invocation.misuse("\"\(word)\" is not of the form ROLE=N, such as prefill=3")
+            }
+            return (name: String(parts[0]), value: count)
+        })
+    return try invocation.order("/v1/scale", body) {
+        RolloutGoal(undoneBefore: $1.undone?.revision)
+    }
 }
 
 func applyDeployment(_ invocation: Invocation) throws -> ExitCode {
@@ -25,12 +48,9 @@ func applyDeployment(_ invocation: Invocation) throws -> ExitCode {
     let earlier = controlPath("/v1/deployment", ["revision": revision, "before": "\(isUndone)"])
     // A majority must confirm that no newer change is missing.
     let deployment = try path.map(invocation.deployment) ?? invocation.control.confirmed(earlier)
-    let order = OrderBody(deployment: deployment, atOnce: invocation.arguments.has(.atOnce))
-    if !invocation.arguments.has(.yes) {
-        let question = try invocation.question(before: order, isUndone: isUndone)
-        if let question, !(try invocation.confirms(question)) { return .failure }
+    return try invocation.order("/v1/apply", OrderBody(deployment: deployment)) {
+        RolloutGoal(undoneBefore: $1.undone?.revision)
     }
-    return try invocation.order("/v1/apply", order) { _, _ in RolloutGoal() }
 }
 
 extension Invocation {
@@ -65,26 +85,6 @@ extension Invocation {
             exitCode: .usage, request: .refused)
     }
 
-    /// What a person should know before a deployment is applied; nil if no running group would end.
-    fileprivate func question(before order: OrderBody, isUndone: Bool) throws -> String? {
-        let change: DeploymentDifference
-        do {
-            change = try control.post("/v1/diff", order)
-        } catch let error as CommandFailure where error.request == .refused {
-            return "it is not known which groups would restart: \(error.reason)"
-        }
-        let view = DifferenceView(answer: change)
-        let names = view.groups(.ends).map(\.name)
-        guard !names.isEmpty || !view.groups(.restarts).isEmpty else { return nil }
-        let title =
-            (isUndone ? "this undoes the last change: " : "this changes the deployment: ")
-            + (change.from == change.profile
-                ? "\(change.profile), with other settings"
-                : "from \(change.from ?? "") to \(change.profile)")
-        let ends = names.isEmpty ? [] : ["would end for good: \(names.joined(separator: ", "))"]
-        let impact = try Impact(of: try control.status(), self)
-        return ([title] + ends + view.summary + [impact.text]).joined(separator: "\n  ")
-    }
 }
 
 extension CommandSpec {
@@ -94,16 +94,15 @@ extension CommandSpec {
             FILE is a whole agent.yaml, or only the settings of the deployment, as `glm-agent deployment` prints
             them. The change becomes the next revision. With --revision, the cluster returns to the deployment of
             that revision. With --undo, it returns to the deployment before the last change. If a change is not
-            finished, this is the deployment of the groups that have not restarted yet.
+            finished, this is the deployment of the groups that are not replaced yet. If the cluster has undone the
+            last change by itself, --undo changes nothing.
 
-            `glm-agent plan --diff FILE` shows beforehand which groups would restart. If a running group would
-            restart, the command asks for confirmation; in a script, use --yes. The groups restart one after
-            the other, each when the one before serves. If a group does not start, the change stops, the other
-            groups serve as before, and the exit code is 1. If the group with the transfer store restarts, all
-            groups that use the store restart too. A group whose environment and command stay the same
-            continues to run. Ctrl-C ends the waiting, not the change.
+            The changed groups are replaced as by `glm-agent restart`, one after the other. A group whose environment
+            and command stay the same continues to run. If the first new group fails, the cluster undoes the change,
+            and the command ends with the cause and exit code 1. Ctrl-C ends the waiting, not the change.
             """,
-        options: [.socket, .json, .atOnce, .revision, .undo, .yes] + OptionSpec.waiting,
+        options: OptionSpec.replacing + [.revision, .undo],
+
         positionals: [
             PositionalSpec("FILE", optional: true, completion: .file, "a file with the deployment")
         ],
@@ -111,5 +110,21 @@ extension CommandSpec {
             "glm-agent apply new.yaml": "change to the deployment in new.yaml",
             "glm-agent apply --revision 3": "return to the deployment of revision 3",
             "glm-agent apply --undo": "undo the last change",
+        ])
+
+    static let scale = CommandSpec(
+        name: "scale", run: scaleGroups, summary: "change the number of groups of a role",
+        discussion: """
+            This command applies the deployment in force with other numbers under `groups`. Only the difference
+            starts or ends. A group that ends finishes its requests first. While a fallback runs, the command is
+            refused. To change the number of routers, use `glm-agent apply`.
+            """,
+        options: OptionSpec.replacing,
+        positionals: [
+            PositionalSpec(
+                "ROLE=N", repeats: true, "prefill, decode or mixed, and the number of groups")
+        ],
+        examples: [
+            "glm-agent scale prefill=3 decode=1": "run three prefill groups and one decode group"
         ])
 }

@@ -149,7 +149,10 @@ final class RehearsalCluster {
 
     /// Gives an order for the whole deployment. Returns whether a node accepts it.
     private func order(_ path: String) -> Bool {
-        site.nodes.contains { (try? client(of: $0).post(path, OrderBody()) as OrderAnswer) != nil }
+        site.nodes.contains {
+            (try? client(of: $0).post(path, OrderBody(atOnce: true, interrupt: true)) as OrderAnswer)
+                != nil
+        }
     }
 
     func client(of node: RehearsalSite.Node) -> ControlClient {

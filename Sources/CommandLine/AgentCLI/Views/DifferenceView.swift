@@ -1,5 +1,4 @@
-// The text output of `glm-agent plan --diff FILE`. It first shows which groups would restart. Then it shows the changed
-// environment variables and arguments of every rank.
+// The changed settings of `glm-agent plan --diff FILE`, and the changed environment variables and arguments of every rank.
 
 import Base
 import ClusterState
@@ -11,7 +10,7 @@ struct DifferenceView {
     var screen = Screen()
 
     var text: String {
-        var lines = summary
+        var lines: [String] = []
         if answer.from != answer.profile {
             lines.append("the profile changes from \(answer.from ?? "none") to \(answer.profile)")
         }
@@ -27,21 +26,21 @@ struct DifferenceView {
     private func describe(_ group: DeploymentDifference.Group) -> [String] {
         let name = group.group
         switch group.change {
-        case .none: return ["\(name) goes on: every byte of its launch stays the same"]
+        case .none: return ["\(name) is unchanged: every byte of its launch stays the same"]
         case .ends: return ["\(name) ends: the new deployment has no such group"]
         case .starts, .restarts:
-            return ["\(name) \(group.change.rawValue) (generation \(group.generation.shown))"]
+            return [
+                "\(name) \(group.change == .starts ? "starts" : "changes") (generation \(group.generation.shown))"
+            ]
                 + group.ranks.flatMap(describe)
         }
     }
 
     private func describe(_ rank: DeploymentDifference.Rank) -> [String] {
-        let node = rank.node?.name ?? "no node"
-        let moved = rank.oldNode.map { $0 == rank.node ? "" : " (now on \($0))" } ?? ""
         let parts =
             changes(rank.difference.environment, "environment")
             + changes(rank.difference.arguments, "command") + changes(rank.difference.host, "host")
-        return ["  rank \(rank.rank) on \(node)\(moved)"]
+        return ["  rank \(rank.rank)"]
             + (parts.isEmpty ? ["    no byte differs"] : parts)
     }
 
@@ -56,37 +55,4 @@ struct DifferenceView {
             }
     }
 
-    /// The groups with this kind of change.
-    func groups(_ change: DeploymentDifference.Change) -> [GroupName] {
-        answer.groups.filter { $0.change == change }.map(\.group)
-    }
-
-    /// Which groups restart, and what users notice.
-    var summary: [String] {
-        let restarting = groups(.restarts)
-        guard !restarting.isEmpty else { return ["nothing that runs would restart"] }
-        func list(_ names: [GroupName]) -> String { names.map(\.name).joined(separator: ", ") }
-        var lines = [
-            "would restart one at a time, each when the previous group serves: "
-                + list(restarting)
-        ]
-        let with = answer.restartWithTheStore
-        let untouched = groups(.none).filter { !with.contains($0) }
-        if !untouched.isEmpty {
-            lines.append("would go on without a restart: \(list(untouched))")
-        }
-        if let owner = answer.storeOwner {
-            if !with.isEmpty {
-                lines.append(
-                    "would restart with \(owner), whose transfer store they share: \(list(with))")
-            } else if restarting.contains(owner), restarting.count > 1 {
-                lines.append(
-                    "exception: the groups that use the transfer store of \(owner) restart together with it"
-                )
-            }
-        }
-        let staying = answer.groups.filter { $0.change != .ends }.map(\.group)
-        let outage = staying.outage(ending: restarting + with)?.text
-        return lines + (outage.map { [$0] } ?? [])
-    }
 }

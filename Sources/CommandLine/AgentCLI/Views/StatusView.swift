@@ -97,7 +97,9 @@ struct StatusView {
             table.add(
                 group.name, "", "", Table.Cell.state(of: group), group.generation, "",
                 group.restarts, "", detail(of: group, or: place(of: group)))
-            for note in obstacles(of: group) + past(of: group) { table.addNote(note) }
+            for note in predecessors(of: group) + obstacles(of: group) + past(of: group) {
+                table.addNote(note)
+            }
             for rank in group.ranks {
                 table.add(
                     "", rank.rank, rank.node,
@@ -120,6 +122,10 @@ struct StatusView {
         case .stopped: "stopped by the operator"
         default: ""
         }
+    }
+
+    private func predecessors(of group: ClusterStatus.Group) -> [String] {
+        (status.rollout?.predecessors ?? []).filter { $0.group == group.name }.map(\.text)
     }
 
     /// The launch obstacles, each with its remedy.
@@ -175,14 +181,19 @@ struct StatusView {
                 router.restarts, screen.age(of: router.since),
                 detail(of: group, or: place(of: group)))
             if router.holdsAddress == true { table.addNote("holds the address of `endpoint`") }
-            for note in past(of: group) { table.addNote(note) }
+            for note in predecessors(of: group) + past(of: group) { table.addNote(note) }
         }
         return [screen.styled("ROUTERS", .heading)] + screen.lines(table)
     }
 
     private var reasons: [String] { section("NOT READY BECAUSE", status.reasons) }
 
-    private var notes: [String] { section("NOTES", status.notes) }
+    /// A group that was removed has no row, so its predecessor appears here.
+    private var notes: [String] {
+        let names = status.allGroups.map(\.name)
+        let removed = (status.rollout?.predecessors ?? []).filter { !names.contains($0.group) }
+        return section("NOTES", status.notes + removed.map { "\($0.group): \($0.text)" })
+    }
 
     /// A heading and its items. Empty if there are no items.
     private func section(_ heading: String, _ items: [String]) -> [String] {

@@ -1,4 +1,4 @@
-// The goal of `glm-agent drain`: the node is empty, and the groups that had a rank there serve again.
+// The goal of `glm-agent drain`: the nodes are empty, and the groups that had a rank there serve again.
 
 import Base
 import ClusterState
@@ -6,29 +6,25 @@ import Node
 import Supervision
 
 struct DrainedGoal: Goal {
-    let node: String
+    let nodes: [String]
     let isForced: Bool
     /// The status before the drain.
     let before: ClusterStatus
 
     func progress(at status: ClusterStatus) -> GoalState {
-        let cordon = status.members.first { $0.node == node }?.cordon
+        let names = nodes.joined(separator: " ")
         var progress = GoalState(
-            done: "done: \(node) is empty; to use it again: glm-agent uncordon \(node)")
-        if cordon == nil || cordon == .cordoned {
-            let why = "somebody has ended the drain of \(node): `glm-agent events` shows when"
-            progress.pending = [
-                Pending(subject: node, state: "is no longer drained", obstacle: .lasting(why))
-            ]
-            return progress
-        }
-        if cordon != .drained {
-            progress.pending = [
-                Pending(subject: node, state: "is draining", obstacle: silence(in: status))
-            ]
-        }
-        progress.pending += groups(of: status).filter { !isSettled($0) }
-            .flatMap { ServingGoal(group: $0.name).progress(at: status).pending }
+            done: "done: nothing runs on \(names); afterwards: glm-agent uncordon \(names)")
+        let paused = status.paused(since: before).map(\.name)
+        progress.pending = (groups(of: status).filter { !isSettled($0) }.map(\.name) + paused)
+            .uniqued
+            .flatMap { ServingGoal(group: $0).progress(at: status).pending }
+        progress.addRollout(of: status)
+        // A node that waits for a stopped rollout makes no progress either.
+        let obstacles = progress.pending.compactMap(\.obstacle)
+        let obstacle = obstacles.count == progress.pending.count ? obstacles.first : nil
+        progress.pending = nodes.compactMap { pending($0, status, obstacle) } + progress.pending
+
         let serves = isForced || before.serving != true || status.serving == true
         if progress.pending.isEmpty, !serves {
             progress.pending = [Pending(subject: "the router", state: "does not serve yet")]
@@ -36,8 +32,25 @@ struct DrainedGoal: Goal {
         return progress
     }
 
+    private func pending(_ node: String, _ status: ClusterStatus, _ obstacle: Pending.Obstacle?)
+        -> Pending?
+    {
+        switch status.members.first(where: { $0.node == node })?.cordon {
+        case .drained: nil
+        case .draining:
+            Pending(
+                subject: node, state: "is draining",
+                obstacle: silence(of: node, in: status) ?? obstacle)
+        case .cordoned, nil:
+            Pending(
+                subject: node, state: "is no longer drained",
+                obstacle: .lasting(
+                    "somebody has ended the drain of \(node): `glm-agent events` shows when"))
+        }
+    }
+
     /// If the agent of the node does not answer, nobody knows whether the node is empty.
-    private func silence(in status: ClusterStatus) -> Pending.Obstacle? {
+    private func silence(of node: String, in status: ClusterStatus) -> Pending.Obstacle? {
         status.absence(of: node).map { absence in
             .passing(
                 "the agent of \(node) \(absence.how), so nobody knows whether an engine still runs "
@@ -49,7 +62,7 @@ struct DrainedGoal: Goal {
     /// The groups that had a rank on the node, and those that have restarted since.
     private func groups(of status: ClusterStatus) -> [ClusterStatus.Group] {
         let affected = before.allGroups.filter {
-            $0.holdsRank(on: node) && !$0.availability.unplaced
+            $0.holdsRank(on: nodes) && !$0.availability.unplaced
         }.map(\.name)
         let generations = before.generations
         return status.allGroups.filter {
@@ -60,7 +73,8 @@ struct DrainedGoal: Goal {
     /// Whether the group serves again, is stopped, or has no node to run on.
     private func isSettled(_ group: ClusterStatus.Group) -> Bool {
         [.ready, .degraded, .stopped].contains(group.state)
-            || (isForced && group.state == .waiting && group.holdsRank(on: node))
+            || group.state == .waiting
+                && (group.availability.unplaced || isForced && group.holdsRank(on: nodes))
     }
 
     private struct Report: Encodable {
@@ -85,5 +99,7 @@ struct DrainedGoal: Goal {
 }
 
 extension ClusterStatus.Group {
-    fileprivate func holdsRank(on node: String) -> Bool { ranks.contains { $0.node == node } }
+    fileprivate func holdsRank(on nodes: [String]) -> Bool {
+        ranks.contains { nodes.contains($0.node) }
+    }
 }

@@ -33,6 +33,8 @@ struct Follower {
     private let settling: Duration
     private let stallTimeout: Duration
     private var progress = GoalState()
+    /// The lines of the items that are new since the poll before, or have another state.
+    private(set) var changes: [String] = []
     /// Since when each group, rank or node is pending.
     private var firstSeen: [String: WallTime] = [:]
     /// Since when nothing is pending.
@@ -57,6 +59,9 @@ struct Follower {
     /// Handles the result of a poll.
     mutating func sees(_ progress: GoalState, at now: Instant, wall: WallTime) {
         let known = firstSeen
+        changes = progress.pending.filter { new in
+            !self.progress.pending.contains { $0.subject == new.subject && $0.state == new.state }
+        }.map { "  \($0.subject): \($0.state)" }
         self.progress = progress
         firstSeen = [:]
         for pending in progress.pending {

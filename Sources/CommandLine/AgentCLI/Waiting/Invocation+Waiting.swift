@@ -1,6 +1,7 @@
 // The loop of all waiting commands. It polls the agent's status, passes it to the follower, and shows what is pending.
-// A terminal shows a live view. Other output gets new lines every second.
+// A terminal shows a live view. Other output gets a line when something changes.
 
+import ClusterState
 import Base
 import ControlAPI
 import Node
@@ -15,30 +16,49 @@ extension OptionSpec {
 
     /// The options of all orders that wait.
     static let waiting: [OptionSpec] = [.wait, .noWait, .waitLimit]
+    /// The options of all orders that change what runs.
+    static let previewing: [OptionSpec] = [.socket, .json, .preview, .yes]
+    /// The options of all orders that replace groups.
+    static let replacing = previewing + [.atOnce, .noBorrow] + waiting
 }
 
 extension Invocation {
-    /// Sends an order and waits until its goal is reached, unless --no-wait is given.
-    /// `goal` makes the goal from the answer and the first status after the order.
+    /// Shows the preview of an order, asks if it interrupts the service, gives it, and waits until its goal is reached.
+    /// `goal` makes the goal from the answer and the status before the order. Without one, the command does not wait.
     func order(
-        _ path: String, _ body: OrderBody,
-        until goal: (_ answer: OrderAnswer, _ status: ClusterStatus) -> any Goal
+        _ path: String, _ order: OrderBody,
+        until goal: ((_ answer: OrderAnswer, _ before: ClusterStatus) -> any Goal)? = nil
     ) throws -> ExitCode {
         let limit = try waitLimit()
+        var body = order
+        (body.atOnce, body.noBorrow) = (arguments.has(.atOnce), arguments.has(.noBorrow))
+        body.dryRun = true
+        let dryRun: PreviewAnswer = try control.post(path, body)
+        let before = try control.status()
+        let view = PreviewView(dryRun.preview, before, screen: console.screen)
+        if arguments.has(.preview) { return show(dryRun) { _ in view.text } }
+        prose?.show(view.text)
+        if dryRun.preview.interrupts, try !confirms("this order interrupts the service") {
+            return .failure
+        }
+        (body.dryRun, body.interrupt) = (nil, dryRun.preview.interrupts || arguments.has(.yes))
         let answer: OrderAnswer = try control.post(path, body)
-        if arguments.has(.noWait) { return show(answer) { _ in answer.text + "\n" } }
+        let agreed = JSONValue(merging: answer, dryRun)
+        guard let goal, !arguments.has(.noWait) else {
+            return show(agreed) { _ in answer.text + "\n" }
+        }
         prose?.out(answer.text)
-        let goal = goal(answer, try statusAfterOrder())
-        return try wait(for: goal, within: limit, settling: .seconds(1), answer: answer)
+        try awaitOrder()
+        return try wait(
+            for: goal(answer, before), within: limit, settling: .seconds(1), answer: agreed)
     }
 
-    /// A confirmed status, as the agent may not have applied the order yet.
-    private func statusAfterOrder() throws -> ClusterStatus {
+    /// The agent may not have applied the order yet.
+    private func awaitOrder() throws {
         do {
-            return try control.confirmed("/v1/status")
-        } catch let error as CommandFailure where error.request == .refused {
-            // The leader may be gone. If no other is elected, the wait reports it.
-            return try control.status()
+            let _: MembersAnswer = try control.confirmed("/v1/members")
+        } catch let error as CommandFailure where error.mayPass {
+            // The leader or the agent may be gone. If that lasts, the wait reports it.
         }
     }
 
@@ -46,7 +66,7 @@ extension Invocation {
     /// result. This throws if the agent does not answer for a while.
     func wait(
         for goal: any Goal, within limit: Duration, settling: Duration = .zero,
-        stallTimeout: Duration = Follower.stallTimeout, answer: OrderAnswer? = nil
+        stallTimeout: Duration = Follower.stallTimeout, answer: JSONValue? = nil
     ) throws -> ExitCode {
         var status: ClusterStatus?
         var lastHeard = currentInstant()
@@ -89,7 +109,7 @@ extension Invocation {
             at: currentInstant(), limit: limit, settling: settling, stallTimeout: stallTimeout)
         let view = LiveView(console)
         let isShown = !isJSON
-        var printDue = currentInstant()
+
         var shown: [String] = []
         while true {
             follower.sees(try progress(), at: currentInstant(), wall: currentWallTime())
@@ -97,10 +117,10 @@ extension Invocation {
                 let lines = follower.lines(at: currentWallTime())
                 if lines != shown { view.draw(lines.text) }
                 shown = lines
-            } else if isShown, printDue <= currentInstant() {
-                printDue = currentInstant() + .seconds(1)
-                for line in follower.lines(at: currentWallTime()) { console.out(line) }
+            } else if isShown {
+                for line in follower.changes { console.out(line) }
             }
+
             if let ending = follower.ending(at: currentInstant()) { return ending }
             view.pause(.milliseconds(250))
         }

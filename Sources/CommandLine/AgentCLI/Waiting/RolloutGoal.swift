@@ -1,39 +1,22 @@
-// The goal of `glm-agent apply`: every group runs the wanted deployment and serves.
+// The goals of `glm-agent apply`, `scale` and `restart`: everything runs as ordered, and no predecessor is left.
 
 import Base
+import ControlAPI
 import Doctor
 import Node
 import Supervision
 
+/// Every group runs the wanted deployment and serves.
 struct RolloutGoal: Goal {
+    /// A revision that was undone before this order.
+    var undoneBefore: UInt64?
+
     func progress(at status: ClusterStatus) -> GoalState {
+        if let undone = status.undone, undone.revision != undoneBefore {
+            return GoalState(pending: [Pending(undone)])
+        }
         var progress = ServingGoal(skipsStopped: true).progress(at: status)
-        let waits = status.rollout?.waits?.printable ?? ""
-        let names = status.rollout?.pending ?? []
-        // The group that is restarting now is already in the list.
-        let waiting = names.filter { name in !progress.pending.contains { $0.subject == name } }
-        // The nodes are examined again and again, and a finding may still be that of the previous change.
-        let gate = status.allGroups.filter { names.contains($0.name) }.flatMap(\.gate)
-        let obstacle = gate.first { $0.effect == .blocks }.map {
-            Pending.Obstacle.passing(
-                "the change waits \(waits)\n  The groups serve as before. To go on: \($0.remedy.printable)"
-            )
-        }
-        progress.pending += waiting.map {
-            Pending(
-                subject: $0, state: "still to come" + (waits.isEmpty ? "" : ", \(waits)"),
-                obstacle: obstacle)
-        }
-        if status.rollout?.isHalted == true {
-            let left = names.joined(separator: ", ")
-            progress.pending.append(
-                Pending(
-                    subject: "the change", state: "has stopped",
-                    obstacle: .lasting(
-                        "the change has stopped: \(waits)\n"
-                            + "  \(left) \(names.count == 1 ? "runs" : "run") as before. To undo the change: "
-                            + "glm-agent apply --undo")))
-        }
+        progress.addRollout(of: status)
         if status.wanted != .stopped {
             let stopped = status.allGroups.filter { $0.state == .stopped }.map(\.name)
             progress.done =
@@ -46,7 +29,86 @@ struct RolloutGoal: Goal {
     }
 
     func report(of status: ClusterStatus) -> (any Encodable)? {
-        struct Report: Encodable { let rollout: ClusterStatus.Rollout? }
-        return Report(rollout: status.rollout)
+        struct Report: Encodable {
+            let rollout: ClusterStatus.Rollout?
+            let undone: ClusterStatus.UndoneChange?
+        }
+        return Report(rollout: status.rollout, undone: status.undone)
+    }
+}
+
+/// The next generation of a group serves, and so do the groups that have paused for it.
+struct RestartedGoal: Goal {
+    let group: String
+    let ended: UInt64?
+    /// The status before the order.
+    let before: ClusterStatus
+
+    func progress(at status: ClusterStatus) -> GoalState {
+        var progress = ServingGoal(group: group, ended: ended).progress(at: status)
+        progress.pending += status.paused(since: before).filter { $0.name != group }
+            .flatMap { ServingGoal(group: $0.name).progress(at: status).pending }
+        progress.addRollout(of: status)
+        return progress
+    }
+}
+
+extension ClusterStatus {
+    /// The groups that have served before, and are on their way back. A group without nodes has no way back yet.
+    func paused(since before: ClusterStatus) -> [Group] {
+        let served = before.allGroups.filter { $0.availability.serving == true }.map(\.name)
+        return allGroups.filter {
+            served.contains($0.name) && !$0.availability.unplaced
+                && [.stopping, .waiting, .starting].contains($0.state)
+        }
+    }
+}
+
+extension GoalState {
+    /// Adds the predecessors, and the groups whose turn has not come yet.
+    mutating func addRollout(of status: ClusterStatus) {
+        guard let rollout = status.rollout else { return }
+        let waits = rollout.waits?.printable ?? ""
+        // The nodes are examined again and again, and a finding may still be that of the previous change.
+        let gate = status.allGroups.filter { rollout.pending.contains($0.name) }.flatMap(\.gate)
+        var obstacle = gate.first { $0.effect == .blocks }.map {
+            Pending.Obstacle.passing(
+                "the change waits \(waits)\n  The groups serve as before. To go on: \($0.remedy.printable)"
+            )
+        }
+        if rollout.isHalted { obstacle = .passing("the change has stopped: \(waits)") }
+        let begun = pending.map(\.subject) + rollout.predecessors.map(\.group)
+        // A group that is not replaced yet would otherwise seem to make progress.
+        let ready = status.allGroups.filter { $0.state == .ready }.map(\.name)
+        for index in pending.indices where ready.contains(pending[index].subject) {
+            pending[index].obstacle = obstacle
+        }
+        pending += rollout.pending.filter { !begun.contains($0) }.map {
+            Pending(
+                subject: $0, state: "still to come" + (waits.isEmpty ? "" : ", \(waits)"),
+                obstacle: obstacle)
+        }
+        pending += rollout.predecessors.map {
+            Pending($0, obstacle: $0.state == .serving ? obstacle : nil)
+        }
+    }
+}
+
+extension Pending {
+    init(_ predecessor: ClusterStatus.Predecessor, obstacle: Obstacle? = nil) {
+        self.init(
+            subject: "\(predecessor.group).g\(predecessor.generation)",
+            state: predecessor.text.printable, obstacle: obstacle)
+    }
+
+    fileprivate init(_ undone: ClusterStatus.UndoneChange) {
+        let cause = undone.failure.map { $0.sentences() }.map { [$0.what, $0.why, $0.remedy] }
+        let log = "\(undone.group).g\(undone.generation).r\(undone.failure?.rank ?? 0)"
+        let lines =
+            [undone.text.printable] + (cause ?? [])
+            + ["The deployment before it is in force again. The log: glm-agent logs \(log)"]
+        self.init(
+            subject: "the change", state: "is undone",
+            obstacle: .lasting(lines.joined(separator: "\n  ")))
     }
 }

@@ -36,6 +36,8 @@ struct ServingGoal: Goal {
         let isNew = ended.map { group.generation > $0 } ?? true
         switch group.state {
         case .ready where isNew: return nil
+        case .ready:
+            return Pending(subject: name, state: "still to come" + (why.isEmpty ? "" : ", \(why)"))
         case .degraded where isNew && group.availability.serving == true: return nil
         case .stopped:
             return skipsStopped ? nil : .stopped(name, start: "glm-agent start \(name)")

@@ -1,6 +1,7 @@
 // The goal of `glm-agent stop` and `wait stopped`: no process of the groups is left. If an operator ended the agents
 // before that, their engines would keep running and block the ports for the next cluster.
 
+import Supervision
 import Base
 import Node
 
@@ -16,12 +17,17 @@ struct StoppedGoal: Goal {
             (group == nil || $0.name == group) && $0.generation > 0
         }
         let pending = groups.flatMap { group -> [Pending] in
-            if let ended = generations?[group.name], group.generation > ended {
+            if let ended = generations?[group.name], group.generation > ended,
+                ![.stopping, .stopped].contains(group.state), status.rollout == nil
+            {
                 return [.startedAgain(group.name)]
             }
             return group.ranks.compactMap { self.pending($0, of: group, status) }
         }
-        return GoalState(pending: pending, done: "done: \(group ?? "the deployment") has stopped")
+        let old = (status.rollout?.predecessors ?? []).filter { group == nil || $0.group == group }
+        return GoalState(
+            pending: pending + old.map { Pending($0) },
+            done: "done: \(group ?? "the deployment") has stopped")
     }
 
     private func pending(

@@ -140,6 +140,9 @@ final class RememberingAgent: ControlSource {
         return status
     }
 
+    var previewed: [[Command.Action]] = []
+    var preview = Preview(of: [], in: ReplicatedState()) { _ in [] }.json
+
     func operate(
         _ request: OperatorRequest, by name: String?, completion: @escaping (PeerAnswer) -> Void
     ) {
@@ -147,6 +150,10 @@ final class RememberingAgent: ControlSource {
         if case .propose(.record(let order)) = request {
             recorded.append(order)
             return completion(recordAnswer)
+        }
+        if case .preview(let orders) = request, case .accepted = answer {
+            previewed.append(orders)
+            return completion(.document(Document(preview)))
         }
         // This request precedes every answer about all nodes, so it is not recorded.
         if request != .refresh { asked.append(request) }

@@ -17,8 +17,17 @@ import WireProtocol
 
 @Suite struct ControlServerTests {
     @Test(arguments: [
-        ("/v1/restart", #"{"group": "decode-0"}"#, Command.Action.restart(GroupName("decode-0"))),
-        ("/v1/stop", #"{"group": null}"#, .stop(nil)),
+        (
+            "/v1/restart", #"{"group": "decode-0", "no_borrow": true}"#,
+            Command.Action.restart(
+                GroupName("decode-0"), Strategy(mayBorrow: false, mayInterrupt: false))
+        ),
+        ("/v1/stop", #"{"group": null, "at_once": true, "interrupt": true}"#, .stop(nil, .atOnce)),
+        (
+            "/v1/scale", #"{"groups": {"prefill": 3}, "interrupt": true}"#,
+            .scale([RoleCount(.prefill, groups: 3)])
+        ),
+
         ("/v1/start", #"{"group": "prefill-0"}"#, .start(GroupName("prefill-0"))),
     ])
     func `an order reaches the agent unchanged`(
@@ -173,6 +182,9 @@ import WireProtocol
     @Test(arguments: [
         (HTTPMethod.post, "/v1/restart", "{}", HTTPStatus.badRequest),
         (.post, "/v1/stop", "{", .badRequest),
+        (.post, "/v1/scale", #"{"groups": {"prefill": 0}}"#, .badRequest),
+        (.post, "/v1/scale", #"{"groups": {"router": 2}}"#, .badRequest),
+        (.post, "/v1/drain", #"{"nodes": []}"#, .badRequest),
         (.post, "/v1/members", #"{"order": "add", "node": "a", "address": "host"}"#, .badRequest),
         (.post, "/v1/members", #"{"order": "move", "node": "a"}"#, .badRequest),
         (.post, "/v1/members", #"{"order": "lead"}"#, .badRequest),

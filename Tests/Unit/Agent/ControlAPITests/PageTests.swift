@@ -64,7 +64,7 @@ import YAML
                 json: JSONValue(parsing: protocolFile("vectors/status/\(name).json")))
             // Every sample has the same unhealthy die.
             if name != "backoff" { status.members[1].inventory = nil }
-            let found = ProblemsAnswer(status, ReplicatedState()).problems.map {
+            let found = ProblemsAnswer(status).problems.map {
                 "\($0.severity): \($0.title)"
             }
             #expect(found == expected, "\(name)")

@@ -31,6 +31,33 @@ import WireProtocol
                 == [["setting": "profile", "old": "first", "new": "second"]])
     }
 
+    @Test func `a dry run answers with the preview, and proposes nothing`() throws {
+        let bench = try ControlBench()
+        let response = try bench.send(
+            .post, "/v1/drain", body: #"{"nodes": ["a", "b"], "dry_run": true}"#)
+        #expect(try JSONValue(parsing: response.body)["preview"]?["interrupts"] == false)
+        #expect(
+            bench.agent.previewed == [[.cordon(NodeID("a"), .drain), .cordon(NodeID("b"), .drain)]])
+        #expect(bench.agent.asked.isEmpty)
+    }
+
+    @Test func `an order that interrupts is refused with its preview, unless that is accepted`()
+        throws
+    {
+        let bench = try ControlBench()
+        bench.agent.preview = .object(
+            (bench.agent.preview.objectValue ?? []).map {
+                $0.name == "interrupts" ? .init($0.name, true) : $0
+            })
+        let refused = try bench.send(.post, "/v1/drain", body: #"{"nodes": ["a", "b"]}"#)
+        #expect(refused.status == .conflict && bench.agent.asked.isEmpty)
+        #expect(try JSONValue(parsing: refused.body)["preview"]?["interrupts"] == true)
+        let accepted = try bench.send(
+            .post, "/v1/drain", body: #"{"nodes": ["a", "b"], "interrupt": true}"#)
+        #expect(accepted.status == .ok)
+        #expect(bench.agent.asked == ["a", "b"].map { .propose(.cordon(NodeID($0), .drain)) })
+    }
+
     @Test(arguments: ["/v1/apply", "/v1/diff"], ["{}", #"{"deployment": {}}"#])
     func `an order without a deployment is refused`(path: String, body: String) throws {
         #expect(try ControlBench().send(.post, path, body: body).status == .badRequest)

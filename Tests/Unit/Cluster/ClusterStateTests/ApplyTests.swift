@@ -273,58 +273,21 @@ import Testing
         arguments: [
             (
                 .restart(prefill), state(launch(1)),
-                "prefill-0: restart agreed; generation 1 ends, generation 2 follows; prefill-0 is the only "
-                    + "prefill group that runs: no request is answered while it restarts and loads. "
-                    + "Watch: glm-agent status"
-            ),
-            (
-                .restart(prefill), state(launch(1), end(1, isTerminal: true)),
-                "prefill-0: restart agreed; generation 2 follows. Watch: glm-agent status"
-            ),
-            (
-                .restart(prefill), state(launch(1), .stop(nil)),
-                "prefill-0: restart agreed; generation 1 ends, the whole deployment is stopped, "
-                    + "so generation 2 waits for: glm-agent start"
+                "prefill-0: restart agreed. Watch: glm-agent status"
             ),
             (
                 .stop(prefill), state(launch(1)),
-                "prefill-0: stop agreed; generation 1 ends, and none is launched until: "
-                    + "glm-agent start prefill-0; prefill-0 is the only prefill group that runs: no request "
-                    + "is answered until it serves again"
-            ),
-            (
-                .stop(prefill), state(),
-                "prefill-0: stop agreed; no generation of it runs, and none is launched until: "
-                    + "glm-agent start prefill-0"
-            ),
-            (
-                .start(prefill), state(launch(1), end(1), .stop(prefill)),
-                "prefill-0: start agreed; generation 2 follows. Watch: glm-agent status"
-            ),
-            (
-                .start(prefill), state(launch(1)),
-                "prefill-0: start agreed; generation 1 runs and goes on"
-            ),
-            (
-                .start(prefill), state(launch(1), end(1, isTerminal: true)),
-                "prefill-0: start agreed; it had failed too often, and starts again. "
-                    + "Watch: glm-agent status"
+                "prefill-0: stop agreed; it is not launched until: glm-agent start prefill-0"
             ),
             (
                 .start(prefill), state(.stop(nil)),
-                "prefill-0: start agreed; the whole deployment is stopped, so it waits for: "
-                    + "glm-agent start"
+                "prefill-0: start agreed; the whole deployment is stopped, so it waits for: glm-agent start"
             ),
             (
-                .stop(nil), state(launch(1)),
-                "the deployment: stop agreed; what runs of it ends (prefill-0), and nothing is "
-                    + "launched until: glm-agent start"
+                .start(nil), state(.stop(nil)),
+                "the deployment: start agreed. Watch: glm-agent status"
             ),
-            (
-                .start(nil), state(),
-                "the deployment: start agreed; every group that does not run is launched. "
-                    + "Watch: glm-agent status"
-            ),
+
         ] as [(Command.Action, ReplicatedState, String)])
     func `an operator reads what was accepted and what happens next`(
         action: Command.Action, state: ReplicatedState, text: String

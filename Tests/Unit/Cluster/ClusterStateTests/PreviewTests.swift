@@ -61,7 +61,7 @@ import Testing
             case "drain": .cordon(NodeID(words[1]), .drain, strategy)
             default: .apply(deployment, strategy)
             }
-        return Preview(of: action, in: state) { state in
+        return Preview(of: [action], in: state) { state in
             nodes.map { $0.with(state.eligibility(of: $0.node)) }
         }
     }

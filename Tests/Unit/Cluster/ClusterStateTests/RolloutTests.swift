@@ -65,17 +65,24 @@ import Testing
         #expect(throws: CBORError.self) { try Deployment(decoding: new.encoded) }
     }
 
-    @Test func `an operator who changes the deployment reads when no request is answered`() {
-        let outage =
-            "prefill-0 is the only prefill group that runs: no request is answered while it restarts and loads"
-        #expect(
-            state.consequence(of: .apply(b)).text
-                == "b: agreed; the changed groups restart one at a time, each when the previous group "
-                + "serves; \(outage). Watch: glm-agent status")
-        #expect(
-            state.consequence(of: .apply(b, .atOnce)).text
-                == "b: agreed; the changed groups restart all at once; \(outage). "
-                + "Watch: glm-agent status")
+    @Test mutating func `scale keeps a change that was applied just before it`() {
+        let role = b.profile.roles[0].role
+        let order = Command.Action.scale([RoleCount(role, groups: 3)])
+        state.take(.apply(b))
+        #expect(state.consequence(of: order) == .deploy(revision: state.revision + 1))
+        state.take(order)
+        #expect(state.deployment?.profile == b.profile.scaled(to: [role: 3]))
+        #expect(state.apply(Command(order, at: Fixture.time)) == .redundant)
+    }
+
+    @Test mutating func `a fallback is not scaled`() {
+        var new = b
+        new.fallbacks = [a.profile]
+        state.take(.apply(new))
+        let wanted = state.revision
+        state.take(.fallBack(from: wanted, to: 0))
+        let order = Command.Action.scale([RoleCount(a.profile.roles[0].role, groups: 3)])
+        #expect(state.apply(Command(order, at: Fixture.time)) == .fallbackRuns(wanted: wanted))
     }
 
     @Test mutating func `an operator can let the rest of a gradual change happen at once`() {

@@ -1,5 +1,6 @@
 // Samples of log findings.
 
+import ClusterState
 import Base
 import Consensus
 import Diagnosis
@@ -60,6 +61,7 @@ extension Sample {
         Sample(
             "request for what a node told the leader",
             .request(RequestID(7), .inventory(NodeID("node-3")))),
+        Sample("request for a preview", .request(RequestID(8), .preview([.stop(nil)]))),
         Sample("request to confirm what is agreed", .request(RequestID(8), .confirm)),
         Sample("answer: confirmed", .answer(RequestID(8), .confirmed(LogIndex(4711)))),
     ]

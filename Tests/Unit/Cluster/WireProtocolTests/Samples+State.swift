@@ -196,6 +196,7 @@ extension Sample {
         Sample("drain by force", .cordon(NodeID("node-2"), .force)),
         Sample("uncordon", .uncordon(NodeID("node-2"))),
         Sample("record", .record(.drill("kill-shard", target: "decode-0/1"))),
+        Sample("scale", .scale([RoleCount(.prefill, groups: 3)])),
         Sample("apply", .apply(deployment(.sglang))),
         Sample("apply at once", .apply(deployment(.command(["x"])), .atOnce)),
         Sample(

@@ -66,8 +66,7 @@ import Testing
         WhyAnswer(
             group: "a", state: state, generation: 2, why: why, waitsFor: nil, serving: nil,
             nextLaunch: nil, restarts: 0, lastFailure: failure,
-            lastRestart: restart.map(RestartSummary.init), ranks: ranks,
-            outage: .init(restart: nil, stop: nil))
+            lastRestart: restart.map(RestartSummary.init), ranks: ranks)
     }
 
     @Test func `a bundle has neither addresses nor secrets, and keeps other text`() {

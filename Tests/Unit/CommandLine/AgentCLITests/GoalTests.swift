@@ -115,8 +115,46 @@ import Testing
         let next = status(rollout: (["decode-0"], "until prefill-0 serves", false))
         #expect(pending(RolloutGoal(), next) == ["decode-0"])
         let halted = status(rollout: (["decode-0"], "prefill-0 does not come up", true))
-        #expect(pending(RolloutGoal(), halted) == ["decode-0", "the change!"])
+        #expect(pending(RolloutGoal(), halted) == ["decode-0?"])
         #expect(pending(RolloutGoal(), status(state: .stopped)) == [], "nobody wants it to run")
+    }
+
+    @Test func `an order is not complete while a predecessor finishes its requests`() {
+        var now = status(generation: 2, rollout: (["decode-0"], "", false))
+        now.rollout?.predecessors = [
+            .init(group: "decode-0", generation: 1, nodes: ["n2"], state: .finishing)
+        ]
+        let restart = RestartedGoal(group: "decode-0", ended: 1, before: status())
+        #expect(
+            pending(restart, now) == ["decode-0.g1"]
+                && pending(RolloutGoal(), now) == ["decode-0.g1"])
+        #expect(pending(restart, status(generation: 2)) == [])
+    }
+
+    @Test func `a restart waits for the groups that have lent their nodes`() {
+        let goal = RestartedGoal(group: "router", ended: 0, before: status())
+        #expect(pending(goal, status(state: .starting)) == ["decode-0"])
+    }
+
+    @Test func `an undone change ends the wait with its cause, unless it was undone before`() {
+        var now = status()
+        now.undone = .init(
+            revision: 2, group: "decode-0", generation: 2, why: "exit code 1", failure: nil)
+        let obstacle = RolloutGoal().progress(at: now).pending.first?.obstacle
+        #expect(pending(RolloutGoal(), now) == ["the change!"])
+        #expect(obstacle?.text.contains("decode-0 failed: exit code 1") == true)
+        #expect(pending(RolloutGoal(undoneBefore: 2), now) == [])
+    }
+
+    @Test func `without a terminal, only a change is printed`() {
+        var follower = Follower(at: .zero, limit: .seconds(60))
+        let printed = [GroupCondition.waiting, .waiting, .starting].map { state in
+            follower.sees(
+                ServingGoal().progress(at: status(state: state)), at: .zero,
+                wall: StatusSamples.start)
+            return follower.changes.count
+        }
+        #expect(printed == [1, 0, 1])
     }
 
     // MARK: - Drained
@@ -124,7 +162,7 @@ import Testing
     private func drained(
         _ now: ClusterStatus, isForced: Bool = false
     ) -> [String] {
-        pending(DrainedGoal(node: "n1", isForced: isForced, before: status()), now)
+        pending(DrainedGoal(nodes: ["n1"], isForced: isForced, before: status()), now)
     }
 
     @Test func `a drain is complete when the node is empty and the service works again`() {

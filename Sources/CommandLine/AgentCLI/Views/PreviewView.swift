@@ -1,0 +1,85 @@
+// What an order would do. Every order and `plan --diff` show this view.
+
+import Profiles
+import Base
+import ClusterState
+import Node
+
+/// A preview as lines of text.
+struct PreviewView {
+    let preview: Preview
+    /// The router that holds the floating address, and its node.
+    var holder: (router: String, node: String?)?
+    var screen = Screen()
+
+    var text: String {
+        let stuck = preview.stuck.map(\.name).joined(separator: ", ")
+        let rows: [(String, String?)] = [
+            ("loads", loads), ("routers", routers), ("lowest capacity", capacity(preview.lowest)),
+            (
+                "capacity afterwards",
+                preview.final == preview.lowest ? nil : capacity(preview.final)
+            ),
+            ("without an answer", outage),
+            ("stays as it is", stuck.isEmpty ? nil : "\(stuck), for lack of nodes"),
+        ]
+        let steps = preview.steps.enumerated().map { "\($0 + 1). \(describe($1))" }
+        let facts = rows.compactMap { name, value in value.map { "\(name.padded(to: 19))  \($0)" } }
+        return ((steps.isEmpty ? ["no group starts or ends"] : steps) + facts).text
+    }
+
+    private func describe(_ step: Preview.Step) -> String {
+        let nodes = step.nodes.map(\.name).joined(separator: ", ")
+        let verb = step.group.role?.isEngine == true ? "loads" : "starts"
+        return switch step.kind {
+        case .load: "\(step.group) \(verb) on \(nodes)"
+        case .admit: "\(step.group) on \(nodes) passes a test request, and gets requests"
+        case .drain: "\(step.group) on \(nodes) finishes its requests, and ends"
+        case .end: "\(step.group) on \(nodes) ends; its requests in flight fail"
+        }
+    }
+
+    private var loads: String {
+        guard preview.loads > 0, let seconds = preview.loadSeconds else {
+            return "\(preview.loads)"
+        }
+        return "\(preview.loads); the last load took \(shortDuration(.seconds(seconds)))"
+    }
+
+    private var routers: String {
+        let steps = preview.steps.filter { $0.group.role == .router }
+        guard !steps.isEmpty else { return "no router starts or ends" }
+        let names = steps.map(\.group.name).uniqued
+        let changes = "\(names.joined(separator: ", ")) \(names.count == 1 ? "changes" : "change")"
+        guard let holder,
+            let last = steps.last(where: { step in
+                step.group.name == holder.router && step.nodes.first?.name == holder.node
+            }), last.kind != .load, preview.servesAtEnd
+        else { return changes }
+        return changes + "; the floating address moves, which cuts the requests in flight"
+    }
+
+    private func capacity(_ roles: [RoleCapacity]) -> String {
+        roles.map { "\($0.serving) of \($0.wanted) \($0.role.rawValue)" }.joined(separator: ", ")
+    }
+
+    private var outage: String {
+        guard preview.interrupts else { return "no time" }
+        let count = preview.loadsWithoutAnswer
+        let time = preview.loadSeconds.map {
+            "about \(shortDuration(.seconds($0 * Double(count)))), "
+        }
+        let text =
+            !preview.servesAtEnd
+            ? "until another order ends it"
+            : count == 0 ? "some seconds" : "\(time ?? "")the time of \(counted(count, "load"))"
+        return screen.styled(text, .bad)
+    }
+}
+
+extension PreviewView {
+    init(_ preview: Preview, _ status: ClusterStatus, screen: Screen) {
+        let holder = status.routers.first { $0.holdsAddress == true }
+        self.init(preview: preview, holder: holder.map { ($0.name, $0.node) }, screen: screen)
+    }
+}
