@@ -81,7 +81,9 @@ extension Worker {
         var effects: [ShardAction] = []
         let wasGone = shards[shard]?.isGone == true
         let blockedBefore = shards[shard]?.report.blocked
-        let (now, wall, timing) = (now, wall, timing)
+        let (now, wall) = (now, wall)
+ var timing = timing
+ if case .end = input { timing.stopGrace = grace(of: shard) }
         shards[shard]?.policy.timing = timing
         shards[shard]?.step(input, at: now, wall: wall, into: &effects)
         if !wasGone { foundEnd(of: shard) }
@@ -92,7 +94,7 @@ extension Worker {
     private mutating func perform(_ effect: ShardAction, on shard: ShardID) {
         switch effect {
         case .prepare: prepare(shard)
-        case .stop: actions.append(.stop(shard, grace: grace(of: shard)))
+        case .stop(let grace): actions.append(.stop(shard, grace: grace))
         case .probe(let kind):
             guard let group = launchedGroup(of: shard) else { return drive(shard, .unasked) }
             actions.append(.probe(shard, ProbeTarget(kind, of: group)))

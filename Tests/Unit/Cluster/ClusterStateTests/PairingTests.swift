@@ -36,7 +36,7 @@ import Testing
 
         mutating func restart(_ names: String...) throws {
             for name in names where self[name].phase == .running {
-                state.take(.restart(GroupName(name)))
+                state.take(.restart(GroupName(name), .atOnce))
             }
             for name in names {
                 let group = try #require(state.plan?.group(GroupName(name)))
