@@ -46,6 +46,22 @@ import Testing
         #expect(error?.line == line)
     }
 
+    @Test func `test requests find the pairs that a lone restart has broken`() throws {
+        let text = """
+            seed 1
+            profile 3p1d
+            nodes 5
+            engine rehearsal
+            memfabric 1.1.4
+            pairs break
+            at 20000 ms: engine kills; for 500 ms; choice 2
+            """
+        var simulation = ClusterSimulation(try SimulationConfiguration(text: text))
+        let result = simulation.run()
+        #expect(result.violation == nil)
+        #expect(result.counters["failed transfers"] != nil)
+    }
+
     @Test func `counting the states does not change a run`() throws {
         let scenario = try SimulationConfiguration.scenario(seed: 5)
         var seen = ClusterSimulation(scenario, keepsTranscript: true, keepsCoverage: true)

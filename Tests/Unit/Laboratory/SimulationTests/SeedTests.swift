@@ -26,7 +26,7 @@ import Testing
             }
         }
         let events = [
-            "test requests", "failed transfers", "nodes stay lost", "lost nodes flap",
+            "test requests", "nodes stay lost", "lost nodes flap",
             "preemptions", "fallbacks",
         ]
         let missing = (Fault.Kind.allCases.map(\.rawValue) + events).filter { counters[$0] == nil }
