@@ -201,7 +201,8 @@ struct Invariants {
             for member in present {
                 let host = indexOfNode[member.node] ?? 0
                 if let older = hosts[host].oldestShard(of: group.name),
-                    older.generation < generation, !self[Launch(older)].hasRetired
+                    older.generation < generation, !self[Launch(older)].hasRetired,
+                    !machine.state.isPredecessor(older)
                 {
                     broken(
                         "generation \(generation) of \(group.name) is proposed while \(older) runs "

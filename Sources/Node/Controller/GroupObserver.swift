@@ -34,6 +34,10 @@ struct GroupObserver: ClusterReader {
         view.prerequisite =
             record.phase == .running ? nil : needs.prerequisites(of: group, record).first
         view.obstacle = gates.obstacle(to: group, cluster)
+        // A finding of the gate explains more than the groups that wait for its end.
+        if case .gateFinding = view.obstacle, case .leftovers = view.prerequisite {
+            view.prerequisite = nil
+        }
         view.leftovers = cluster.leftovers(of: name, record)
         return view
     }

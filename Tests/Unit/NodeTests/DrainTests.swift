@@ -59,7 +59,7 @@ import WireProtocol
 
     @Test func `a group that waits for the transfer store to move does not block its owner`() throws
     {
-        var cluster = try Cluster(.onePrefill, nodes: 6)
+        var cluster = try Cluster(.onePrefill, nodes: 6) { $0.sharesStore() }
         cluster.settle()
         #expect(try order(&cluster, cluster.nodes(of: "decode-0")[1], .drain, of: 0).isAccepted)
         cluster.wait { (try? $0.group("decode-0", by: 0).state) == .starting }
@@ -161,7 +161,7 @@ import WireProtocol
 
     @Test
     func
-        `a drain by force of the store's owner goes to the spare, and its sharers say why they follow`()
+        `a drain by force of the store's owner goes to the spare, and its sharers follow`()
         throws
     {
         var cluster = try Cluster(.twoPrefills, nodes: 7) { $0.sharesStore() }
@@ -176,37 +176,31 @@ import WireProtocol
                 == .drained(
                     RankPlace(.master, on: NodeID(cluster.name(owner)))))
         for name in ["prefill-1", "decode-0"] {
-            #expect(ledger.last(of: GroupName(name))?.kind == .dependency)
+            #expect(ledger.last(of: GroupName(name))?.reason == .planChanged)
         }
     }
 
-    @Test func `the next drain waits for a group that fails before it serves again`()
-        throws
-    {
-        var cluster = try Cluster(.onePrefill, nodes: 6)
+    @Test func `the next drain waits for a group that fails before it serves again`() throws {
+        var cluster = try Cluster(.fourPrefills, nodes: 6)
         cluster.settle()
-        let prefill = cluster.processes(of: "prefill-0")
-        let drained = [
-            try cluster.nodes(of: "decode-0")[1], try cluster.nodes(of: "prefill-0")[1],
-        ]
-        let asked = try #require(cluster.indices.first { !drained.contains($0) })
-        #expect(try order(&cluster, drained[0], .drain, of: asked).isAccepted)
-        cluster.wait {
-            $0.engine("decode-0", rank: 0)?.processID != nil
-                && $0.processes(of: "decode-0").allSatisfy { $0.shard.generation == Generation(2) }
+        let asked = 0
+        let prefill = cluster.processes(of: "prefill-2")
+        #expect(try cluster.ask(asked, .propose(.restart(GroupName("prefill-3")))).isAccepted)
+        cluster.wait(.seconds(60)) {
+            $0.processes(of: "prefill-3").contains { $0.shard.generation == Generation(2) }
         }
-        try cluster.killShard("decode-0", rank: 0)
-        cluster.wait { (try? $0.group("decode-0", by: asked).generation) == 3 }
-        #expect(try order(&cluster, drained[1], .drain, of: asked).isAccepted)
-        cluster.wait { $0.processes(of: "prefill-0").isDisjoint(with: prefill) }
+        try cluster.killShard("prefill-3", rank: 0)
+        cluster.wait(.seconds(60)) { (try? $0.group("prefill-3", by: asked).generation) == 3 }
+        #expect(try order(&cluster, 2, .drain, of: asked).isAccepted)
+        cluster.wait { $0.processes(of: "prefill-2").isDisjoint(with: prefill) }
+
         let ledger = try cluster.machine(asked).state.ledger
         let serves = ledger.first {
-            $0.kind == .ready && $0.group == GroupName("decode-0") && $0.generation == Generation(3)
+            $0.kind == .ready && $0.group == GroupName("prefill-3")
+                && $0.generation == Generation(3)
         }
-        let ended = ledger.first { $0.kind == .ended && $0.group == GroupName("prefill-0") }
-        #expect(
-            try #require(serves).sequence < #require(ended).sequence, "\(cluster.story)")
-        cluster.settle()
+        let ended = ledger.first { $0.kind == .retired && $0.group == GroupName("prefill-2") }
+        #expect(try #require(serves).sequence < #require(ended).sequence, "\(cluster.story)")
     }
 
     @Test func `a cordoned node does not take the rank of a lost node`() throws {

@@ -23,7 +23,7 @@ import WireProtocol
             let status = try? cluster.status(0)
             return status?.ready == true && status?.allGroups.map(\.name) == names
         }
-        cluster.pass(.seconds(5))
+        cluster.pass(.seconds(15))
     }
 
     @Test

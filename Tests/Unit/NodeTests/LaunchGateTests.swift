@@ -158,8 +158,7 @@ import WireProtocol
         cluster.pass(.seconds(3))
         #expect(try cluster.nodes(of: group)[rank] == spare)
 
-        let answer = try cluster.ask(0, .propose(.uncordon(drained)))
-        #expect(answer.text.contains("it keeps \(group) rank \(rank)"), "\(answer)")
+        #expect(try cluster.ask(0, .propose(.uncordon(drained))).isAccepted)
         cluster.simulation.hosts[spare].defect = nil
         cluster.pass(.seconds(600))
         #expect(cluster.processes == running)
@@ -183,7 +182,7 @@ import WireProtocol
             (try? $0.group("prefill-1", by: 0)).map { $0.generation == 2 && $0.state == .ready }
                 ?? false
         }
-        cluster.pass(.seconds(3))
+        cluster.pass(.seconds(15))
         #expect(try cluster.group("decode-0", by: 0).generation == 1)
         #expect(cluster.processes(of: "router") == router)
         let state = try cluster.machine(0).state

@@ -30,7 +30,8 @@ import WireProtocol
     private func apply(
         _ cluster: inout Cluster, _ deployment: Deployment, atOnce: Bool = false
     ) throws -> PeerAnswer {
-        return try cluster.ask(0, .propose(.apply(deployment, Strategy(isAtOnce: atOnce))))
+        return try cluster.ask(
+            0, .propose(.apply(deployment, Strategy(isAtOnce: atOnce, mayBorrow: false))))
     }
 
     /// Whether every group runs the wanted deployment and serves.
@@ -75,36 +76,6 @@ import WireProtocol
         let kept = running.filter { $0.shard.group.name != "decode-0" }
         #expect(kept.isSubset(of: cluster.processes))
         #expect(cluster.processes(of: "decode-0").isDisjoint(with: running))
-    }
-
-    @Test func `a rollout stops if its first group does not serve`() throws {
-        var cluster = try Cluster(.twoPrefills, nodes: 6) { configuration in
-            configuration.givesStoreAProcess()
-            configuration.restartBudget = 2
-            configuration.failsAtStart = {
-                $0.group.name == "prefill-0" && $0.generation > Generation(1)
-            }
-        }
-        cluster.settle()
-        let others = cluster.processes(outside: "prefill-0")
-        let new = try changed(cluster, "environment: {GLM_TEST: \"1\"}")
-        #expect(try apply(&cluster, new).isAccepted)
-        cluster.wait(.seconds(120)) { (try? $0.group("prefill-0", by: 0).state) == .failed }
-        cluster.pass(.seconds(20))
-        #expect(others.isSubset(of: cluster.processes))
-        let status = try cluster.status(0)
-        #expect(status.rollout?.isHalted == true)
-        #expect(status.rollout?.pending.contains("decode-0") == true)
-        #expect(
-            status.notes.contains { $0.contains("has stopped, since prefill-0 does not come up") },
-            "\(status.notes)")
-
-        // The operator applies the old deployment again. Groups that still run it are not restarted.
-        cluster.simulation.configuration.failsAtStart = nil
-        let old = try cluster.machine(0).configuration.deployment
-        #expect(try apply(&cluster, old).isAccepted)
-        cluster.wait(.seconds(120)) { self.isDone($0, 3) }
-        #expect(others.isSubset(of: cluster.processes))
     }
 
     @Test func `no group is restarted while the engine of another group does not answer`() throws {

@@ -121,7 +121,9 @@ extension ReplicatedState {
         switch record.phase {
         case _ where !isWanted || record.isStoppedByOperator: .stopped
         case .failed: .stopped
-        case .running: isObsolete(record) ? .obsolete : record.hasServed ? .serving : .loading
+        case .running where isObsolete(record): .obsolete
+        // A group of an older revision must load again anyway.
+        case .running: record.hasServed && record.revision == revision ? .serving : .loading
         case .idle, .ended: .waiting
         }
     }

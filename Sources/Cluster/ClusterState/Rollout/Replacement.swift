@@ -38,6 +38,13 @@ extension Rollout {
     {
         var open = outdated.filter { waits[$0.record.name] == nil }
         for (record, _) in open { waits[record.name] = facts.obstacle(record) }
+        if let blocked = open.first(where: {
+            waits[$0.record.name] != nil && restartsAll($0.record)
+        }) {
+            for (record, _) in open where waits[record.name] == nil {
+                waits[record.name] = .turn(of: blocked.record.name)
+            }
+        }
         open.removeAll { waits[$0.record.name] != nil }
         let engines = open.filter { $0.record.name.role != .router }
         if changesLayout || engines.contains(where: { restartsAll($0.record) }) {
@@ -67,7 +74,9 @@ extension Rollout {
 
     /// Whether the installed MemFabric lets no other group continue when this one restarts.
     private func restartsAll(_ record: GroupRecord) -> Bool {
-        state.sharesStore && record.launched?.storeOwner == record.name
+        let moves =
+            state.plan?.group(record.name).map { $0.store != record.launched?.store } == true
+        return state.sharesStore && (moves || record.launched?.storeOwner == record.name)
             || record.name.role.map { state.restartsJointly($0, with: record.pairing.rule) } == true
     }
 
@@ -91,9 +100,12 @@ extension Rollout {
             // Only routers wait for routers. They wait for engines only in a rollout.
             guard other.role == .router ? isRouter : !isRouter || isRollout else { continue }
             let theirs = state.record(of: other.name)
-            let serves = theirs.takesTraffic && facts.answers(theirs) == true
+
             let isHandingOver = state.servingPredecessor(of: other.name) != nil
-            if isHandingOver || !serves && (isRollout || isDownByOrder(theirs)) {
+            let isJoining = theirs.takesTraffic && awaitedRouter(of: theirs) != nil
+            if isHandingOver || isJoining
+                || !isInUse(theirs) && (isRollout || isDownByOrder(theirs))
+            {
                 return .service(of: other.name)
             }
         }

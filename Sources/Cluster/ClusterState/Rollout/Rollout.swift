@@ -51,10 +51,7 @@ public struct Rollout {
         }
         switch reason {
         case .preempted, .decodeRankLimit: return !isServing
-        // The plan changes by itself only when a store moves or a port is needed. `recover` may have removed a node.
-        case .planChanged:
-            return state.plan?.group(record.name) != nil && record.name.role != .router
-        case .workersChanged: return false
+        case .planChanged, .workersChanged: return false
         default: return state.strategy.isAtOnce || state.isObsolete(record) && !isServing
         }
     }
@@ -115,9 +112,13 @@ public struct Rollout {
     /// Whether another generation of the role answers if this one gets no more requests.
     func hasPeer(_ record: GroupRecord) -> Bool {
         state.runningGenerations.contains {
-            $0.takesTraffic && $0.name != record.name && $0.name.role == record.name.role
-                && facts.answers($0) == true
+            $0.name != record.name && $0.name.role == record.name.role && isInUse($0)
         }
+    }
+
+    /// Whether a generation answers, and all routers send requests to it.
+    func isInUse(_ record: GroupRecord) -> Bool {
+        record.takesTraffic && facts.answers(record) == true && awaitedRouter(of: record) == nil
     }
 
     // MARK: - Routers
@@ -167,9 +168,8 @@ public struct Rollout {
             \.id)
         for old in state.predecessors where old.takesTraffic {
             let new = state.record(of: old.name)
-            let isReplaced =
-                new.takesTraffic && facts.answers(new) == true && awaitedRouter(of: new) == nil
-            if isReplaced || !state.isWanted(old.name) || state.strategy.isAtOnce && !isCurrent(old)
+            if isInUse(new) || !state.isWanted(old.name)
+                || state.strategy.isAtOnce && !isCurrent(old)
                 || lacksNodesForService
             {
                 step.withdraw.append(old.id)
