@@ -69,10 +69,11 @@ final class EngineSurface {
 
     /// An open request that is not computed waits for the transfer of its cache.
     private var loads: JSONValue {
-        let running = service.inference.runningCount
+        let prompts = service.load.prompts
+        let running = service.inference.runningCount + prompts.running
         let heldCount = held?.count ?? 0
-        let queued = running > 0 ? heldCount : 0
-        let transfers = max(0, openCount - heldCount - running)
+        let queued = (running > 0 ? heldCount : 0) + prompts.waiting
+        let transfers = max(0, openCount - heldCount - running - prompts.waiting)
         let expected = arguments.role == .decode ? transfers : 0
         let rank: JSONValue = [
             "dp_rank": 0, "num_running_reqs": running.json,

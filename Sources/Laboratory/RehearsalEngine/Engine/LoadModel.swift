@@ -69,6 +69,9 @@ final class LoadModel {
         cache = Resource(capacity: max(1, settings.memoryTokens * (share ?? 1)))
     }
 
+    /// The prompts that are computed, and those that wait for it.
+    var prompts: (running: Int, waiting: Int) { (dies.grantedCount, dies.waitingCount) }
+
     // MARK: - The steps of a request
 
     func reserveRoom(for reply: GenerationReply, then next: @escaping () -> Void) {
