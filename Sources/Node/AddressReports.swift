@@ -28,6 +28,6 @@ extension NodePart {
     /// Whether the routers say that none of their nodes holds the address.
     var isAddressUnheld: Bool {
         let states = addressReports.map(\.state)
-        return !states.isEmpty && !states.contains(.held) && !states.contains(.standby)
+        return !states.isEmpty && !states.contains(where: \.isHeld) && !states.contains(.standby)
     }
 }

@@ -110,7 +110,8 @@ extension NodeMachine {
             {
                 // sglang_router has a port for its metrics, and sgl-router has them on its main port.
                 let own = Endpoint(
-                    host: group.http.host, port: UInt16(clamping: router.metricsPort))
+                    host: group.http.host,
+                    port: group.metricsPort ?? UInt16(clamping: router.metricsPort))
                 sources[record.shard(rank)] = [own, group.http]
             }
         }

@@ -79,7 +79,9 @@ public final class RouterClient {
             list.compactMap { worker in
                 guard let identity = worker["id"]?.stringValue, let url = worker["url"]?.stringValue
                 else { return nil }
-                return RouterAnswer.Listed(identity: identity, url: url)
+                return RouterAnswer.Listed(
+                    identity: identity, url: url, isHealthy: worker["is_healthy"]?.boolValue ?? true
+                )
             })
     }
 }

@@ -116,7 +116,8 @@ final class Shim {
     private func keepAddress() throws(UVError) {
         guard let address = launch.spec.floatingAddress else { return }
         status.address = .vacant
-        keeper = try AddressKeeper(loop, address) { [weak self] in
+        let port = launch.spec.routerPort ?? address.port
+        keeper = try AddressKeeper(loop, address, routerPort: port) { [weak self] in
             self?.status.address = $0
             self?.publish()
         }
@@ -178,14 +179,18 @@ final class Shim {
         let end = loop.now + grace
         if !status.isStopRequested {
             status.isStopRequested = true
-            try? engine?.kill(SIGTERM)
-            // A stopped process could not handle SIGTERM before the grace time ends.
-            try? engine?.kill(SIGCONT)
+            if let keeper { keeper.leave { [weak self] in self?.terminate() } } else { terminate() }
             enter(.ending)
         }
         if let graceEnd, graceEnd <= end { return }
         graceEnd = end
         graceTimer?.arm(at: end)
+    }
+
+    private func terminate() {
+        try? engine?.kill(SIGTERM)
+        // A stopped process could not handle SIGTERM before the grace time ends.
+        try? engine?.kill(SIGCONT)
     }
 
     private func beginSweeping() {

@@ -52,6 +52,9 @@ public final class HTTPServer {
     /// Whether the path of a Unix socket still leads to this server.
     public var isInPlace: Bool { daemon.listening.isInPlace }
 
+    /// Frees the port. The open connections continue.
+    public func stopListening() { daemon.stopListening() }
+
     /// Stops listening, closes all connections, and removes the file of a Unix socket. If a handler calls this, it
     /// takes effect after the handler has returned.
     public func close() {
@@ -115,6 +118,10 @@ final class HTTPDaemon {
     func close() {
         isClosing = true
         if !isServicing { shutDown() }
+    }
+
+    func stopListening() {
+        if let descriptor = raw.map(MHD_quiesce_daemon), descriptor >= 0 { Glibc.close(descriptor) }
     }
 
     private func shutDown() {

@@ -62,6 +62,7 @@ extension AddressState: CBORRecord {
         case .vacant: output.record(3)
         case .foreign(let mac): output.record(4, mac)
         case .failed(let error): output.record(5, error)
+        case .heldWithoutRedirect(let error): output.record(6, error)
         }
     }
 
@@ -72,6 +73,7 @@ extension AddressState: CBORRecord {
         case 3: self = .vacant
         case 4: self = try .foreign(mac: fields.next())
         case 5: self = try .failed(error: fields.next())
+        case 6: self = try .heldWithoutRedirect(error: fields.next())
         default: throw fields.invalid(Self.self)
         }
     }

@@ -32,6 +32,7 @@ public struct Holdings: Hashable, Sendable {
     public var handingOver: [Role] = []
     /// Whether such a role may take nodes from other roles.
     public var mayBorrow = true
+    public var routers = RouterPorts()
     /// The host and the owner of the transfer store, as the engines know them.
     let storeHost: String?
     let storeOwner: GroupName?

@@ -60,8 +60,10 @@ public struct LaunchSpec: Codable, Hashable, Sendable {
     public internal(set) var schedulers: SchedulerLayout?
     /// The model name of a router. A translated command contains it, so a changed name is a changed launch.
     var servedModel: String?
-    /// The address that the shim of a router keeps. The router listens on its port.
+    /// The address that the shim of a router keeps.
     public var floatingAddress: Endpoint?
+    /// The port on which that router listens, if it is not the port of the address.
+    public var routerPort: UInt16?
 
     public init(
         node: NodeID, group: GroupName, role: Role, rank: NodeRank,
@@ -84,7 +86,7 @@ public struct LaunchSpec: Codable, Hashable, Sendable {
     /// Translations are only shown to people. A launch does not need them.
     enum CodingKeys: CodingKey {
         case node, group, role, rank, unset, source, environment, argv, host, schedulers
-        case floatingAddress
+        case floatingAddress, routerPort
     }
 
     /// All variables that the shard must not inherit. If `unset` removes a proxy, ALL_PROXY is removed too, because the

@@ -100,11 +100,13 @@ public struct Assignment: Hashable, Sendable {
     /// must run before this group starts, and this group ends when the owner ends.
     public var needs: [GroupName]
     public var launchHash: LaunchHash
+    /// The metrics port of a router whose predecessor has the port of the profile.
+    public var metricsPort: UInt16?
 
     public init(
         name: GroupName, role: Role, index: Int, ranks: [PlannedRank], distInit: Endpoint?,
         http: Endpoint, bootstrap: Endpoint?, store: Endpoint?, needs: [GroupName] = [],
-        launchHash: LaunchHash = LaunchHash(0)
+        launchHash: LaunchHash = LaunchHash(0), metricsPort: UInt16? = nil
     ) {
         self.name = name
         self.role = role
@@ -116,6 +118,7 @@ public struct Assignment: Hashable, Sendable {
         self.store = store
         self.needs = needs
         self.launchHash = launchHash
+        self.metricsPort = metricsPort
     }
 
     /// The group whose process runs the transfer store that this group uses. If it ends, the store's content is lost.

@@ -27,6 +27,7 @@ public enum Scheduler {
         }
 
         for (index, group) in plan.groups.enumerated() {
+            plan.groups[index] = holdings.routers.assigned(to: group, in: deployment)
             plan.groups[index].launchHash = LaunchHash(of: group, in: deployment)
         }
         return plan

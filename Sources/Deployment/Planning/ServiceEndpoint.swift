@@ -56,6 +56,7 @@ extension ServiceEndpoint: JSONScalar, CustomStringConvertible {
         let host = hosts.first { $0 == profile.routerHost } ?? hosts[0]
         let routers = max(profile.groups(of: .router), min(2, nodes ?? 2))
         return profile.listening(on: host, port: port).scaled(to: [.router: routers])
+            .withEndpointArguments
     }
 
     /// Why clients could not reach that profile here. Nil if they can.

@@ -34,12 +34,29 @@ extension Profile {
             guard let index = roles.firstIndex(where: { $0.role == shape.role }) else { continue }
             profile.roles[index].ports.http = profile.freePort(from: port)
         }
-        if router.metricsPort == port {
-            router.metricsPort = profile.freePort(from: port)
-            let moved = Argument("--prometheus-port", ["\(router.metricsPort)"])
-            router.arguments = router.arguments.overridden(by: [moved]) { $0.flag }
+        return router.metricsPort == port
+            ? profile.withMetrics(on: profile.freePort(from: port)) : profile
+    }
+
+    /// This profile with the metrics of its routers on that port. sgl-router has no such port.
+    public func withMetrics(on port: Int) -> Profile {
+        guard let router, RouterProgram(command: router.command)?.hasFixedWorkers != true else {
+            return self
         }
-        profile.router = router
+        var profile = self
+        let moved = Argument("--prometheus-port", ["\(port)"])
+        profile.router?.metricsPort = port
+        profile.router?.arguments = router.arguments.overridden(by: [moved]) { $0.flag }
+        return profile
+    }
+
+    /// This profile with the arguments with which its routers lose no request during a change.
+    public var withEndpointArguments: Profile {
+        guard let router, let program = RouterProgram(command: router.command) else { return self }
+        var profile = self
+        profile.router?.arguments += program.endpointArguments.filter {
+            router.arguments.named([$0.flag]) == nil
+        }
         return profile
     }
 
@@ -57,13 +74,14 @@ extension Profile {
     /// This profile with the entry of another one, so that clients keep their address and their key.
     func withEntry(of main: Profile) -> Profile {
         guard let router = main.router else { return self }
-        let profile = listening(on: main.routerHost ?? router.host, port: router.port)
+        var profile = listening(on: main.routerHost ?? router.host, port: router.port)
             .scaled(to: [.router: router.groups])
+        if main == main.withEndpointArguments { profile = profile.withEndpointArguments }
         return main.routerKeyFile.map(profile.demandingKey) ?? profile
     }
 
     /// The first port from `first` on that no engine and no router uses.
-    func freePort(from first: Int) -> Int {
+    public func freePort(from first: Int) -> Int {
         let taken =
             groupShapes.flatMap { $0.claims(ofMaster: true) } + routerClaims
             + ProfileValidation.agentClaims

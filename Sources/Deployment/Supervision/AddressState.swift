@@ -11,4 +11,10 @@ public enum AddressState: Codable, Hashable, Sendable {
     case foreign(mac: String)
     /// This node cannot hold it. The text is the error of the system.
     case failed(error: String)
+    /// This node holds it, but cannot redirect it to a second router. So it moves when the router is replaced.
+    case heldWithoutRedirect(error: String)
+
+    public var isHeld: Bool {
+        if case .heldWithoutRedirect = self { true } else { self == .held }
+    }
 }

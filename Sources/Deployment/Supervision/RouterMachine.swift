@@ -41,10 +41,10 @@ public enum RouterAnswer: Hashable, Sendable {
     public struct Listed: Hashable, Sendable {
         public let identity: String
         public let url: String
+        public let isHealthy: Bool
 
-        public init(identity: String, url: String) {
-            self.identity = identity
-            self.url = url
+        public init(identity: String, url: String, isHealthy: Bool = true) {
+            (self.identity, self.url, self.isHealthy) = (identity, url, isHealthy)
         }
     }
 }
@@ -70,13 +70,16 @@ public struct RouterMachine: Hashable, Sendable {
     private var gone = StaleWorkers.only([])
     /// No worker is added while the router has one of these, because they must not serve a request together.
     private var incompatible: Set<String> = []
-    /// The URLs in the last list. Nil before the first one.
+    /// The workers that get requests according to the last list, and the stale ones that could get them again. Nil before
+    /// the first list.
     public private(set) var listedURLs: [String]?
     private var isCalling = false
     /// When each worker was last added. It appears in the list only later.
     private var added: [String: Instant] = [:]
     /// When the removal of each listed worker was last requested.
     private var removed: [String: Instant] = [:]
+    /// A change that is not complete by then is stuck.
+    private var hurriesUntil = Instant.zero
     public private(set) var nextDeadline: Instant?
 
     /// How often to read the list if nothing has changed.
@@ -85,8 +88,10 @@ public struct RouterMachine: Hashable, Sendable {
     static let breakerInterval = Duration.seconds(5)
     /// How long a new worker may take to appear in the list.
     static let additionLimit = Duration.seconds(10)
-    /// The delay after a change or a failure.
+    /// The delay after a failure, and while a worker is awaited.
     static let soon = Duration.seconds(1)
+    /// The delay while the router carries out a new request. Requests of clients may be waiting for it.
+    static let atOnce = Duration.milliseconds(50)
 
     public init(at now: Instant) {
         nextDeadline = now
@@ -100,6 +105,7 @@ public struct RouterMachine: Hashable, Sendable {
         guard serving != self.serving || gone != self.gone else { return }
         self.serving = serving
         self.gone = gone
+        hurriesUntil = now + .seconds(3)
         // If a request is running, its answer will be compared with the new lists.
         if !isCalling { nextDeadline = now }
     }
@@ -115,14 +121,17 @@ public struct RouterMachine: Hashable, Sendable {
     public mutating func answered(_ answer: RouterAnswer, at now: Instant) -> RouterCall? {
         isCalling = false
         switch answer {
-        case .done, .failed:
+        case .done: return call(.list)
+        case .failed:
             nextDeadline = now + Self.soon
             return nil
         case .fixed:
             nextDeadline = now + Self.breakerInterval
             return nil
         case .listed(let listed):
-            listedURLs = listed.map { String($0.url.prefix { $0 != "@" }) }.uniqued.sorted()
+            listedURLs = listed.filter { $0.isHealthy || gone.contains($0.url) }.map {
+                String($0.url.prefix { $0 != "@" })
+            }.uniqued.sorted()
             return next(after: listed, at: now)
         }
     }
@@ -139,7 +148,8 @@ public struct RouterMachine: Hashable, Sendable {
         if let fresh = stale.first(where: { removed[$0.url] == nil }) {
             return remove(fresh, at: now)
         }
-        if incompatible.isDisjoint(with: listedURLs ?? []),
+        // An addition that the router has accepted cannot be taken back.
+        if incompatible.isDisjoint(with: (listedURLs ?? []) + added.keys),
             let missing = serving.first(where: {
                 !known.contains($0.url) && added[$0.url] == nil
             })
@@ -148,9 +158,14 @@ public struct RouterMachine: Hashable, Sendable {
             return call(.add(missing))
         }
         let due = stale.min { removed[$0.url, default: .zero] < removed[$1.url, default: .zero] }
-        if let due { return remove(due, at: now) }
-        let isAwaited = serving.contains { !known.contains($0.url) }
-        nextDeadline = now + (isAwaited ? Self.soon : Self.interval)
+        if let due, now - removed[due.url, default: .zero] >= Self.soon {
+            return remove(due, at: now)
+        }
+        let isAwaited = serving.contains { listedURLs?.contains($0.url) != true }
+        // A router registers the workers of its command line late, so an incompatible one may still appear.
+        let delay = isAwaited || due != nil || !incompatible.isEmpty ? Self.soon : Self.interval
+        let isBusy = (isAwaited || due != nil) && now < hurriesUntil
+        nextDeadline = now + (isBusy ? Self.atOnce : delay)
         return nil
     }
 

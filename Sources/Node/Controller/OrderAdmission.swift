@@ -82,6 +82,7 @@ struct OrderAdmission: ClusterReader {
     /// What orders would do. The preview assumes that the launch gate finds nothing, and that the routers follow.
     func preview(of orders: [Command.Action]) -> Preview {
         var ideal = RolloutFacts()
+        ideal.addressHolder = facts.addressHolder
         ideal.hasFixedWorkers = { [facts, state] router in
             state.groups.contains { $0.name.role == .router && facts.hasFixedWorkers($0) }
         }

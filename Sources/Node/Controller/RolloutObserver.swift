@@ -24,11 +24,23 @@ struct RolloutObserver: ClusterReader {
         facts.blocksAnother = blocksAnother
         facts.hasFixedWorkers = hasFixedWorkers
         facts.lists = lists
+        facts.addressHolder = addressHolder
         facts.isGone = isGone
         return facts
     }
 
     // MARK: - Routers
+
+    /// A router that is being stopped counts until its successor has taken over.
+    private var addressHolder: (node: NodeID, canRedirect: Bool)? {
+        for record in state.groups + state.predecessors where record.name.role == .router {
+            guard let node = record.launched?.nodes.first, absentSince(node) == nil,
+                let address = reports[node]?[record.shard(.master)]?.address, address.isHeld
+            else { continue }
+            return (node, address == .held)
+        }
+        return nil
+    }
 
     private func hasFixedWorkers(_ router: GroupRecord) -> Bool {
         router.launched?.nodes.first.flatMap { reports[$0] }?.notes.contains(

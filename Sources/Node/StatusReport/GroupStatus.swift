@@ -63,7 +63,7 @@ extension StatusReport {
             since: rank?.since, why: status.why, availability: status.availability,
             lastFailure: status.lastFailure, repairs: status.repairs,
             lastRestart: status.lastRestart,
-            holdsAddress: addressReports.first { $0.router == name }.map { $0.state == .held })
+            holdsAddress: addressReports.first { $0.router == name }.map { $0.state.isHeld })
     }
 
     private func rankStatus(

@@ -34,7 +34,7 @@ extension AddressReport {
     /// Why the node cannot take the address. Nil if it can.
     var problem: String? {
         switch state {
-        case .held, .standby, .vacant: nil
+        case .held, .heldWithoutRedirect, .standby, .vacant: nil
         case .foreign(let mac): "the host \(mac) has it, so choose a free address"
         case .failed(let error): "\(node) cannot take it: \(error)"
         }

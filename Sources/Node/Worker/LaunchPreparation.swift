@@ -52,14 +52,17 @@ extension Worker {
         let router =
             isRehearsal && group.role == .router ? Self.rehearsedRouter : software.router?.value
         do throws(DialectRefusal) {
-            var profile = deployment.profile
+            var profile = deployment.profile.withPorts(of: group)
             if let router { profile = try profile.withRouter(router) }
             var spec = try LaunchSpec.make(
                 profile: profile, modelPath: deployment.modelPath, group: group, rank: shard.rank,
                 interface: configuration.interface, sglang: software.version,
                 workers: state.record(of: shard.id)?.workers ?? [])
             if isRehearsal { spec.selectRehearsedVersion(of: profile) }
-            if group.role == .router { spec.floatingAddress = deployment.endpoint?.address }
+            if group.role == .router, let address = deployment.endpoint?.address {
+                spec.floatingAddress = address
+                if group.http.port != address.port { spec.routerPort = group.http.port }
+            }
             if let program = software.version.map({ "SGLang \($0)" })
                 ?? software.router?.value?.joined(separator: " "), !spec.translations.isEmpty
             {

@@ -25,7 +25,7 @@ extension Worker {
         let wanted = wantedShards
         stopLimits = stopLimits.filter { shards[$0.key] != nil && wanted[$0.key] == nil }
         for shard in shards.keys.sorted() where wanted[shard] == nil && mayEnd(shard) {
-            guard !waitsForMaster(shard) else { continue }
+            guard !waitsToStop(shard) else { continue }
             drive(shard, .end)
             if shards[shard]?.isGone == true {
                 shards[shard] = nil
@@ -82,8 +82,8 @@ extension Worker {
         let wasGone = shards[shard]?.isGone == true
         let blockedBefore = shards[shard]?.report.blocked
         let (now, wall) = (now, wall)
- var timing = timing
- if case .end = input { timing.stopGrace = grace(of: shard) }
+        var timing = timing
+        if case .end = input { timing.stopGrace = grace(of: shard) }
         shards[shard]?.policy.timing = timing
         shards[shard]?.step(input, at: now, wall: wall, into: &effects)
         if !wasGone { foundEnd(of: shard) }

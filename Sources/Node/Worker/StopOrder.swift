@@ -6,6 +6,7 @@
 // A failed generation stops everywhere at once. Its collective operations are broken, so it cannot answer any request,
 // and rank 0 would only hang until it is killed.
 
+import Profiles
 import Base
 import ClusterState
 import Consensus
@@ -17,20 +18,31 @@ extension Worker {
     /// The time for the report of rank 0's end to arrive here, in addition to its grace period.
     static let propagationTime = Duration.seconds(5)
 
-    /// Whether a shard whose generation is over must wait for rank 0 before it stops.
-    mutating func waitsForMaster(_ shard: ShardID) -> Bool {
-        guard let master = masterToWaitFor(shard), absentSince(master) == nil,
-            !isMasterGone(of: shard, on: master)
-        else {
+    /// The time that a balancer gets to notice the router that was started last.
+    static let balancerDelay = Duration.seconds(5)
+
+    /// Whether a shard whose generation is over must wait before it stops.
+    mutating func waitsToStop(_ shard: ShardID) -> Bool {
+        guard let delay = longestDelay(of: shard) else {
             stopLimits[shard] = nil
             return false
         }
-        let limit =
-            stopLimits[shard] ?? now
-            + grace(of: ShardID(group: shard.group, generation: shard.generation, rank: .master))
-            + Self.propagationTime
+        let limit = stopLimits[shard] ?? now + delay
         stopLimits[shard] = now < limit ? limit : nil
         return now < limit
+    }
+
+    private func longestDelay(of shard: ShardID) -> Duration? {
+        if shard.group.role == .router, shards[shard]?.isRunning == true,
+            state.record(of: shard.id)?.retirement != nil, case .balancer = deployment?.endpoint
+        {
+            return Self.balancerDelay
+        }
+        guard let master = masterToWaitFor(shard), absentSince(master) == nil,
+            !isMasterGone(of: shard, on: master)
+        else { return nil }
+        return grace(of: ShardID(group: shard.group, generation: shard.generation, rank: .master))
+            + Self.propagationTime
     }
 
     /// The node of rank 0, if this shard must wait for it.

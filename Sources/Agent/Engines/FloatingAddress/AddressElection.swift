@@ -56,12 +56,12 @@ struct AddressElection {
     /// A standby waits so many questions for a better one, which may be unable to take the address.
     private static let questionsWithRival = 12
     /// How long a claim or a question counts as a sign of life.
-    private static let memory = Duration.milliseconds(1200)
+    static let memory = Duration.milliseconds(1200)
     /// How long a holder without workers keeps the address from a ready standby. Routers get their workers at
-    /// slightly different times.
-    private static let yieldDelay = Duration.seconds(2)
+    /// slightly different times. Requests wait in a router for about this long.
+    private static let yieldDelay = Duration.seconds(6)
 
-    private(set) var state = AddressState.vacant
+    private(set) var state: AddressState
     private(set) var nextDeadline: Instant
     private var own: AddressCandidate
     private var tickedAt: Instant
@@ -72,8 +72,8 @@ struct AddressElection {
     private var rival: (candidate: AddressCandidate, at: Instant)?
     private var outrankedSince: Instant?
 
-    init(_ own: AddressCandidate, at now: Instant) {
-        self.own = own
+    init(_ own: AddressCandidate, at now: Instant, holds: Bool = false) {
+        (self.own, state) = (own, holds ? .held : .vacant)
         (nextDeadline, tickedAt, claim) = (now, now, (nil, now))
     }
 
@@ -122,6 +122,11 @@ struct AddressElection {
         case .claim, .question, .answer: break
         }
         return []
+    }
+
+    /// Whether another node would take the address now.
+    func hasStandby(at now: Instant) -> Bool {
+        rival(at: now).map { $0.fitness >= .alive } ?? false
     }
 
     private mutating func isTaken(_ new: AddressState) {

@@ -1,5 +1,6 @@
 // Keeps the floating address in the shim of a router. It probes the router, and carries out what `AddressElection`
-// decides. After an error it gives up the address, reports the error and starts again.
+// decides. After an error it gives up the address, reports the error and starts again. If the router's successor runs on
+// the same node, its shim waits, and takes over the address when this router is stopped.
 
 import Base
 import EventLoop
@@ -11,39 +12,87 @@ final class AddressKeeper {
     /// A router that is silent for this time hangs.
     private static let probeLimit = Duration.seconds(2)
 
+    /// How often two shims on one node look for each other.
+    private static let pollInterval = Duration.milliseconds(100)
+    /// How long the stop of a router waits for the shim of its successor.
+    private static let handOverLimit = Duration.seconds(5)
+
     private let loop: Loop
     private let endpoint: Endpoint
+    /// The port on which the router listens.
+    private let port: UInt16
     private let probe: EngineProbe
+    private let redirect: PortRedirect
+    /// Why this node cannot redirect connections.
+    private var redirectError: String?
     private let onChange: (AddressState) -> Void
     private var state = AddressState.vacant {
         didSet { if state != oldValue { onChange(state) } }
     }
     private var fitness = RouterFitness.down
+    private var lock: KeeperLock?
+    /// Set while another shim on this node is the keeper.
+    private var waiting: KeeperLock?
     /// Both are nil after an error.
     private var link: AddressLink?
     private var election: AddressElection?
     private var timer: LoopTimer?
     private var probeTimer: LoopTimer?
+    private var leaveTimer: LoopTimer?
+    private var stopRouter: (() -> Void)?
 
     init(
-        _ loop: Loop, _ endpoint: Endpoint, onChange: @escaping (AddressState) -> Void
+        _ loop: Loop, _ endpoint: Endpoint, routerPort: UInt16,
+        onChange: @escaping (AddressState) -> Void
     ) throws(UVError) {
-        (self.loop, self.endpoint, self.onChange) = (loop, endpoint, onChange)
+        (self.loop, self.endpoint, port, self.onChange) = (loop, endpoint, routerPort, onChange)
         probe = EngineProbe(try HTTPClient(loop), timeLimit: Self.probeLimit)
+        redirect = PortRedirect(endpoint: endpoint)
+        do { try redirect.check() } catch { redirectError = "\(error)" }
         timer = loop.after(.zero) { [weak self] in self?.tick() }
         probeTimer = loop.after(.zero) { [weak self] in self?.probeRouter() }
     }
 
     /// The router has ended. Gives up the address for good.
     func close() {
-        (timer, probeTimer) = (nil, nil)
+        (timer, probeTimer, leaveTimer) = (nil, nil, nil)
         step { $0.probed(.down, at: $1) }
-        (link, election) = (nil, nil)
+        if lock != nil, redirectError == nil {
+            do { try redirect.remove() } catch { complain("\(error)") }
+        }
+        (link, election, lock, waiting) = (nil, nil, nil, nil)
+        if state.isHeld { state = .standby }
+    }
+
+    /// The router must stop, and will then refuse connections. Calls `stopRouter` when they go to another router, or when
+    /// it is known that there is none. In that case the address stays, so that the open requests can finish.
+    func leave(then stopRouter: @escaping () -> Void) {
+        (self.stopRouter, probeTimer) = (stopRouter, nil)
+        leaveTimer = loop.every(Self.pollInterval) { [weak self, since = loop.now] in
+            guard let self else { return }
+            tryToLeave(after: loop.now - since)
+        }
+    }
+
+    private func tryToLeave(after time: Duration) {
+        if waiting == nil, (try? KeeperLock(.successor, of: endpoint)) == nil {
+            // The address stays on the interface. The successor frees its name when it has taken over.
+            (timer, link, election, lock) = (nil, nil, nil, nil)
+            guard time >= Self.handOverLimit else { return }
+        } else if lock == nil || !state.isHeld {
+            close()
+        } else if time < AddressElection.memory * 2 {
+            // The other routers may be stopping too.
+            return
+        } else if election?.hasStandby(at: loop.now) == true {
+            close()
+        }
+        stopRouter.take()?()
     }
 
     private func probeRouter() {
-        probe.probe(.router, Endpoint(host: "127.0.0.1", port: endpoint.port)) { [weak self] in
-            guard let self else { return }
+        probe.probe(.router, Endpoint(host: "127.0.0.1", port: port)) { [weak self] in
+            guard let self, probeTimer != nil else { return }
             let found = RouterFitness($0)
             fitness = found
             step { $0.probed(found, at: $1) }
@@ -53,11 +102,30 @@ final class AddressKeeper {
 
     private func tick() {
         do {
+            guard try becomeKeeper() else {
+                state = .standby
+                timer?.arm(after: Self.pollInterval)
+                return
+            }
             try connect()
             step { $0.tick(at: $1) }
         } catch {
             fail("\(error)")
         }
+        waiting = nil
+    }
+
+    /// False while another shim on this node is the keeper.
+    private func becomeKeeper() throws(UVError) -> Bool {
+        guard lock == nil else { return true }
+        guard let taken = try KeeperLock(.keeper, of: endpoint) else {
+            if waiting == nil { waiting = try KeeperLock(.successor, of: endpoint) }
+            return false
+        }
+        // A shim that was killed may have left a redirect to another port.
+        if redirectError == nil || port != endpoint.port { try redirect.point(to: port) }
+        lock = taken
+        return true
     }
 
     /// Follows the interface. A node without a carrier leaves the election, so that it does not win on its return.
@@ -67,7 +135,8 @@ final class AddressKeeper {
             throw PlainError("no interface is in the network of \(endpoint.host)")
         }
         guard place.hasCarrier else { throw PlainError("\(interface.name) has no carrier") }
-        guard !place.isLocal || state == .held else {
+        let inherits = place.isLocal && waiting != nil
+        guard !place.isLocal || state.isHeld || inherits else {
             throw PlainError("another program has given this host \(endpoint.host)")
         }
         guard interface != link?.interface else { return }
@@ -77,10 +146,11 @@ final class AddressKeeper {
             self?.step { $0.received(message, at: $1) }
         }
         // A missing right must show now, and not when this node is needed.
-        try opened.lease(for: .zero)
+        if !inherits { try opened.lease(for: .zero) }
         link = opened
-        election = AddressElection(
-            AddressCandidate(fitness: fitness, mac: interface.mac), at: loop.now)
+        // The agent may have seen the router answer before this shim has.
+        let own = AddressCandidate(fitness: inherits ? .ready : fitness, mac: interface.mac)
+        election = AddressElection(own, at: loop.now, holds: inherits)
     }
 
     private func step(_ input: (inout AddressElection, Instant) -> [AddressElection.Action]) {
@@ -96,7 +166,8 @@ final class AddressKeeper {
                 }
             }
             timer?.arm(at: next.nextDeadline)
-            state = next.state
+            let error = next.state == .held ? redirectError : nil
+            state = error.map { .heldWithoutRedirect(error: $0) } ?? next.state
         } catch {
             fail("\(error)")
         }
@@ -104,7 +175,7 @@ final class AddressKeeper {
 
     private func fail(_ error: String) {
         // If the removal fails too, the lifetime ends the address.
-        if state == .held { try? link?.lease(for: .zero) }
+        if state.isHeld { try? link?.lease(for: .zero) }
         (link, election) = (nil, nil)
         timer?.arm(after: AddressElection.interval)
         state = .failed(error: error)

@@ -76,14 +76,17 @@ extension Plan: CBORRecord {
 
 extension Assignment: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(name, role, index, ranks, distInit, http, bootstrap, store, needs, launchHash)
+        output.record(
+            name, role, index, ranks, distInit, http, bootstrap, store, needs, launchHash,
+            metricsPort)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             name: fields.next(), role: fields.next(), index: fields.next(), ranks: fields.next(),
             distInit: fields.next(), http: fields.next(), bootstrap: fields.next(),
-            store: fields.next(), needs: fields.next(), launchHash: fields.next())
+            store: fields.next(), needs: fields.next(), launchHash: fields.next(),
+            metricsPort: fields.next())
     }
 }
 

@@ -82,6 +82,9 @@ extension ReplicatedState {
         var holdings = Holdings(plan)
         holdings.isStoreShared = sharesStore
         holdings.mayBorrow = strategy.mayBorrow
+        holdings.routers.running = routers(groups.filter { $0.phase == .running })
+        holdings.routers.retired = routers(predecessors)
+        holdings.routers.listening = routers(predecessors.filter(\.takesTraffic))
         holdings.handingOver = predecessors.filter(\.takesTraffic).compactMap(\.name.role).uniqued
         let eligibility = Dictionary(candidates.map { ($0.node, $0.eligibility) }) { first, _ in
             first
@@ -115,6 +118,10 @@ extension ReplicatedState {
             }
         }
         return holdings
+    }
+
+    private func routers(_ records: [GroupRecord]) -> [Assignment] {
+        records.compactMap(\.launched).filter { $0.role == .router }
     }
 
     private func activity(of record: GroupRecord) -> Holding.Activity {

@@ -236,7 +236,9 @@ extension ReplicatedState {
 
     /// Returns to the proven revision if the first generation with a new launch has failed before it got any traffic.
     mutating func undoIfBroken(_ command: Command, by failed: GroupRecord, _ cause: EndCause) {
-        guard cause.isFailure, failed.traffic == .pending, failed.revision == revision,
+        let isUntried =
+            failed.name.role == .router ? failed.servesSince == nil : failed.traffic == .pending
+        guard cause.isFailure, isUntried, failed.revision == revision,
             !strategy.isAtOnce,
             case .order = revisions.last?.author, let launched = failed.launched,
             provenRevision != revision, let proven = deployment(ofRevision: provenRevision),

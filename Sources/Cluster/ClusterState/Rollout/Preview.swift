@@ -36,6 +36,8 @@ public struct Preview: Codable, Hashable, Sendable {
     /// Whether a moment without an answer occurs at all. It may be short, as for a router, or last, as for a stop.
     public private(set) var interrupts = false
     public private(set) var servesAtEnd = true
+    /// Whether the floating address leaves its node. That cuts the requests in flight.
+    public private(set) var movesAddress = false
     /// The longest last load of the groups that load. Nil if none was measured.
     public private(set) var loadSeconds: Double?
     /// The groups that would keep running as they are, because the order cannot be completed for them.
@@ -82,6 +84,7 @@ public struct Preview: Codable, Hashable, Sendable {
             }
             actions = run.nextCommands()
             interrupts = interrupts || served && !run.answers
+            movesAddress = movesAddress || run.hasLostHolder
             guard actions.isEmpty else { continue }
             actions = run.finishLoads()
             guard !actions.isEmpty else { break }
@@ -161,6 +164,13 @@ private struct DryRun {
         rollout.canServe(serving)
             && (state.deployment?.profile.router == nil
                 || serving.contains { $0.name.role == .router })
+    }
+
+    /// Whether only routers on other nodes than the holder of the address serve.
+    var hasLostHolder: Bool {
+        let routers = serving.filter { $0.name.role == .router }
+        return facts.addressHolder != nil && !routers.isEmpty
+            && !routers.contains(where: rollout.holdsAddress)
     }
 
     var capacity: [RoleCapacity] {

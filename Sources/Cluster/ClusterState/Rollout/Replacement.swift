@@ -94,11 +94,16 @@ extension Rollout {
     private func turn(of next: Outdated, after earlier: GroupName?) -> GroupWait? {
         let isRouter = next.record.name.role == .router
         let isRollout = next.reason == .deploymentChanged
+        let movesAddress =
+            holdsAddress(next.record) && next.reason != .workersChanged
+            && state.plan?.group(next.record.name)?.ranks != next.record.launched?.ranks
         if let earlier { return .turn(of: earlier) }
         for other in state.plan?.groups ?? []
         where other.name != next.record.name && state.isWanted(other.name) {
-            // Only routers wait for routers. They wait for engines only in a rollout.
-            guard other.role == .router ? isRouter : !isRouter || isRollout else { continue }
+            // Only routers wait for routers. They wait for engines only in a rollout, or if the address must move.
+            guard other.role == .router ? isRouter : !isRouter || isRollout || movesAddress else {
+                continue
+            }
             let theirs = state.record(of: other.name)
 
             let isHandingOver = state.servingPredecessor(of: other.name) != nil
@@ -115,7 +120,8 @@ extension Rollout {
     /// Other groups do not wait for a group that was given up or has lost a node, because it may be gone for long.
     private func isDownByOrder(_ record: GroupRecord) -> Bool {
         if case .failed = record.phase { return false }
-        return record.traffic != .admitted
+        // A router needs no test request, so it is admitted while it starts.
+        return (record.name.role == .router ? !record.hasServed : record.traffic != .admitted)
             && state.restartLedger.sinceServed(record.name).first?.kind != .nodeLost
     }
 
@@ -127,7 +133,12 @@ extension Rollout {
         beside.retire(record, because: next.reason, keepsTraffic: true)
         pause.retire(record, because: next.reason, keepsTraffic: false)
         guard record.name.role != .router else {
-            if state.plan?.group(record.name)?.ranks != record.launched?.ranks { return beside }
+            let redirects =
+                holdsAddress(record) && facts.addressHolder?.canRedirect == true
+                && state.deployment?.endpoint?.address != nil
+            if redirects || state.plan?.group(record.name)?.ranks != record.launched?.ranks {
+                return beside
+            }
             return hasPeer(record) || next.reason == .workersChanged
                 ? pause : interruption([next], &waits)
         }

@@ -19,6 +19,8 @@ public struct RolloutFacts {
     public var hasFixedWorkers: (GroupRecord) -> Bool = { _ in false }
     /// Whether a router has the worker, according to its node. Nil if the router must not be awaited.
     public var lists: (_ router: GroupRecord, _ worker: PlannedWorker) -> Bool? = { _, _ in nil }
+    /// The node that holds the floating address, and whether it can redirect it to a second router.
+    public var addressHolder: (node: NodeID, canRedirect: Bool)?
     /// Whether no process of an ended generation is left.
     public var isGone: (GroupRecord) -> Bool = { _ in true }
 
@@ -79,18 +81,19 @@ public struct Rollout {
     typealias Outdated = (record: GroupRecord, reason: EndReason)
 
     /// The serving generations that must retire. A sole group comes first, because the groups whose nodes it borrows then
-    /// load only once. Routers come last.
+    /// load only once. Routers come last, and the holder of the address is the last of them.
     private var outdated: [Outdated] {
         let all: [Outdated] = state.groups.compactMap { record in
             change(of: record).flatMap { endsAtOnce(record, $0) ? nil : (record, $0) }
         }
-        func order(_ name: GroupName) -> (Int, Int, GroupName) {
+        func order(_ record: GroupRecord) -> (Int, Int, GroupName) {
+            let name = record.name
             let count = name.role.flatMap {
                 $0.isEngine ? state.deployment?.profile.groups(of: $0) : nil
             }
-            return (count ?? .max, name.name.count, name)
+            return (count ?? .max, holdsAddress(record) ? .max : name.name.count, name)
         }
-        return all.sorted { order($0.record.name) < order($1.record.name) }
+        return all.sorted { order($0.record) < order($1.record) }
     }
 
     // MARK: - What serves
@@ -127,6 +130,12 @@ public struct Rollout {
         state.runningGenerations.filter { $0.takesTraffic && $0.name.role == .router }
     }
 
+    /// Whether this is a router on the node with the floating address.
+    func holdsAddress(_ record: GroupRecord) -> Bool {
+        record.name.role == .router
+            && facts.addressHolder.flatMap { record.launched?.rank(of: $0.node) } != nil
+    }
+
     /// Whether a router that cannot change its workers lacks one that serves, or has one that must get no requests.
     private func hasStaleWorkers(_ router: GroupRecord) -> Bool {
         guard router.phase == .running, router.name.role == .router, isServing,
@@ -157,7 +166,16 @@ public struct Rollout {
 
     private func mayEnd(_ predecessor: GroupRecord) -> Bool {
         predecessor.phase == .running && predecessor.traffic == .withdrawn
-            && (state.strategy.isAtOnce || awaitedRouter(of: predecessor) == nil)
+            && (state.strategy.isAtOnce
+                || awaitedRouter(of: predecessor) == nil && !hasFormerRouter(predecessor))
+    }
+
+    /// Whether a router that was replaced for its workers has this one. It accepts requests for some seconds more.
+    private func hasFormerRouter(_ record: GroupRecord) -> Bool {
+        state.predecessors.contains {
+            $0.retirement == .workersChanged
+                && record.launched.map(PlannedWorker.init).map($0.workers.contains) == true
+        }
     }
 
     // MARK: - From a predecessor to its successor

@@ -58,13 +58,16 @@ private func haproxyHead(cluster: String, bind: String, _ router: RouterProfile)
             # A request that has reached no router goes to another one.
             retries 3
             option redispatch 1
+            # A router that stops closes its idle connections, so none is used twice.
+            option http-server-close
             balance leastconn
             # Each router program knows one of these paths. It answers 503 while it cannot serve.
             option httpchk
-            timeout check 5s
+            timeout check 2s
         \(checks.map { "    http-check \($0)" }.joined(separator: "\n"))
             # A router can run on any node. The nodes without one are shown as down.
-            default-server check inter 1s fall 2 rise 1 observe layer4 error-limit 1 on-error mark-down
+            # A router that changes its workers is unready for a moment, and holds the requests.
+            default-server check inter 1s fall 6 rise 1 observe layer4 error-limit 1 on-error mark-down
         """
 }
 

@@ -17,7 +17,7 @@ func showDifference(_ path: String, _ invocation: Invocation) throws -> ExitCode
     let dryRun: PreviewAnswer? =
         status.leader == nil ? nil : try invocation.control.post("/v1/apply", body)
     return invocation.show(JSONValue(merging: answer, dryRun)) { screen in
-        let preview = dryRun.map { PreviewView($0.preview, status, screen: screen).text }
+        let preview = dryRun.map { PreviewView(preview: $0.preview, screen: screen).text }
         return (preview ?? "the steps are not known, because there is no leader\n") + "\n"
             + DifferenceView(answer: answer, screen: screen).text
     }

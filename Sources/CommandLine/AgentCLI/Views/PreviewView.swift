@@ -8,8 +8,6 @@ import Node
 /// A preview as lines of text.
 struct PreviewView {
     let preview: Preview
-    /// The router that holds the floating address, and its node.
-    var holder: (router: String, node: String?)?
     var screen = Screen()
 
     var text: String {
@@ -51,11 +49,8 @@ struct PreviewView {
         guard !steps.isEmpty else { return "no router starts or ends" }
         let names = steps.map(\.group.name).uniqued
         let changes = "\(names.joined(separator: ", ")) \(names.count == 1 ? "changes" : "change")"
-        guard let holder,
-            let last = steps.last(where: { step in
-                step.group.name == holder.router && step.nodes.first?.name == holder.node
-            }), last.kind != .load, preview.servesAtEnd
-        else { return changes }
+        guard preview.movesAddress else { return changes }
+
         return changes + "; the floating address moves, which cuts the requests in flight"
     }
 
@@ -74,12 +69,5 @@ struct PreviewView {
             ? "until another order ends it"
             : count == 0 ? "some seconds" : "\(time ?? "")the time of \(counted(count, "load"))"
         return screen.styled(text, .bad)
-    }
-}
-
-extension PreviewView {
-    init(_ preview: Preview, _ status: ClusterStatus, screen: Screen) {
-        let holder = status.routers.first { $0.holdsAddress == true }
-        self.init(preview: preview, holder: holder.map { ($0.name, $0.node) }, screen: screen)
     }
 }

@@ -35,7 +35,7 @@ extension Invocation {
         body.dryRun = true
         let dryRun: PreviewAnswer = try control.post(path, body)
         let before = try control.status()
-        let view = PreviewView(dryRun.preview, before, screen: console.screen)
+        let view = PreviewView(preview: dryRun.preview, screen: console.screen)
         if arguments.has(.preview) { return show(dryRun) { _ in view.text } }
         prose?.show(view.text)
         if dryRun.preview.interrupts, try !confirms("this order interrupts the service") {

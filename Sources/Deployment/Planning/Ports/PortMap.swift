@@ -21,7 +21,8 @@ public struct PortMap: Hashable, Sendable {
             searched = []
             claims = profile.routerClaims
             // The metrics port is bound on all addresses. The service uses the address in the plan.
-            let metrics = profile.router.flatMap { UInt16(exactly: $0.metricsPort) }
+            let metrics =
+                group.metricsPort ?? profile.router.flatMap { UInt16(exactly: $0.metricsPort) }
             mustBeFree =
                 [group.http] + (metrics.map { [Endpoint(host: address, port: $0)] } ?? [])
             return

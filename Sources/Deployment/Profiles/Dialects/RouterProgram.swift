@@ -20,6 +20,8 @@ public struct RouterProgram: Sendable {
     public let isModule: Bool
     /// Whether only a restart can change its workers.
     public let hasFixedWorkers: Bool
+    /// The arguments that it gets behind an `endpoint`.
+    let endpointArguments: [Argument]
     private let rules: [DialectRule]
     private let defaults: [Default]
     /// The warning for each argument with its value.
@@ -27,11 +29,12 @@ public struct RouterProgram: Sendable {
 
     init(_ name: String, _ reader: YAMLReader) {
         let fields = reader.fields([
-            "is_module", "has_fixed_workers", "changes", "defaults", "warnings",
+            "is_module", "has_fixed_workers", "behind_endpoint", "changes", "defaults", "warnings",
         ])
         self.name = name
         isModule = fields?["is_module"]?.boolean() ?? false
         hasFixedWorkers = fields?["has_fixed_workers"]?.boolean() ?? false
+        endpointArguments = Argument.list(fields?["behind_endpoint"]?.words ?? [])
         rules = DialectRule.list(fields?["changes"], of: name)
         defaults = (fields?["defaults"]?.list(of: "defaults") ?? []).map {
             let fields = $0.fields(["add", "with", "without"])

@@ -150,6 +150,8 @@ versions:
 routers:
   sglang_router.launch_router:
     is_module: true
+    # A request waits 6 s for a worker. Ten failed attempts would open a circuit breaker. By default, SIGTERM cuts streams after 180 s.
+    behind_endpoint: --retry-max-retries 8 --retry-initial-backoff-ms 200 --shutdown-grace-period-secs 1800
     changes:
       - {removed: --worker-urls, why: --prefill and --decode name the workers}
       - {removed: --model-id --no-tokenizer --chat-routing --stale-request-timeout-secs, why: only sgl-router needs it}
@@ -177,6 +179,7 @@ routers:
       - changed: --request-timeout-secs
         to: = * --stale-request-timeout-secs *
         why: sgl-router has a second limit for the whole request
+      - {removed: --retry-max-retries, with: --disable-retries}
       - {renamed: --retry-max-retries, to: --retry-max-attempts *}
       - {changed: --disable-retries, to: --retry-max-attempts 1}
       - {renamed: --cb-failure-threshold, to: --cb-threshold *}
@@ -190,6 +193,7 @@ routers:
       - removed: >-
           --mini-lb --log-dir --cache-threshold --balance-abs-threshold --balance-rel-threshold --eviction-interval-secs
           --max-tree-size --cb-success-threshold --cb-window-duration-secs --retry-backoff-multiplier --retry-jitter-factor
+          --shutdown-grace-period-secs
       - {refused: --api-key, why: "it cannot demand a key, also not that of api_key_file"}
       - refused: --tls-cert-path --tls-key-path --max-concurrent-requests --queue-size --rate-limit-tokens-per-second
         why: a proxy in front of sgl-router must provide TLS and rate limits

@@ -37,6 +37,11 @@ struct RouterArguments: Hashable, Sendable {
     let startupTimeout: Duration
     let requestTimeout: Duration
     let apiKey: String?
+    /// The number of attempts for a request, and the first pause. Each pause is half as long again as the last.
+    let attempts: Int
+    let backoff: Duration
+    /// How long requests may run after SIGTERM.
+    let shutdownGrace: Duration
 
     /// - Parameter argv: the words after `sglang_router.launch_router`.
     /// - Throws: ``ArgumentError`` with the exit code of the router.
@@ -56,6 +61,10 @@ struct RouterArguments: Hashable, Sendable {
         startupTimeout = .seconds(try flags.integer("--worker-startup-timeout-secs") ?? 1800)
         requestTimeout = .seconds(try flags.integer("--request-timeout-secs") ?? 1800)
         apiKey = try flags.text("--api-key")
+        attempts =
+            try flags.has("--disable-retries") ? 1 : flags.integer("--retry-max-retries") ?? 5
+        backoff = .milliseconds(try flags.integer("--retry-initial-backoff-ms") ?? 50)
+        shutdownGrace = .seconds(try flags.integer("--shutdown-grace-period-secs") ?? 180)
         for url in flags.uses("--worker-urls").joined() where !isDisaggregated {
             workers.append(try WorkerAddress(.regular, url: url))
         }

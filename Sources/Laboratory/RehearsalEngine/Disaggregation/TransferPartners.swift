@@ -11,6 +11,7 @@ struct TransferPartner: Codable, Hashable {
     let launch: String
     /// The number of its dies.
     let ranks: Int
+    let modelPath: String
 }
 
 /// The partners that an engine has met in its life.
@@ -27,7 +28,8 @@ final class TransferPartners {
     init(_ arguments: EngineArguments, _ settings: EngineSettings, startedAt now: Instant) {
         own = TransferPartner(
             address: Endpoint(host: arguments.host, port: arguments.port).description,
-            launch: String(now.nanoseconds, radix: 36), ranks: arguments.shape.deviceCount)
+            launch: String(now.nanoseconds, radix: 36), ranks: arguments.shape.deviceCount,
+            modelPath: arguments.modelPath)
         role = arguments.role
         usesMemFabric = arguments.usesTransferStore
         self.settings = settings
@@ -37,6 +39,10 @@ final class TransferPartners {
     /// - Returns: the error of the transfer. Nil if it succeeds.
     func meet(_ partner: TransferPartner) -> String? {
         guard !met.contains(partner) else { return nil }
+        // A real pair would give wrong answers without an error.
+        guard partner.modelPath == own.modelPath else {
+            return "\(partner.address) has other weights: \(partner.modelPath)"
+        }
         if usesMemFabric, settings.announcesPortZero {
             return "\(partner.address) has announced the transfer port 0"
         }

@@ -39,7 +39,8 @@ final class EngineSurface {
     }
 
     private func generate(_ dialect: Dialect, _ body: [UInt8], _ responder: HTTPResponder) {
-        guard state == .ready else { return responder.respond(unavailable) }
+        // SGLang takes requests while it drains. So the other half of a pair is served even if it comes late.
+        guard state != .warmingUp else { return responder.respond(unavailable) }
         do {
             let reply = GenerationReply(
                 try service.request(dialect, body), responder, number: requestCount + 1,

@@ -7,7 +7,7 @@ public import EventLoop
 import HTTP
 
 public final class RehearsalRouter {
-    private let loop: Loop
+    let loop: Loop
     let arguments: RouterArguments
     private let log: EngineLog
     let workers = RouterWorkers()
@@ -15,6 +15,7 @@ public final class RehearsalRouter {
     private var server: HTTPServer?
     private var metrics: RouterMetrics?
     private var checks: LoopTimer?
+    private var graceTimer: LoopTimer?
     private var openCount = 0
     private var isDraining = false
     private var onExit: ((Int32) -> Void)?
@@ -64,16 +65,18 @@ public final class RehearsalRouter {
         checkAll()
     }
 
-    /// Handles SIGTERM. The router accepts no new requests, finishes the current ones and ends with exit code 0.
+    /// Handles SIGTERM. The router closes its listener, finishes its requests and ends with exit code 0.
     public func terminate() {
         isDraining = true
+        server?.stopListening()
+        graceTimer = loop.after(arguments.shutdownGrace) { [weak self] in self?.end(0) }
         if openCount == 0 { end(0) }
     }
 
     /// Releases all resources at once.
     public func stop() {
         onExit = nil
-        checks = nil
+        (checks, graceTimer) = (nil, nil)
         client.close()
         server = nil
         metrics = nil
@@ -216,7 +219,7 @@ public final class RehearsalRouter {
     }
 
     private func proxy(_ request: HTTPRequest, _ responder: HTTPResponder) {
-        guard !isDraining else { return responder.respond(.text("", status: .serviceUnavailable)) }
+
         guard let body = try? JSONValue(parsing: request.body), body.objectValue != nil else {
             return responder.respond(.text("the body is no JSON object\n", status: .badRequest))
         }
@@ -232,7 +235,8 @@ public final class RehearsalRouter {
         }
         openCount -= 1
         if isDraining, openCount == 0 {
-            loop.soon { [weak self] in self?.end(0) }
+            // The last response has not been sent completely yet.
+            graceTimer = loop.after(.milliseconds(50)) { [weak self] in self?.terminate() }
         }
     }
 }

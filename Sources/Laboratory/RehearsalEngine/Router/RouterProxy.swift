@@ -1,15 +1,15 @@
 // Forwards one request. Without disaggregation, one worker gets the request. With disaggregation, the router chooses a
 // room number, adds the prefill engine and the room to the body, and sends the same body to a prefill and a decode
 // engine. The client gets the answer of the decode engine. If a prefill engine refuses the request, the router tries
-// the next one, as long as the client has received nothing.
+// the next one, as long as the client has received nothing. If there is no worker, it tries again after a pause.
 
 import Base
+import EventLoop
 import HTTP
 
 /// The state of a forwarded request. Its calls keep it alive.
 final class RouterProxy {
     private typealias Outcome = Result<HTTPResponse, HTTPClientError>
-    private static let attemptLimit = 5
 
     /// Nil once the request has ended.
     private var router: RehearsalRouter?
@@ -18,6 +18,8 @@ final class RouterProxy {
     private let responder: HTTPResponder
     private var calls: [(worker: RouterWorker, call: HTTPCall)] = []
     private var failedWorkers: Set<String> = []
+    private var attempts = 0
+    private var pause: (length: Duration, timer: LoopTimer)?
     private var stream: HTTPStream?
     /// The complete answer of the decode engine. It is kept until prefill has finished too.
     private var held: HTTPResponse?
@@ -39,7 +41,12 @@ final class RouterProxy {
         (held, waitsForPrefill) = (nil, router.arguments.isDisaggregated)
         let kinds: [WorkerKind] = waitsForPrefill ? [.prefill, .decode] : [.regular]
         let workers = kinds.compactMap { router.workers.next($0, avoiding: failedWorkers) }
+        attempts += 1
         guard workers.count == kinds.count else {
+            guard attempts >= router.arguments.attempts else {
+                let length = pause.map { $0.length * 1.5 } ?? router.arguments.backoff
+                return pause = (length, router.loop.after(length) { self.start() })
+            }
             return fail(.serviceUnavailable, "server_selection_failed", "No available workers")
         }
         let bootstrap: JSONValue = [
@@ -93,7 +100,7 @@ final class RouterProxy {
         _ = worker.checked(false)
         failedWorkers.insert(worker.id)
         let isFinal = worker.address.kind == .decode && waitsForPrefill && !isStreamed
-        guard stream == nil, !isFinal, failedWorkers.count < Self.attemptLimit else {
+        guard stream == nil, !isFinal, attempts < router?.arguments.attempts ?? 0 else {
             return fail(.badGateway, "worker_failed", error.description)
         }
         cancelCalls()
@@ -109,6 +116,7 @@ final class RouterProxy {
         let sent = stream.take() == nil ? response : nil
         if let sent { responder.respond(sent.forwarded) }
         cancelCalls()
+        pause.take()?.timer.cancel()
         router.take()?.requestEnded(with: sent?.status.isSuccess == false ? sent : nil)
     }
 

@@ -145,7 +145,7 @@ struct AddressElectionTests {
     @Test func `a holder without workers yields to a ready router, but not at once`() {
         var segment = settled()
         segment.set(1, .alive)
-        #expect(segment.run(milliseconds: 1900) == [[1]])
+        #expect(segment.run(milliseconds: 5900) == [[1]])
         #expect(segment.run(milliseconds: 1500) == [[1], [], [0]])
     }
 

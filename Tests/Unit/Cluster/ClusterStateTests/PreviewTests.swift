@@ -19,13 +19,16 @@ import Testing
     private func preview(
         _ layout: String, on count: Int, _ order: String, _ strategy: Strategy = Strategy(),
         memfabric: String = "1.3.0",
-        decodeRestarts: Int = 0
+        decodeRestarts: Int = 0, facts: RolloutFacts = RolloutFacts()
     ) throws -> Preview {
         let nodes = (1...count).map { Candidate(node: NodeID("n\($0)"), address: "10.0.0.\($0)") }
         let profile = try ProfileCatalog.profile(named: Self.profiles[layout] ?? "").scaled(to: [
             .router: 2
         ])
         var deployment = Deployment(profile: profile, modelPath: "/old", engine: .sglang)
+        if facts.addressHolder != nil {
+            deployment.endpoint = ServiceEndpoint(scalar: "10.0.0.100:6688")
+        }
         var state = ReplicatedState()
         state.take(.seed(deployment, from: NodeID("n1")))
         let plan = Scheduler.schedule(deployment, on: nodes)
@@ -52,6 +55,8 @@ import Testing
             {
                 deployment.profile.roles[index].environment.append(NamedValue("A", "1"))
             }
+        case "policy":
+            deployment.profile.router?.arguments.append(Argument("--log-level", ["warn"]))
         default: break
         }
         let action: Command.Action =
@@ -61,7 +66,7 @@ import Testing
             case "drain": .cordon(NodeID(words[1]), .drain, strategy)
             default: .apply(deployment, strategy)
             }
-        return Preview(of: [action], in: state) { state in
+        return Preview(of: [action], in: state, facts) { state in
             nodes.map { $0.with(state.eligibility(of: $0.node)) }
         }
     }
@@ -105,6 +110,30 @@ import Testing
             text(try preview("4P1D", on: 6, "change decode"))
                 == "drain prefill-2, drain prefill-3, load decode-0 on n3+n4, admit decode-0, drain decode-0, "
                 + "load prefill-2 on n5, load prefill-3 on n6, admit prefill-2, admit prefill-3")
+    }
+
+    @Test(arguments: [
+        (
+            "policy", true, "drain router-1, load router-1 on n3, load router on n1, drain router",
+            false
+        ),
+        (
+            "policy", false, "drain router-1, load router-1 on n3, drain router, load router on n1",
+            true
+        ),
+        (
+            "drain n1", true, "admit prefill-0, drain prefill-0, load router on n5, drain router",
+            true
+        ),
+    ])
+    func `the router with the address is replaced last, and on its node if that can redirect`(
+        order: String, canRedirect: Bool, last: String, movesAddress: Bool
+    ) throws {
+        var facts = RolloutFacts()
+        facts.addressHolder = (NodeID("n1"), canRedirect)
+        let preview = try preview("1P1D", on: 5, order, facts: facts)
+        #expect(text(preview).hasSuffix(last), "\(text(preview))")
+        #expect(preview.movesAddress == movesAddress && !preview.interrupts)
     }
 
     @Test func `new weights take the traffic of both roles in one step`() throws {

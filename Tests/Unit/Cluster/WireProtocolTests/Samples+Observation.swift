@@ -116,7 +116,8 @@ extension Sample {
             .report(
                 nodeReport(
                     [
-                        AddressState.held, .standby, .vacant, .foreign(mac: "02:00:00:00:00:09"),
+                        AddressState.held, .heldWithoutRedirect(error: "no nftables"), .standby,
+                        .vacant, .foreign(mac: "02:00:00:00:00:09"),
                         .failed(error: "eth0 has no carrier"),
                     ].map { state in
                         var report = shard(.ready, process: 4711)

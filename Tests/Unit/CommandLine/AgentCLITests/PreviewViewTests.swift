@@ -10,7 +10,7 @@ import Testing
     /// Each step is like `load decode-0 n3`.
     private func text(
         _ steps: [String], interrupts: Bool = false, loadsWithoutAnswer: Int = 0,
-        servesAtEnd: Bool = true
+        servesAtEnd: Bool = true, movesAddress: Bool = false
     ) throws -> String {
         let steps = steps.map { $0.split(separator: " ").map(String.init) }.map {
             words -> JSONValue in
@@ -24,8 +24,9 @@ import Testing
             "steps": .array(steps), "lowest": capacity, "final": capacity,
             "loads_without_answer": loadsWithoutAnswer.json, "interrupts": interrupts.json,
             "serves_at_end": servesAtEnd.json, "load_seconds": 600, "stuck": [],
+            "moves_address": movesAddress.json,
         ])
-        return PreviewView(preview: preview, holder: ("router", "n1")).text
+        return PreviewView(preview: preview).text
     }
 
     @Test func `the view has the steps and what they cost`() throws {
@@ -53,14 +54,9 @@ import Testing
                 .hasSuffix("without an answer    \(time)\n"))
     }
 
-    @Test(arguments: [
-        (["load router n2", "drain router n1"], true),
-        (["drain router n1", "load router n1"], false),
-        (["load router-1 n3", "drain router-1 n2"], false),
-    ])
-    func `the floating address moves if its router leaves the node`(steps: [String], moves: Bool)
-        throws
-    {
-        #expect(try text(steps).contains("the floating address moves") == moves)
+    @Test(arguments: [true, false])
+    func `the view says if the floating address moves`(moves: Bool) throws {
+        let text = try text(["drain router n1", "load router n1"], movesAddress: moves)
+        #expect(text.contains("the floating address moves") == moves)
     }
 }

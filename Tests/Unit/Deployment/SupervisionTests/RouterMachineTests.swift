@@ -93,7 +93,8 @@ import Testing
         bench.machine.want(serving: [Self.decode], gone: .only([]), at: bench.now)
         #expect(bench.machine.tick(at: bench.now) == .list)
         #expect(bench.machine.answered(.listed([]), at: bench.now) == .add(Self.decode))
-        #expect(bench.machine.answered(.done, at: bench.now) == nil)
+        #expect(bench.machine.answered(.done, at: bench.now) == .list)
+        #expect(bench.machine.answered(.listed([]), at: bench.now) == nil)
         for second in 1..<9 {
             let now = bench.now + .seconds(second)
             if bench.machine.tick(at: now) == .list {
@@ -134,6 +135,34 @@ import Testing
         bench.kept = []
         bench.run(for: .seconds(4))
         #expect(bench.workers == ["http://d"])
+    }
+
+    @Test
+    func
+        `the workers of a new revision are added without a pause, but only when the old ones are gone`()
+    {
+        var machine = RouterMachine(at: .zero)
+        let old = RouterAnswer.listed([.init(identity: "7", url: "http://old")])
+        machine.want(
+            serving: [Self.decode], gone: .only(["http://old"]), incompatible: ["http://old"],
+            at: .zero)
+        #expect(machine.tick(at: .zero) == .list)
+        #expect(machine.answered(old, at: .zero) == .remove(identity: "7", url: "http://old"))
+        #expect(machine.answered(.done, at: .zero) == .list)
+        #expect(machine.answered(old, at: .zero) == nil)
+        let later = Instant.zero + .milliseconds(50)
+        #expect(machine.tick(at: later) == .list)
+        #expect(machine.answered(.listed([]), at: later) == .add(Self.decode))
+    }
+
+    @Test func `an unhealthy worker is reported only if it must go`() {
+        var machine = RouterMachine(at: .zero)
+        machine.want(serving: [Self.decode], gone: .only(["http://p"]), at: .zero)
+        let listed = ["http://d", "http://p"].map {
+            RouterAnswer.Listed(identity: $0, url: $0, isHealthy: false)
+        }
+        _ = machine.answered(.listed(listed), at: .zero)
+        #expect(machine.listedURLs == ["http://p"])
     }
 
     @Test func `a change during a pending call needs no timer`() {

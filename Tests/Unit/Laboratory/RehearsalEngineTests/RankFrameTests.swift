@@ -29,7 +29,8 @@ import Testing
         #expect(RankFrame(.experts, tag: 1, [Self.row, Self.row]).work == [Self.row, Self.row])
         let handOver = HandOver(
             cache: ToySequence(prompt: "a b", tokenLimit: 1).cache,
-            sender: TransferPartner(address: "a:1", launch: "1", ranks: 16), stores: ["s"])
+            sender: TransferPartner(address: "a:1", launch: "1", ranks: 16, modelPath: "/m"),
+            stores: ["s"])
         #expect(try HandOver(json: handOver.json).cache == handOver.cache)
     }
 
