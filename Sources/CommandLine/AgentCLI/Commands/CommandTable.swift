@@ -12,7 +12,7 @@ extension ArgumentParser {
                 .profilesImport, .render,
             ],
             "Maintain the nodes": [
-                .drain, .cordon, .uncordon, .members, .membersAdd, .membersJoinToken,
+                .maintain, .drain, .cordon, .uncordon, .members, .membersAdd, .membersJoinToken,
                 .membersRemove,
                 .membersRevoke, .membersPromote, .membersDemote, .membersLead, .recover,
             ],

@@ -113,7 +113,7 @@ struct ControlClient {
 
     // MARK: - HTTP
 
-    private var isURL: Bool { socket.hasPrefix("http://") || socket.hasPrefix("https://") }
+    var isURL: Bool { socket.hasPrefix("http://") || socket.hasPrefix("https://") }
 
     private var base: String {
         isURL ? String(socket.dropLast(socket.hasSuffix("/") ? 1 : 0)) : "http://agent"

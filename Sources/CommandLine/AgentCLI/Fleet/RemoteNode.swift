@@ -111,6 +111,10 @@ extension RemoteNode {
             entries.removeAll { $0.name != only }
             if entries.isEmpty { throw invocation.misuse(unknown("node", only, known: names)) }
         }
+        return try connect(invocation, to: entries)
+    }
+
+    static func connect(_ invocation: Invocation, to entries: [Entry]) throws -> [RemoteNode] {
         // If an option is given twice, ssh uses the first value, which is that of the operator.
         let ssh =
             (invocation.arguments[.ssh] ?? "ssh")
@@ -127,7 +131,7 @@ extension RemoteNode {
         return try zip(nodes, surveys).map { try $0.knowing($1) }
     }
 
-    private typealias Entry = (name: String, destination: String, address: String?)
+    typealias Entry = (name: String, destination: String, address: String?)
 
     private static func entries(_ invocation: Invocation, file: String) throws -> [Entry] {
         guard let list = invocation.arguments[.hosts] else {

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The steps that `install`, `upgrade`, `config` and `weights copy` run on a node, as root. Bash reads this text from
+# The steps that `install`, `upgrade`, `config`, `weights copy` and `maintain` run on a node, as root. Bash reads this text from
 # its standard input, followed by the calls. The arguments are two variables of ssh that sudo removes.
 set -euo pipefail
 umask 022
@@ -208,4 +208,43 @@ accept() {
         mv -T "$1/$name" "$directory/$name"
     done
     rm -r "$1"
+}
+
+# --- The command of `maintain`. NAME.boot shows that it has begun, NAME.code has its result, and NAME.log its output.
+
+commands=/var/log/glm-agent-maintain
+
+# A container has the boot ID of its host, so the start time of its first process counts too.
+boot() { cat /proc/sys/kernel/random/boot_id && sed 's/.*) //' /proc/1/stat | cut -d' ' -f20; }
+
+is_going_down() { [ -e /run/systemd/shutdown/scheduled ] || [ "$(systemctl is-system-running 2>&1)" = stopping ]; }
+
+# run_command NAME NODE LINE continues if the connection breaks. A command that a shutdown ends has no result.
+run_command() {
+    local file=$commands/$1 code=0
+    install -d -m 700 $commands
+    exec 9>"$file.lock"
+    flock 9
+    rm -f "$file.code"
+    boot >"$file.boot"
+    sync "$file.boot" $commands
+    GLM_AGENT_NODE=$2 bash -c "$3" &>"$file.log" 9>&- || code=$?
+    if [ $code -le 128 ] || ! is_going_down; then echo $code >"$file.code" && sync "$file.code"; fi
+}
+
+# command_state NAME prints the exit code, or a word.
+command_state() {
+    local file=$commands/$1
+    if is_going_down; then echo down
+    elif [ ! -e "$file.boot" ]; then echo new
+    elif ! flock --nonblock "$file.lock" true; then echo running
+    elif [ -s "$file.code" ]; then cat "$file.code"
+    elif [ "$(boot)" != "$(cat "$file.boot")" ]; then echo rebooted
+    else echo killed
+    fi
+}
+
+command_output() {
+    [ "$(wc -l <"$commands/$1.log")" -le 20 ] || echo "(the whole output is in $commands/$1.log)"
+    tail -n 20 "$commands/$1.log"
 }

@@ -1,0 +1,41 @@
+// The operator's command on one node. The node keeps its output and its result in files, so neither a reboot nor a lost
+// connection hides what happened.
+
+import Base
+import EventLoop
+
+struct RemoteCommand {
+    let host: RemoteNode
+    /// The name of its files on the node.
+    let name: String
+    let line: String
+
+    enum State: Hashable {
+        case new, running, goingDown, unreachable
+        case exited(Int)
+        /// The command has no result. Either the node has booted since, or something else has ended it.
+        case rebooted, killed
+
+        var mustRun: Bool {
+            if case .exited(let code) = self { code != 0 } else { self == .new || self == .killed }
+        }
+    }
+
+    func start() throws -> ShellJob { try host.start(["run_command", name, host.name, line]) }
+
+    func state() throws -> State {
+        let job = try host.start(["command_state", name])
+        guard job.succeeds() else { return .unreachable }
+        let word = String(try job.output().prefix { !$0.isNewline })
+        let states: [String: State] = [
+            "new": .new, "running": .running, "down": .goingDown, "rebooted": .rebooted,
+        ]
+        return states[word] ?? Int(word).map(State.exited) ?? .killed
+    }
+
+    /// The last lines, indented.
+    func output() throws -> String {
+        let text = try host.start(["command_output", name]).output()
+        return text.split(whereSeparator: \.isNewline).map { "    " + $0.printable }.text
+    }
+}
