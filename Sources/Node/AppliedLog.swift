@@ -72,6 +72,10 @@ struct AppliedLog: Sendable {
         switch command.action {
         case .end(let group, _, _, _, _), .restart(let group, _), .adopt(let group, _, _, _):
             endings[group] = entry.index
+        case .stop(let group, let strategy) where strategy.isAtOnce:
+            for name in group.map({ [$0] }) ?? state.groups.map(\.name) {
+                endings[name] = entry.index
+            }
         case .rollOut(let step, _): for id in step.reinstate { endings[id.group] = entry.index }
         default: break
         }

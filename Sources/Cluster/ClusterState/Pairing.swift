@@ -115,11 +115,15 @@ extension ReplicatedState {
         else { return .redundant }
         record.pairing.isUnchecked = false
         update(record)
-        guard let failure else { return nil }
+        // Requests that were only refused or late prove nothing against a group that already has users.
+        guard let failure, failure.verdict == .unexplained || record.traffic == .pending else {
+            return nil
+        }
         let isKnown =
             record.traffic == .admitted
             || deployment(ofRevision: provenRevision)?.runsTheSame(launched) == true
-        guard let rule = record.pairing.rule, isKnown, !partners(of: record).isEmpty,
+        guard let rule = record.pairing.rule, isKnown, failure.verdict == .unexplained,
+            !partners(of: record).isEmpty,
             servingPredecessor(of: name) == nil
         else {
             record.pairing.dueEnd = .canaryFailed(

@@ -42,8 +42,7 @@ extension ReplicatedState {
         case .settle(let group, let generation):
             return settle(command, group, generation)
         case .stop(let group, let strategy):
-            self.strategy.isAtOnce = strategy.isAtOnce
-            return setWanted(command, group, false)
+            return stop(command, group, atOnce: strategy.isAtOnce)
         case .start(let group): return setWanted(command, group, true)
         case .restart(let group, let strategy): return restart(command, group, strategy)
         case .elected(let node, let term, let unasked):
@@ -59,7 +58,7 @@ extension ReplicatedState {
         case .setVoter(let node, let mayVote): return setVoter(command, node, mayVote: mayVote)
         case .recoverAlone(let node): return recoverAlone(command, node)
         case .cordon(let node, let kind, let strategy):
-            if kind != .cordon { self.strategy = strategy }
+            if kind != .cordon { follow(strategy) }
             return cordon(command, node, kind)
         case .uncordon(let node): return uncordon(command, node)
         case .identify(let nodes): return identify(command, nodes)
@@ -348,6 +347,26 @@ extension ReplicatedState {
 
     // MARK: - The operator
 
+    /// An order does not lift the ban on borrowing while the successor of an earlier one loads.
+    private mutating func follow(_ new: Strategy) {
+        strategy = Strategy(
+            isAtOnce: new.isAtOnce,
+            mayBorrow: new.mayBorrow && (strategy.mayBorrow || !isHandingOver),
+            mayInterrupt: new.mayInterrupt)
+    }
+
+    private mutating func stop(_ command: Command, _ group: GroupName?, atOnce: Bool)
+        -> CommandRefusal?
+    {
+        if let refusal = setWanted(command, group, false) { return refusal }
+        for record in runningGenerations where atOnce && (group == nil || group == record.name) {
+            _ = end(
+                command, record.name, record.generation, EndCause(.stopped), isTerminal: false,
+                failedAt: nil)
+        }
+        return nil
+    }
+
     private mutating func setWanted(
         _ command: Command, _ group: GroupName?, _ isWanted: Bool
     ) -> CommandRefusal? {
@@ -378,7 +397,12 @@ extension ReplicatedState {
         -> CommandRefusal?
     {
         guard plan?.contains(group) == true else { return .unknownGroup(group) }
-        self.strategy = strategy
+        // Only this group ends at once.
+        follow(
+            Strategy(
+                mayBorrow: strategy.mayBorrow,
+                mayInterrupt: strategy.isAtOnce ? self.strategy.mayInterrupt : strategy.mayInterrupt
+            ))
         let cause = EndCause(.restarted)
         var record = record(of: group)
         // The rollout replaces a generation that has requests.

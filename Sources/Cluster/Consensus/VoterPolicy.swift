@@ -55,7 +55,10 @@ public struct VoterPolicy: Hashable, Sendable {
         let absent = configured.filter { !healthy.contains($0) && quorum.contains($0) }
         let ranked =
             present.filter(quorum.contains) + present.filter { !quorum.contains($0) } + absent
-        return Array(ranked.prefix(voterLimit))
+        // Four voters with an absent one survive no further loss. The other three survive one.
+        return Array(
+            ranked.prefix(ranked.count == 4 && present.count == 3 ? min(3, voterLimit) : voterLimit)
+        )
     }
 
     /// Absent voters go first and the leader goes last. Others go by name.

@@ -43,7 +43,9 @@ public struct Candidate: Hashable, Sendable {
 }
 
 extension [Candidate] {
-    func treating(_ old: Candidate.Eligibility, as new: Candidate.Eligibility) -> [Candidate] {
+    /// These candidates with one eligibility replaced by another.
+    public func treating(_ old: Candidate.Eligibility, as new: Candidate.Eligibility) -> [Candidate]
+    {
         map { $0.eligibility == old ? $0.with(new) : $0 }
     }
 }

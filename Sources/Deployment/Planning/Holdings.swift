@@ -11,7 +11,10 @@ public struct Holding: Hashable, Sendable {
         case stopped
         /// The group runs, but cannot pair with the groups that are launched now.
         case obsolete
-        case waiting, loading, serving
+        case waiting, loading
+        /// The group serves, but must load again for a new revision.
+        case outdated
+        case serving
     }
 
     public let group: GroupName

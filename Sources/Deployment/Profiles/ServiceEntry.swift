@@ -77,7 +77,11 @@ extension Profile {
         var profile = listening(on: main.routerHost ?? router.host, port: router.port)
             .scaled(to: [.router: router.groups])
         if main == main.withEndpointArguments { profile = profile.withEndpointArguments }
-        return main.routerKeyFile.map(profile.demandingKey) ?? profile
+        let arguments = profile.router?.arguments ?? []
+        profile.router?.arguments = arguments.overridden(
+            by: router.arguments.filter { $0.flag == "--api-key" }
+        ) { $0.flag }
+        return profile
     }
 
     /// The first port from `first` on that no engine and no router uses.

@@ -17,6 +17,9 @@ public struct Canary: Hashable, Sendable {
     /// The checks that the last round has finished.
     public private(set) var checks: [PairCheck] = []
     private var unchecked: [CanaryEngine] = []
+    /// The rounds in which every request to an unchecked engine was refused, or waited behind the requests of users.
+    private var fruitlessRounds: [CanaryEngine: Int] = [:]
+    private static let roundLimit = 20
     public private(set) var findings: [CanaryEngine: CanaryFinding] = [:]
     private var engines: [CanaryEngine] = []
     private var routes: [CanaryRoute] = []
@@ -39,6 +42,7 @@ public struct Canary: Hashable, Sendable {
         self.unchecked = unchecked
         if engines != self.engines {
             self.engines = engines
+            fruitlessRounds = [:]
             (roundBegan, pending, misses, loads) = (now, nil, [:], [:])
         }
         let pause = unchecked.isEmpty ? interval : min(interval, Self.checkInterval)
@@ -80,23 +84,30 @@ public struct Canary: Hashable, Sendable {
             route.engines.contains { answer.replies[route]?[$0] != .answered }
         }
         count(failed, answer)
-        checks = unchecked.compactMap { check($0, answer, failed: failed) }
+        for engine in unchecked {
+            checks += [check(engine, answer, failed: failed)].compactMap { $0 }
+        }
         if checks.allSatisfy({ $0.failure == nil }) { blame(among: failed, answer, suspects) }
         return nil
     }
 
-    /// Nil while the requests show neither that the engine works, nor that one of its routes does not.
-    private func check(_ engine: CanaryEngine, _ answer: CanaryAnswer, failed: [CanaryRoute])
-        -> PairCheck?
-    {
+    /// An engine passes if one of its routes works. If another route fails, the ordinary rounds find its partner. Nil while
+    /// the requests show nothing.
+    private mutating func check(
+        _ engine: CanaryEngine, _ answer: CanaryAnswer, failed: [CanaryRoute]
+    ) -> PairCheck? {
         let own = routes.filter { $0.engines.contains(engine) }
+        guard let first = own.first else { return nil }
+        guard own.allSatisfy(failed.contains) else {
+            return PairCheck(engine: engine, failure: nil)
+        }
         if let broken = own.first(where: { misses[$0, default: 0] >= Self.missLimit }) {
             return PairCheck(engine: engine, failure: finding(broken, answer, .unexplained))
         }
-        // A route that is only busy does not delay the result, because it may be busy for hours.
-        let works =
-            own.contains { !failed.contains($0) } && own.allSatisfy { misses[$0, default: 0] == 0 }
-        return works ? PairCheck(engine: engine, failure: nil) : nil
+        fruitlessRounds[engine, default: 0] += 1
+        guard fruitlessRounds[engine, default: 0] >= Self.roundLimit else { return nil }
+        return PairCheck(
+            engine: engine, failure: finding(first, answer, .blamed(engine.group, .noOtherWork)))
     }
 
     private var allRoutes: [CanaryRoute] {

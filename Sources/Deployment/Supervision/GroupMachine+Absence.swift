@@ -137,7 +137,9 @@ extension GroupMachine {
         for lost: RankView, _ view: GroupView, _ suspected: Instant, at now: Instant
     ) -> Wait {
         let since = max(lost.absentSince ?? suspected, suspected)
-        let silent = max(since, lost.hostAnsweredAt ?? since) + policy.unresponsiveAfter
+        let silent =
+            max(since, lost.hostAnsweredAt ?? since)
+            + (view.isAwaited ? policy.stableView : policy.unresponsiveAfter)
         let heard = view.ranks.filter { $0.absentSince == nil }
         let moved = max(movedAt ?? suspected, suspected)
         let stalls = heard.laggard.map { _ in moved + policy.loadStall }

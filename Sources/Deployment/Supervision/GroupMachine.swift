@@ -27,6 +27,8 @@ public struct GroupMachine: Hashable, Sendable {
     var masterResult: ProbeResult?
     /// Since when a node is unreachable and rank 0 does not report that it serves.
     var suspectedSince: Instant?
+    /// The nodes of this generation whose hosts have been silent.
+    var silentNodes: Set<NodeID> = []
     /// Since when the host of a rank is silent.
     var doubtedSince: Instant?
     /// Whether the last probe of rank 0 that has a result has failed.
@@ -87,6 +89,7 @@ public struct GroupMachine: Hashable, Sendable {
         if let change = view.change, view.heldBack == nil { return end(view, EndCause(change)) }
 
         let absent = view.ranks.filter { $0.absentSince != nil }
+        for rank in absent where rank.isHostSilent(at: now) { silentNodes.insert(rank.node) }
         if view.ranks.contains(where: \.hasFailed) {
             return decideFailed(view, absent: absent, at: now)
         }
@@ -185,6 +188,12 @@ public struct GroupMachine: Hashable, Sendable {
             decideAgain(at: collected)
             return GroupDecision(.stopping, .collectingEnds)
         }
+        // A node that returns without its processes has rebooted.
+        for rank in ended where silentNodes.contains(rank.node) {
+            if case .exited(.unknown, _) = rank.report?.reason {
+                return end(view, EndCause(.nodeLost(rank.place)))
+            }
+        }
         let first = ended.min { ($0.failedAt, $0.rank) < ($1.failedAt, $1.rank) }
         return end(view, cause(of: first ?? view.ranks[0], absent: absent, at: now))
     }
@@ -213,7 +222,8 @@ public struct GroupMachine: Hashable, Sendable {
             return GroupDecision(.stopping, .waits(.leftovers(view.leftovers), lastEnd: lastEnd))
         }
         let gone = goneSince ?? now
-        goneSince = gone
+        // A predecessor on the same nodes is not gone yet.
+        if case .leftovers = view.prerequisite { goneSince = nil } else { goneSince = gone }
         guard view.isWanted else { return GroupDecision(.stopped) }
         if let unplaced = view.unplaced {
             return GroupDecision(.waiting, .waits(unplaced, lastEnd: lastEnd))

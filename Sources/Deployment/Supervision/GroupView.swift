@@ -25,6 +25,8 @@ public struct GroupView: Hashable, Sendable {
     /// How long all ranks must have been gone before a launch, so that other groups notice it. Nil if no group must
     /// notice.
     public var silence: Duration?
+    /// Whether no request is answered until this group serves.
+    public var isAwaited = false
     /// Why the group has no nodes. Nil if it has them.
     public var unplaced: GroupWait?
     /// Why a launch must wait. Nil if it need not.

@@ -43,9 +43,9 @@ public struct Timing: Hashable, Sendable {
         set { (backoffInitial, backoffLimit) = (newValue.initial, newValue.limit) }
     }
 
-    /// How long a node must be back. Each further loss in a series makes the time four times as long, up to 64 times.
+    /// How long a node must be back. From the third loss in a series, each makes the time four times as long, up to 64 times.
     public func returnHold(afterLosses losses: Int) -> Duration {
-        returnHold * (1 << (2 * (min(max(losses, 1), 4) - 1)))
+        returnHold * (1 << (2 * (min(max(losses, 2), 5) - 2)))
     }
 
     /// The durations that cannot be turned off, by their names in a file.

@@ -46,6 +46,7 @@ extension ClusterSimulation {
         // The driver may take a moment to notice that a process has ended.
         let isLate = generator.chance(configuration.obstacleChance / Double(ranks))
         inventory.holders = .known((own + (isLate ? [1] : [])).map { .engine($0) })
+        if isLate { invariants.maintenance.everClosed.insert(nodes[index].node) }
         let hasWeights = !hosts[index].missingWeights.contains(plan.modelPath)
         inventory.weights =
             hasWeights

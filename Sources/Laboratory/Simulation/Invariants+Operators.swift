@@ -23,7 +23,7 @@ extension Invariants {
         orderedDeployments = []
         isApplyOrdered = false
         maintenance.drained = []
-        maintenance.everCordoned = []
+        maintenance.everClosed = []
     }
 
     /// A node posts an event to the webhooks.

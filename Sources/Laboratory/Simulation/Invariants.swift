@@ -220,7 +220,7 @@ struct Invariants {
         revision = state.revision
         if state.isFallback, let wanted = state.wantedRevision?.deployment {
             isApplyOrdered = true
-            let closed = maintenance.everCordoned.compactMap { indexOfNode[$0] }
+            let closed = maintenance.everClosed.compactMap { indexOfNode[$0] }
             let usable = members(of: state).count {
                 !closed.contains($0)
                     && !disturbances.lasted(.zero, of: $0, within: Self.lateAgreement, at: now)

@@ -8,8 +8,8 @@ import Planning
 struct MaintenanceWatch {
     /// All nodes that an operator has ever drained. Groups on them may end for that reason.
     var drained: Set<NodeID> = []
-    /// All nodes that an operator has ever cordoned. A fallback may begin for that reason.
-    var everCordoned: Set<NodeID> = []
+    /// All nodes that an operator has ever cordoned, or on which the launch gate has found an error. A fallback may begin for that reason.
+    var everClosed: Set<NodeID> = []
     private var cordoned: Set<NodeID> = []
     /// The launches whose end is not in the log.
     private var running: [GenerationID: Assignment] = [:]
@@ -29,7 +29,7 @@ struct MaintenanceWatch {
 
         case .cordon(let node, _, _):
             cordoned.insert(node)
-            everCordoned.insert(node)
+            everClosed.insert(node)
         case .uncordon(let node): cordoned.remove(node)
         case .removeNode(let node) where rosters.members?.contains(node) != true:
             cordoned.remove(node)

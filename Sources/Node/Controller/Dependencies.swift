@@ -136,6 +136,7 @@ struct Dependencies: ClusterReader {
             plan.groups.contains(where: {
                 let decode = state.record(of: $0.name)
                 return $0.role == .decode && decode.phase == .running
+                    && (decode.hasServed || state.sharesStore)
                     && decode.storeGeneration == record.storeGeneration
                     && decode.pairing.dueEnd == nil
             })

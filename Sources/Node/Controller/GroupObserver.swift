@@ -30,6 +30,9 @@ struct GroupObserver: ClusterReader {
         } else {
             view.heldBack = wait ?? (record.traffic == .pending ? .admission : nil)
         }
+        view.isAwaited =
+            state.service.current?.level == .notServing
+            && state.service.current?.cause?.isPlanned == false
         view.silence = needs.silence(before: group, record)
         view.prerequisite =
             record.phase == .running ? nil : needs.prerequisites(of: group, record).first

@@ -66,7 +66,11 @@ struct GroupReconciler: Sendable {
             view.canary = canary.finding(of: record)
             view.orphan = orphan?.wait
             var machine = machines[name] ?? GroupMachine(policy: cluster.supervision)
-            machine.policy.timing = cluster.timing
+            machine.policy = cluster.supervision
+            // The failure of a successor undoes a change. So the leader first waits for signs that a node was lost.
+            if record.traffic == .pending {
+                machine.policy.collectWindow = cluster.timing.stableView / 3
+            }
             let decision = machine.decide(view, at: cluster.now, using: &generator)
             machines[name] = machine
             gates.examine(

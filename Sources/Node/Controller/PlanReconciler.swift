@@ -36,8 +36,14 @@ struct PlanReconciler: Sendable {
             $0 + cluster.timing.stableView
         }
         (wait, nextDeadline) = (nil, limits.filter { $0 > cluster.now }.min())
-        if needsFallback(holdings.missingRoles(in: next, of: deployment.profile), cluster),
-            let index = firstFallback(of: deployment, on: candidates, keeping: holdings)
+        // A group on a node with errors cannot start either.
+        let sound =
+            deployment.fallbacks.isEmpty ? candidates : candidates.treating(.avoided, as: .unusable)
+        if needsFallback(
+            holdings.missingRoles(
+                in: plans.schedule(deployment, on: sound, keeping: holdings), of: deployment.profile
+            ), cluster),
+            let index = firstFallback(of: deployment, on: sound, keeping: holdings)
         {
             steps.propose(.fallBack(from: cluster.state.revision, to: index), about: .deployment)
         }
@@ -105,7 +111,8 @@ struct PlanReconciler: Sendable {
         let node = planned.ranks[lost].node
         // The node keeps its ranks while another group runs on it.
         let holdsAnother = cluster.state.groups.contains { other in
-            other.name != record.name && other.runningRank(on: node) != nil
+            other.name != record.name && other.name.role != .router
+                && other.runningRank(on: node) != nil
         }
         guard !holdsAnother else { return nil }
         let plan = plans.schedule(

@@ -66,7 +66,8 @@ struct RolloutObserver: ClusterReader {
 
     private func isGone(_ record: GroupRecord) -> Bool {
         (record.launched?.nodes ?? []).allSatisfy { node in
-            guard absentSince(node) == nil else { return true }
+            // An agent that restarts must find the record again.
+            if let since = absentSince(node) { return now - since >= timing.stableView }
             guard let report = reports[node],
                 report.applied >= view.agreed.endings[record.name] ?? .zero
             else { return false }

@@ -139,7 +139,7 @@ private struct VoterChanges: ClusterReader {
 extension ReplicatedState {
     /// The running group in which the node holds a rank.
     func runningGroup(on node: NodeID) -> (group: GroupName, rank: NodeRank)? {
-        for record in groups where record.phase == .running {
+        for record in runningGenerations {
             if let rank = record.launched?.rank(of: node) { return (record.name, rank) }
         }
         return nil

@@ -19,6 +19,15 @@ struct SchedulerInput: ClusterReader {
 
     func holdings(of state: ReplicatedState, on candidates: [Candidate]) -> Holdings {
         var holdings = state.holdings(on: candidates)
+        // A group with a silent host is the first to give up its other nodes.
+        for (index, held) in holdings.groups.enumerated()
+        where held.activity > .waiting
+            && held.nodes.contains(where: {
+                $0.map { absentSince($0) != nil && !view.hostAnswers($0) } == true
+            })
+        {
+            holdings.groups[index].activity = .waiting
+        }
         orphans.hold(in: &holdings)
         return holdings
     }
@@ -60,7 +69,10 @@ struct SchedulerInput: ClusterReader {
         let closed = ordered == .eligible ? .ineligible : ordered
         if let since = absentSince(node) {
             let isRecent = now - since < timing.stableView && !state.ranks(of: node).isEmpty
-            return isRecent || !running.isEmpty ? closed : .unusable
+            // A router that runs on without its agent must not keep an engine from another node.
+            let holdsEngine = state.ranks(of: node).contains { $0.group.role?.isEngine == true }
+            let keeps = running.contains { $0.name.role != .router || !holdsEngine }
+            return isRecent || keeps ? closed : .unusable
         }
         // A router starts within seconds, so it does not keep the ranks of other groups on a blocked node.
         guard running.allSatisfy({ $0.launched?.role == .router }) else { return closed }

@@ -52,7 +52,9 @@ extension Worker {
             return timing.stopGrace
         }
         if record.retirement != nil, shard.rank == .master { return timing.drainTimeout }
-        let givesWay = cause.kind == .planChanged && state.service.current?.level == .notServing
+        let givesWay =
+            [.planChanged, .dependency].contains(cause.kind)
+            && state.service.current?.level == .notServing
         return cause.kind == .nodeLost || givesWay
             ? min(timing.stopGrace, .seconds(3)) : timing.stopGrace
     }

@@ -38,7 +38,10 @@ extension Worker {
         {
             return Self.balancerDelay
         }
-        guard let master = masterToWaitFor(shard), absentSince(master) == nil,
+        // The requests of a predecessor go on while the agent of rank 0 restarts.
+        let absenceLimit = state.record(of: shard.id)?.retirement == nil ? .zero : timing.stableView
+        guard let master = masterToWaitFor(shard),
+            absentSince(master).map({ now - $0 < absenceLimit }) != false,
             !isMasterGone(of: shard, on: master)
         else { return nil }
         return grace(of: ShardID(group: shard.group, generation: shard.generation, rank: .master))

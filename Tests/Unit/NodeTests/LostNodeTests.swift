@@ -60,15 +60,15 @@ import Testing
         #expect(others.isSubset(of: cluster.processes))
     }
 
-    @Test func `a node that flaps gets one more load, and then must stay longer`() throws {
+    @Test func `a node that flaps gets two more loads, and then must stay longer`() throws {
         var cluster = try fourPrefills()
-        for _ in 1...4 {
+        for _ in 1...5 {
             cluster.simulation.crashHost(3)
             cluster.pass(.seconds(15))
             cluster.simulation.boot(3)
             cluster.pass(.seconds(45))
         }
-        #expect(try cluster.group("prefill-3", by: 0).generation == 2)
+        #expect(try cluster.group("prefill-3", by: 0).generation == 3)
         // The operator knows that the node is repaired.
         #expect(try cluster.ask(0, .propose(.uncordon(NodeID("node-4")))).isAccepted)
         cluster.settle(within: .seconds(20))
@@ -88,6 +88,46 @@ import Testing
         cluster.wait(.seconds(20)) {
             (try? $0.machine(0).state.record(of: GroupName("prefill-1")).phase) != .running
         }
+    }
+
+    private func withFallback() throws -> Cluster {
+        var cluster = try Cluster(.onePrefill, nodes: 4) {
+            $0.hasFallback = true
+            $0.deployment.engine = .sglang
+        }
+        cluster.settle()
+        return cluster
+    }
+
+    @Test func `four nodes serve after two losses in a row`() throws {
+        var cluster = try withFallback()
+        for lost in [3, 0] {
+            cluster.simulation.crashHost(lost)
+            cluster.pass(.seconds(90))
+            #expect(cluster.simulation.serves, "\(cluster.story)")
+        }
+    }
+
+    @Test func `the fallback runs if a decode node has an error`() throws {
+        var cluster = try withFallback()
+        cluster.simulation.invariants.maintenance.everClosed = [NodeID("node-4")]
+        cluster.simulation.hosts[3].missingWeights = [
+            cluster.simulation.configuration.deployment.modelPath
+        ]
+        try cluster.killShard("decode-0", rank: 1)
+        cluster.wait(.seconds(90)) { serving($0) == ["mixed-0"] }
+    }
+
+    @Test func `a node that reboots within seconds uses up no restart budget`() throws {
+        var cluster = try Cluster(.fourPrefills, nodes: 6) {
+            $0.deployment.policy.timing.stableView = .seconds(15)
+        }
+        cluster.settle()
+        cluster.simulation.crashHost(3)
+        cluster.pass(.seconds(8))
+        cluster.simulation.boot(3)
+        cluster.wait(.seconds(60)) { (try? $0.group("prefill-3", by: 0).generation) == 2 }
+        #expect(try cluster.group("prefill-3", by: 0).lastFailure?.kind == .nodeLost)
     }
 
     @Test(arguments: [false, true])

@@ -129,8 +129,9 @@ extension ReplicatedState {
         case _ where !isWanted || record.isStoppedByOperator: .stopped
         case .failed: .stopped
         case .running where isObsolete(record): .obsolete
-        // A group of an older revision must load again anyway.
-        case .running: record.hasServed && record.revision == revision ? .serving : .loading
+        case .running:
+            record.hasServed ? (record.revision == revision ? .serving : .outdated) : .loading
+
         case .idle, .ended: .waiting
         }
     }

@@ -75,6 +75,8 @@ extension ShardID {
 extension GroupRecord {
     public var id: GenerationID { GenerationID(name, generation) }
 
+    var hasFailedForGood: Bool { if case .failed = phase { true } else { false } }
+
     /// Whether the routers should have this generation as a worker now.
     public var takesTraffic: Bool { hasServed && traffic == .admitted }
 }
@@ -183,6 +185,7 @@ extension ReplicatedState {
             predecessors.append(successor)
         }
         old.retirement = nil
+        if successor.hasFailedForGood { old.isRestartOrdered = false }
         old.abandoned = successor.lastGeneration
         old.lastFailure = successor.lastFailure
         old.isStoppedByOperator = successor.isStoppedByOperator
@@ -222,14 +225,8 @@ extension ReplicatedState {
         else { return }
         strategy = Strategy()
         let roles = deployment?.profile.roles.map(\.role) ?? []
-        let isTried = plan.groups.allSatisfy {
-            record(of: $0.name).hasServed || !isWanted($0.name)
-                || record(of: $0.name).traffic == .admitted
-        }
-        if isTried,
-            roles.allSatisfy({ role in groups.contains { $0.takesTraffic && $0.name.role == role } }
-            )
-        {
+        if roles.allSatisfy({ role in groups.contains { $0.takesTraffic && $0.name.role == role } }
+        ) {
             provenRevision = revision
         }
     }
@@ -247,7 +244,6 @@ extension ReplicatedState {
                 $0.takesTraffic && $0.revision == revision && $0.name.role == launched.role
             })
         else { return }
-        strategy.mayInterrupt = true
         add(proven, by: .undo(of: revision, failed.id, cause.reason), command)
         reviveFailed()
     }

@@ -93,7 +93,8 @@ extension Rollout {
     /// all other groups must serve. Otherwise only those must that are down for an order.
     private func turn(of next: Outdated, after earlier: GroupName?) -> GroupWait? {
         let isRouter = next.record.name.role == .router
-        let isRollout = next.reason == .deploymentChanged
+        // An engine may wait for a router that lacks it, so that router must not wait for the engine.
+        let isRollout = next.reason == .deploymentChanged && !hasStaleWorkers(next.record)
         let movesAddress =
             holdsAddress(next.record) && next.reason != .workersChanged
             && state.plan?.group(next.record.name)?.ranks != next.record.launched?.ranks
@@ -106,7 +107,8 @@ extension Rollout {
             }
             let theirs = state.record(of: other.name)
 
-            let isHandingOver = state.servingPredecessor(of: other.name) != nil
+            let isHandingOver =
+                state.servingPredecessor(of: other.name) != nil && !theirs.hasFailedForGood
             let isJoining = theirs.takesTraffic && awaitedRouter(of: theirs) != nil
             if isHandingOver || isJoining
                 || !isInUse(theirs) && (isRollout || isDownByOrder(theirs))

@@ -48,7 +48,9 @@ public struct Rollout {
 
     /// Whether a generation that must be replaced just ends, because there is nothing to hand over.
     public func endsAtOnce(_ record: GroupRecord, _ reason: EndReason) -> Bool {
-        guard record.takesTraffic, record.name.role != .store, facts.answers(record) != false else {
+        guard record.takesTraffic, record.name.role != .store else { return true }
+        // One failed probe must not end a group that waits for its turn. An operator may end a group that hangs.
+        if facts.answers(record) == false, [.restarted, .stopped, .removed].contains(reason) {
             return true
         }
         switch reason {
@@ -137,7 +139,7 @@ public struct Rollout {
     }
 
     /// Whether a router that cannot change its workers lacks one that serves, or has one that must get no requests.
-    private func hasStaleWorkers(_ router: GroupRecord) -> Bool {
+    func hasStaleWorkers(_ router: GroupRecord) -> Bool {
         guard router.phase == .running, router.name.role == .router, isServing,
             facts.hasFixedWorkers(router)
         else { return false }
@@ -191,7 +193,10 @@ public struct Rollout {
                 || lacksNodesForService
             {
                 step.withdraw.append(old.id)
-            } else if !new.takesTraffic, isCurrent(old) || state.plan?.group(old.name) == nil {
+            } else if !new.takesTraffic,
+                isCurrent(old) || state.plan?.group(old.name) == nil
+                    || old.retirement == .restarted && new.hasFailedForGood
+            {
                 step.reinstate.append(old.id)
             }
         }

@@ -74,6 +74,12 @@ import Testing
             try next(replaced, [nodes[2], nodes[6]]) == nil, "coming back takes no place away")
     }
 
+    @Test func `one of four voters that is gone loses its vote without a replacement`() throws {
+        #expect(
+            try next(Array(nodes[..<4]), Array(nodes[4...]), gone: Array(nodes[3...]))
+                == .demote(nodes[3]))
+    }
+
     @Test func `a node missing from the operator's file is removed, the leader last`() throws {
         let configured = Array(nodes[2..<6])
         #expect(
