@@ -266,7 +266,7 @@ def drain(test, nodes):
     """To a spare, and watched until it is done; without one the groups there stop."""
     how = () if test.plan()["spares"] else ("--force", "--no-wait")
     for node in nodes:
-        order(test, "drain", test.cluster.name(node), *how)
+        order(test, "drain", test.cluster.name(node), "--yes", *how)
 
 
 def promote(test, nodes):
@@ -283,7 +283,7 @@ def add_again(test, nodes):
 
 def restart_group(test, engines):
     for engine in engines:
-        order(test, "restart", engine.group, "--no-wait")
+        order(test, "restart", engine.group, "--yes", "--no-wait")
 
 
 # Drills

@@ -13,7 +13,7 @@ extension EndToEnd {
                 let without = try cluster.ask(cluster.nodes[0], ["bench"])
                 #expect(without.code == 1)
                 #expect(without.output.contains("sglang is not installed"), "\(without.output)")
-                _ = try cluster.ask(cluster.nodes[0], ["stop", "decode-0"])
+                _ = try cluster.ask(cluster.nodes[0], ["stop", "decode-0", "--yes"])
                 let (code, text) = try cluster.ask(cluster.nodes[0], ["bench"])
                 #expect(code == 3)
                 #expect(text.contains("the deployment is not ready"), "\(text)")

@@ -33,7 +33,8 @@ extension EndToEnd {
                 #expect(others.first?.number("rank") == 0)
                 #expect(others.first?.text("role") == "consequence", "\(answer.compact)")
                 try checkPeople(group.name, cluster, after)
-                #expect(try cluster.ask(cluster.nodes[0], ["restart", group.name]).code == 0)
+                #expect(
+                    try cluster.ask(cluster.nodes[0], ["restart", group.name, "--yes"]).code == 0)
                 let later = try cluster.ask(cluster.nodes[0], ["why", group.name]).output
                 #expect(!later.contains("Generation 1 ended"), "an old failure is shown: \(later)")
             }

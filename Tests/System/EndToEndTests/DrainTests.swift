@@ -12,15 +12,17 @@ extension EndToEnd {
             settings.spares = 1
             try TestCluster.run(settings) { cluster in
                 let before = try cluster.waitUntilReady()
-                let drain = try cluster.ask(cluster.nodes[0], ["drain", "node-4"])
+                // The group has two nodes, so one spare is not enough for a successor beside it.
+                let asked = try cluster.ask(cluster.nodes[0], ["drain", "node-4"])
+                #expect(
+                    asked.code == 1 && asked.output.contains("the time of 1 load"),
+                    "\(asked.output)")
+                let drain = try cluster.ask(cluster.nodes[0], ["drain", "node-4", "--yes"])
                 #expect(drain.code == 0, "\(drain.output)")
                 #expect(
-                    drain.output.hasPrefix(
-                        "node-4: drain agreed; decode-0 rank 1 moves to a spare; decode-0 is the only "
-                            + "decode group that runs: no request is answered while it restarts and loads"
-                    ),
-                    "\(drain.output)")
-                #expect(drain.output.contains("done: node-4 is empty"))
+                    drain.output.contains("decode-0 loads on node-3, node-5"), "\(drain.output)")
+                #expect(drain.output.contains("done: nothing runs on node-4"))
+
                 let after = try cluster.waitUntilReady()
                 #expect(after.group("decode-0")?.ranks.map(\.node) == ["node-3", "node-5"])
                 #expect(after.group("decode-0")?.generation == 2)
@@ -48,6 +50,30 @@ extension EndToEnd {
             }
         }
 
+        @Test func `both nodes of a group are drained with one load, and without a question`()
+            throws
+        {
+            var settings = ClusterSettings()
+            settings.spares = 2
+            try TestCluster.run(settings) { cluster in
+                let before = try cluster.waitUntilReady()
+                let dry = try cluster.ask(
+                    cluster.nodes[0], ["drain", "node-3", "node-4", "--dry-run"])
+                #expect(
+                    dry.output.hasPrefix("1. decode-0 loads on node-5, node-6\n"), "\(dry.output)")
+                #expect(try cluster.status(cluster.nodes[0]).launches == before.launches)
+                let drain = try cluster.ask(cluster.nodes[0], ["drain", "node-3", "node-4"])
+                #expect(drain.code == 0 && drain.output.hasPrefix(dry.output), "\(drain.output)")
+                #expect(
+                    drain.output.contains("generation 1 on node-3, node-4 serves"),
+                    "\(drain.output)")
+                #expect(cluster.nodes[2...3].allSatisfy { cluster.shards(on: $0).isEmpty })
+                #expect(try cluster.waitUntilReady().group("decode-0")?.generation == 2)
+                let log = try cluster.ask(cluster.nodes[0], ["logs", "decode-0.g1.r1"])
+                #expect(log.output.contains("node rank 1 of 2"), "\(log.output)")
+            }
+        }
+
         @Test func `without a spare node a drain is refused, and --force stops the group instead`()
             throws
         {
@@ -64,7 +90,7 @@ extension EndToEnd {
                 #expect(try cluster.status(cluster.nodes[1]).launches == before.launches)
 
                 let forced = try cluster.ask(
-                    cluster.nodes[1], ["drain", "node-4", "--force", "--json"])
+                    cluster.nodes[1], ["drain", "node-4", "--force", "--yes", "--json"])
                 #expect(forced.code == 0, "\(forced.output)")
                 let report = try JSONValue(parsing: forced.output)
                 #expect(report["drained"] == true)

@@ -40,7 +40,7 @@ extension EndToEnd {
                     $0.isReady && $0.knowsAllProcesses && $0.hasQuorum && $0.term > before.term
                 }
                 #expect(after.launches == before.launches)
-                let restart = try cluster.ask(spares[0], ["restart", "mixed-0"])
+                let restart = try cluster.ask(spares[0], ["restart", "mixed-0", "--yes"])
                 #expect(restart.code == 0, "\(restart.output)")
                 try cluster.wait(for: "the next generation") {
                     $0.isReady && $0.group("mixed-0")?.generation == 2

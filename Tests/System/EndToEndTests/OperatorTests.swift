@@ -11,7 +11,7 @@ extension EndToEnd {
         private func checkThatStopNeedsYes(_ cluster: TestCluster) throws {
             let asked = try cluster.ask(cluster.nodes[3], ["stop"])
             #expect(asked.code == 1, "\(asked.output)")
-            for part in ["nothing was done", "in flight", "--yes"] {
+            for part in ["nothing was done", "until another order ends it", "--yes"] {
                 #expect(asked.output.contains(part), "\(part): \(asked.output)")
             }
             #expect(try cluster.status(cluster.nodes[3]).json["wanted"] == "running")
@@ -29,7 +29,7 @@ extension EndToEnd {
                 try checkThatStopNeedsYes(cluster)
                 let stop = try cluster.ask(cluster.nodes[3], ["stop", "--yes"])
                 #expect(stop.code == 0, "\(stop.output)")
-                #expect(stop.output.hasPrefix("the deployment: stop agreed"), "\(stop.output)")
+                #expect(stop.output.contains("the deployment: stop agreed"), "\(stop.output)")
                 #expect(
                     stop.output.hasSuffix("done: the deployment has stopped\n"),
                     "\(stop.output)")
@@ -50,12 +50,12 @@ extension EndToEnd {
                 }
                 #expect(log.process.exit == nil)
 
-                let restart = try cluster.ask(cluster.nodes[1], ["restart", "decode-0"])
+                let restart = try cluster.ask(cluster.nodes[1], ["restart", "decode-0", "--yes"])
                 #expect(restart.code == 0, "\(restart.output)")
+                #expect(restart.output.contains("the time of 1 load"), "\(restart.output)")
                 #expect(
-                    restart.output.hasPrefix(
-                        "decode-0: restart agreed; generation 2 ends, generation 3 follows; "))
-                #expect(restart.output.matches(of: /, for \d/).count >= 2, "\(restart.output)")
+                    restart.output.contains("decode-0: generation 3 starting"), "\(restart.output)")
+
                 #expect(restart.output.hasSuffix("done: decode-0 serves\n"), "\(restart.output)")
                 let after = try cluster.waitUntilReady()
                 #expect(after.group("decode-0")?.generation == 3)
@@ -89,12 +89,12 @@ extension EndToEnd {
                 )
                 try cluster.lose(cluster.nodes[3])
                 try cluster.wait(for: "the loss") { $0.members["node-4"] == "dead" }
-                let restart = try cluster.ask(asked, ["restart", "decode-0"])
+                let restart = try cluster.ask(asked, ["restart", "decode-0", "--yes"])
                 #expect(restart.code == 1, "\(restart.output)")
                 #expect(
                     restart.output.contains("decode-0 waits for nodes")
                         && restart.output.contains("node-4 is out of reach"), "\(restart.output)")
-                let stop = try cluster.ask(asked, ["stop", "decode-0", "--timeout", "3s"])
+                let stop = try cluster.ask(asked, ["stop", "decode-0", "--yes", "--timeout", "3s"])
                 #expect(stop.code == 8, "\(stop.output)")
                 #expect(stop.output.contains("the agent of node-4 does not answer"))
             }
@@ -103,7 +103,7 @@ extension EndToEnd {
         @Test func `the deployment is not ready while the operator has stopped a group`() throws {
             try TestCluster.run { cluster in
                 try cluster.waitUntilReady()
-                let stop = try cluster.ask(cluster.nodes[1], ["stop", "decode-0"])
+                let stop = try cluster.ask(cluster.nodes[1], ["stop", "decode-0", "--yes"])
                 #expect(stop.code == 0, "\(stop.output)")
                 let reason = "decode-0 is stopped by the operator; no decode group serves"
                 let stopped = try cluster.wait(for: "stopped") { $0.reasons == [reason] }
@@ -163,7 +163,7 @@ extension EndToEnd {
                 try cluster.wait(for: "the log to be followed") {
                     log.output.contains("told to wedge")
                 }
-                _ = try cluster.ask(first, ["restart", "decode-0"])
+                _ = try cluster.ask(first, ["restart", "decode-0", "--yes"])
                 try cluster.wait(for: "the events to be followed") {
                     events.output.contains("restarted")
                 }

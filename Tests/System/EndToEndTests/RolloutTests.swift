@@ -28,13 +28,13 @@ extension EndToEnd {
                 let file = try changedFile(cluster)
                 let shown = try cluster.ask(cluster.nodes[1], ["plan", "--diff", file])
                 #expect(shown.code == 0, "\(shown.output)")
-                #expect(shown.output.hasPrefix("would restart"), "\(shown.output)")
                 for part in [
-                    "prefill-0 goes on: every byte", "decode-0 restarts (generation 2)",
-                    "rank 0 on node-3", "+ GLM_TEST_MARK=7",
+                    "prefill-0 is unchanged", "decode-0 changes (generation 2)",
+                    "+ GLM_TEST_MARK=7",
                     "roles.decode.environment.GLM_TEST_MARK: nothing -> 7",
-                    "would restart one at a time, each when the previous group serves: decode-0",
-                    "decode-0 is the only decode group that runs: no request is answered while it restarts",
+                    "decode-0 loads on node-3, node-4", "no router starts or ends",
+                    "the time of 1 load",
+
                 ] {
                     #expect(shown.output.contains(part), "\(part): \(shown.output)")
                 }
@@ -42,7 +42,7 @@ extension EndToEnd {
 
                 let asked = try cluster.ask(cluster.nodes[2], ["apply", file])
                 #expect(asked.code == 1, "\(asked.output)")
-                for part in ["nothing was done", "serves: decode-0", "0 requests in flight"] {
+                for part in ["nothing was done", "the time of 1 load"] {
                     #expect(asked.output.contains(part), "\(part): \(asked.output)")
                 }
                 #expect(try cluster.status(cluster.nodes[0]).launches == before.launches)
@@ -65,7 +65,7 @@ extension EndToEnd {
                 #expect(calm.notes.contains { $0.contains("differs from revision 2") })
                 #expect(calm.notes.contains { $0.contains("GLM_TEST_MARK") }, "\(calm.notes)")
                 let again = try cluster.ask(cluster.nodes[1], ["plan", "--diff", file])
-                #expect(again.output.contains("nothing that runs would restart"))
+                #expect(again.output.contains("no group starts or ends"))
 
                 let undone = try cluster.ask(cluster.nodes[3], ["apply", "--undo", "--yes"])
                 #expect(undone.code == 0, "\(undone.output)")
@@ -92,7 +92,7 @@ extension EndToEnd {
                 let json = try cluster.ask(node, ["deployment", "--json"]).output
                 #expect(try apply(json).contains("nothing changes"))
                 let edited = printed.replacing("load_limit: \"1m\"", with: "load_limit: 2m")
-                #expect(try apply(edited).contains("no group restarts"))
+                #expect(try apply(edited).contains("no group starts or ends"))
                 #expect(try cluster.ask(node, ["apply", "--revision", "1"]).code == 0)
                 #expect(try cluster.ask(node, ["deployment"]).output == printed)
                 let history = try cluster.ask(node, ["deployment", "history"]).output
@@ -122,12 +122,12 @@ extension EndToEnd {
         }
 
         @Test
-        func `a change whose group does not start is reported, and the other groups keep serving`()
+        func `a change whose group does not start is undone, and the old groups keep serving`()
             throws
         {
             var settings = ClusterSettings()
             settings.hasOwnStore = true
-            settings.timing = ["restart_budget": "2"]
+            settings.spares = 2
             try TestCluster.run(settings) { cluster in
                 let before = try cluster.waitUntilReady()
                 let path = "\(cluster.nodes[0].directory)/broken.yaml"
@@ -153,13 +153,42 @@ extension EndToEnd {
                     "  environment:\n",
                     with: "  environment:\n    GLM_REHEARSAL_FAULT: \"crash-at-start\"\n")
                 try Files.replace(path, with: Array(broken.utf8))
-                let applied = try cluster.ask(cluster.nodes[2], ["apply", path, "--yes"])
+                let applied = try cluster.ask(cluster.nodes[2], ["apply", path])
                 #expect(applied.code == 1, "\(applied.output)")
-                #expect(applied.output.contains("still to come"), "\(applied.output)")
-                #expect(applied.output.contains("glm-agent apply --undo"), "\(applied.output)")
-                let halted = try cluster.status(cluster.nodes[3])
-                #expect(halted.json["rollout"]?["is_halted"] == true)
-                #expect(halted.group("decode-0")?.pids == before.group("decode-0")?.pids)
+                for part in ["revision 2 is undone", "What failed first", "logs decode-0.g2."] {
+                    #expect(applied.output.contains(part), "\(part): \(applied.output)")
+                }
+                let undo = try cluster.ask(cluster.nodes[3], ["apply", "--undo"])
+                #expect(undo.code == 0 && undo.output.contains("agreed"), "\(undo.output)")
+                let after = try cluster.status(cluster.nodes[3])
+                #expect(after.isReady && after.launches == before.launches)
+                #expect(
+                    after.notes.contains { $0.hasPrefix("revision 2 is undone") }, "\(after.notes)")
+                let why = try cluster.ask(cluster.nodes[3], ["why", "decode-0"])
+                #expect(why.output.contains("Generation 2 ended"), "\(why.output)")
+                let log = try cluster.ask(cluster.nodes[3], ["logs", "decode-0.g2.r0"])
+                #expect(log.code == 0 && !log.output.isEmpty, "\(log.output)")
+            }
+        }
+
+        @Test func `scale starts and ends only the difference`() throws {
+            var settings = ClusterSettings()
+            settings.spares = 2
+            try TestCluster.run(settings) { cluster in
+                let before = try cluster.waitUntilReady()
+                let node = cluster.nodes[1]
+                let tooMany = try cluster.ask(node, ["scale", "prefill=3"])
+                #expect(
+                    tooMany.code == 1 && tooMany.output.contains("would not fit"),
+                    "\(tooMany.output)")
+                #expect(try cluster.ask(node, ["scale", "prefil=2"]).code == 2)
+                let more = try cluster.ask(node, ["scale", "prefill=2"])
+                #expect(more.code == 0, "\(more.output)")
+                #expect(try cluster.status(node).group("prefill-1")?.state == "ready")
+                let fewer = try cluster.ask(node, ["scale", "prefill=1", "decode=1"])
+                #expect(fewer.code == 0, "\(fewer.output)")
+                #expect(cluster.nodes[4...5].allSatisfy { cluster.shards(on: $0).isEmpty })
+                #expect(try cluster.status(node).launches == before.launches)
             }
         }
     }

@@ -45,7 +45,7 @@ extension EndToEnd {
                 let log = try cluster.ask(first, ["logs", "prefill-0/0"])
                 #expect(
                     log.code == 0 || log.output.contains("its log was removed"), "\(log.output)")
-                let drain = try cluster.ask(first, ["drain", last.name])
+                let drain = try cluster.ask(first, ["drain", last.name, "--yes"])
                 #expect(drain.code == 0, "\(drain.output)")
                 let stop = try cluster.ask(first, ["stop", "--yes"])
                 #expect(stop.code == 0, "\(stop.output)")

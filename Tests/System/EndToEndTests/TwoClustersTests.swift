@@ -25,7 +25,7 @@ extension EndToEnd {
                 for node in others { try cluster.removeState(of: node) }
                 for node in others { try cluster.start(node) }
                 try cluster.waitUntilReady(on: others[0])
-                let restart = try cluster.ask(others[0], ["restart", "mixed-0"])
+                let restart = try cluster.ask(others[0], ["restart", "mixed-0", "--yes"])
                 #expect(restart.code == 0, "\(restart.output)")
 
                 for node in former { try cluster.start(node) }
@@ -38,12 +38,12 @@ extension EndToEnd {
                 let left = former.flatMap(cluster.shards).map(\.processID)
                 #expect(pids.allSatisfy(left.contains), "\(cluster.agentLog(former[0]))")
 
-                let again = try cluster.ask(others[0], ["restart", "mixed-0"])
+                let again = try cluster.ask(others[0], ["restart", "mixed-0", "--yes"])
                 #expect(again.code == 0, "\(again.output)")
                 #expect(try cluster.status(others[0]).group("mixed-0")?.generation == 3)
                 #expect(pids.allSatisfy(former.flatMap(cluster.shards).map(\.processID).contains))
 
-                let drain = try cluster.ask(former[0], ["drain", former[0].name])
+                let drain = try cluster.ask(former[0], ["drain", former[0].name, "--yes"])
                 #expect(drain.code == 0, "\(drain.output)")
                 try cluster.wait(for: "the end of the engine") {
                     cluster.shards(on: former[0]).isEmpty

@@ -83,8 +83,11 @@ class OpenAPI(unittest.TestCase):
         self.check("/v1/apply", {"deployment": deployment, "at_once": False})
         for order in ["cordon", "drain", "uncordon"]:
             self.check(f"/v1/{order}", {"node": "node-5"})
+        self.check("/v1/scale", {"groups": {"prefill": 1}})
+        self.check("/v1/restart", {"group": "decode-0", "dry_run": True, "no_borrow": True})
+        self.check("/v1/stop", {"group": "decode-0"}, expected=409)
         for order in ["restart", "stop"]:
-            self.check(f"/v1/{order}", {"group": "decode-0"})
+            self.check(f"/v1/{order}", {"group": "decode-0", "interrupt": True})
         wait_for("the stop", lambda: self.cluster.status()["groups"][1]["state"] == "stopped")
         self.assertIn("glm-agent start decode-0", self.check("/v1/problems"))
         self.check("/readyz", expected=503)
