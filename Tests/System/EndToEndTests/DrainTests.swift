@@ -37,7 +37,7 @@ extension EndToEnd {
                 #expect(shown.contains("alive, drained"), "\(shown)")
                 let restart = after.json.elements("groups").last?["last_restart"]
                 #expect(restart?.text("asked_by") == "operator", "\(restart?.compact ?? "")")
-                #expect(restart?.text("why") == "node-4 is drained: node-5 takes rank 1")
+                #expect(restart?.text("why") == "node-4, which holds rank 1, is drained")
 
                 let back = try cluster.ask(cluster.nodes[3], ["uncordon", "node-4"])
                 #expect(back.code == 0, "\(back.output)")

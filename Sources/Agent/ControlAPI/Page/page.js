@@ -9,7 +9,8 @@ const EVENTS_SHOWN = 8;
 const PROBLEMS_SHOWN = 4;
 const DENSE_ABOVE_NODES = 24;
 const DIES_PER_NODE = 16;
-const BAD_EVENTS = ["failed", "lost", "not-serving", "reduced"];
+const BAD_EVENTS = ["failed", "lost", "not-serving", "reduced", "undone"];
+const PREDECESSOR_STATES = { serving: "serves", finishing: "finishes its requests", stopping: "stops" };
 const SYMBOLS = { good: "✓", warning: "▲", error: "✕", neutral: "○" };
 // The hues of the groups of each role. Red and amber are reserved for problems.
 const HUES = { prefill: ["blue", "violet"], decode: ["teal", "green"], mixed: ["blue", "teal", "violet", "green"] };
@@ -262,6 +263,8 @@ function groupCard(data, group) {
     remark(list(
       `generation ${group.generation}`, group.next_launch && `next launch at ${clock(group.next_launch)}`,
       group.serving && groupLoad(status.traffic?.groups.find((load) => load.name === group.name)))),
+    (status.rollout?.predecessors ?? []).filter((old) => old.group === group.name).map((old) =>
+      remark(`generation ${old.generation} on ${old.nodes.join(", ")} ${PREDECESSOR_STATES[old.state]}`)),
     problem ? sentence(problem.sentences[0]) : remark(group.why));
 }
 

@@ -54,12 +54,12 @@ struct RestartedGoal: Goal {
 }
 
 extension ClusterStatus {
-    /// The groups that have served before, and are on their way back. A group without nodes has no way back yet.
+    /// The groups that have served before, and have ended since. A group without nodes is not awaited.
     func paused(since before: ClusterStatus) -> [Group] {
         let served = before.allGroups.filter { $0.availability.serving == true }.map(\.name)
         return allGroups.filter {
             served.contains($0.name) && !$0.availability.unplaced
-                && [.stopping, .waiting, .starting].contains($0.state)
+                && [.stopping, .waiting, .starting, .backoff, .failed].contains($0.state)
         }
     }
 }

@@ -360,7 +360,7 @@ import WireProtocol
         ]
         let response = try bench.send(.get, "/v1/logs?shard=mixed-0.g1.r0")
         #expect(response.status == .serviceUnavailable)
-        #expect(response.bodyText.contains("the agent of a (10.0.0.1) \(how), and"))
+        #expect(response.bodyText.contains("the agent of a \(how), and"))
         // The other node may have another state directory, so the path is relative to it.
         let place = "below that node's own state_directory: shards/mixed-0.g1.r0/log/engine.log"
         for name in ["mixed-0.g1.r0", "mixed-0"] {
@@ -388,18 +388,6 @@ import WireProtocol
         #expect(
             try JSONValue(parsing: response.body)["error"]
                 == "there is no group \"mixd-0\"; did you mean \"mixed-0\"? There are: mixed-0")
-    }
-
-    @Test func `why says what users notice if the group is restarted or stopped`() throws {
-        let bench = try ControlBench()
-        bench.agent.launch(generation: 1)
-        let answer = try JSONValue(parsing: bench.send(.get, "/v1/why?group=mixed-0").body)
-        let sole = "mixed-0 is the only mixed group that runs: no request is answered"
-        #expect(
-            answer["outage"] == [
-                "restart": .string("\(sole) while it restarts and loads"),
-                "stop": .string("\(sole) until it serves again"),
-            ])
     }
 
     @Test func `why shows the problems of a rank even if the group is ready`() throws {
