@@ -268,10 +268,10 @@ paths:
   /v1/restart:
     post:
       x-role: change
-      summary: End the generation of a group and launch the next one, with a fresh restart budget
+      summary: Replace the generation of a group by the next one, with a fresh restart budget
       requestBody:
         required: true
-        content: {application/json: {schema: {type: object, required: [group], properties: {group: {type: string}}}}}
+        content: {application/json: {schema: {$ref: "#/components/schemas/Order", required: [group]}}}
       responses:
         "200": {$ref: "#/components/responses/Accepted"}
         default: {$ref: "#/components/responses/Refused"}
@@ -280,7 +280,7 @@ paths:
       x-role: change
       summary: Stop a group or the deployment. The agents continue to run
       requestBody:
-        content: {application/json: {schema: {$ref: "#/components/schemas/GroupOrder"}}}
+        content: {application/json: {schema: {$ref: "#/components/schemas/Order"}}}
       responses:
         "200": {$ref: "#/components/responses/Accepted"}
         default: {$ref: "#/components/responses/Refused"}
@@ -289,7 +289,7 @@ paths:
       x-role: change
       summary: Let a group or the deployment run again
       requestBody:
-        content: {application/json: {schema: {$ref: "#/components/schemas/GroupOrder"}}}
+        content: {application/json: {schema: {$ref: "#/components/schemas/Order"}}}
       responses:
         "200": {$ref: "#/components/responses/Accepted"}
         default: {$ref: "#/components/responses/Refused"}
@@ -299,18 +299,18 @@ paths:
       summary: Give a node no new ranks. It keeps those that it has
       requestBody:
         required: true
-        content: {application/json: {schema: {$ref: "#/components/schemas/NodeOrder"}}}
+        content: {application/json: {schema: {$ref: "#/components/schemas/Order"}}}
       responses:
         "200": {$ref: "#/components/responses/Accepted"}
         default: {$ref: "#/components/responses/Refused"}
   /v1/drain:
     post:
       x-role: change
-      summary: Cordon a node and move each of its ranks to a spare
-      description: If a rank has no spare, the answer is 503 and nothing changes. With `force`, its group stops.
+      summary: Cordon nodes, and replace the groups that have a rank there
+      description: If no other node can take a rank, the answer is 503 and nothing changes. With `force`, its group stops.
       requestBody:
         required: true
-        content: {application/json: {schema: {$ref: "#/components/schemas/NodeOrder"}}}
+        content: {application/json: {schema: {$ref: "#/components/schemas/Order"}}}
       responses:
         "200": {$ref: "#/components/responses/Accepted"}
         default: {$ref: "#/components/responses/Refused"}
@@ -320,7 +320,7 @@ paths:
       summary: Take back a cordon or a drain
       requestBody:
         required: true
-        content: {application/json: {schema: {$ref: "#/components/schemas/NodeOrder"}}}
+        content: {application/json: {schema: {$ref: "#/components/schemas/Order"}}}
       responses:
         "200": {$ref: "#/components/responses/Accepted"}
         default: {$ref: "#/components/responses/Refused"}
@@ -331,7 +331,18 @@ paths:
       description: The deployment becomes the next revision, unless it is in force already.
       requestBody:
         required: true
-        content: {application/json: {schema: {$ref: "#/components/schemas/DeploymentOrder"}}}
+        content: {application/json: {schema: {$ref: "#/components/schemas/Order", required: [deployment]}}}
+      responses:
+        "200": {$ref: "#/components/responses/Accepted"}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/scale:
+    post:
+      x-role: change
+      summary: Apply the deployment in force with other numbers of groups
+      description: The cluster makes the new deployment when it commits the order, so no concurrent change is lost. While a fallback runs, the answer is 409.
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/Order", required: [groups]}}}
       responses:
         "200": {$ref: "#/components/responses/Accepted"}
         default: {$ref: "#/components/responses/Refused"}
@@ -345,7 +356,7 @@ paths:
         the file of this node does not allow is refused.
       requestBody:
         required: true
-        content: {application/json: {schema: {$ref: "#/components/schemas/DeploymentOrder"}}}
+        content: {application/json: {schema: {$ref: "#/components/schemas/Order", required: [deployment]}}}
       responses:
         "200":
           description: Lists are in the order of the launch.
@@ -402,8 +413,8 @@ components:
 
   responses:
     Accepted:
-      description: The order is committed. A repeated cordon, uncordon, deployment or order about a node is accepted too.
-      content: {application/json: {schema: {$ref: "#/components/schemas/Acceptance"}}}
+      description: The order is committed. A repeated cordon, uncordon, deployment or order about a node is accepted too. A dry run has only the preview.
+      content: {application/json: {schema: {oneOf: [{$ref: "#/components/schemas/Acceptance"}, {$ref: "#/components/schemas/DryRun"}]}}}
     Refused:
       description: |
         - 400: A parameter or the body cannot be read.
@@ -411,7 +422,7 @@ components:
         - 403: The user or the token lacks the role.
         - 404: There is no such path, node, group or shard, or the object does not exist yet. The error lists the known names.
         - 405: The path does not support the method.
-        - 409: The order about nodes is harmful, or the order contradicts a newly committed change.
+        - 409: The order would interrupt the service, is harmful to the nodes, or contradicts a newly committed change.
         - 503: There is no leader or no quorum, the node of a log cannot be reached, or the cluster is not ready.
         - 504: The order was not committed in time, or the leader did not answer. It may still be committed, so check the events.
       content: {application/json: {schema: {$ref: "#/components/schemas/Refusal"}}}
@@ -426,6 +437,7 @@ components:
         error: {type: string}
         what_to_do: {type: [string, "null"], description: "Null if there is no remedy, or if `error` contains it."}
         unknown_name: {type: boolean, description: "The cluster has no node, group or shard of the requested name."}
+        preview: {$ref: "#/components/schemas/Preview", description: "Only if the order is refused because it would interrupt the service."}
     Members:
       type: object
       required: [members, leader]
@@ -479,7 +491,7 @@ components:
         sentences: {type: array, items: {type: string}, description: "The most important sentence comes first."}
     Why:
       type: object
-      required: [group, state, generation, why, waits_for, serving, next_launch, restarts, last_failure, last_restart, ranks, outage]
+      required: [group, state, generation, why, waits_for, serving, next_launch, restarts, last_failure, last_restart, ranks]
       properties:
         group: {type: string}
         state: {$ref: "status.schema.json#/$defs/group_state"}
@@ -497,7 +509,6 @@ components:
           type: array
           items: {$ref: "#/components/schemas/RankProblem"}
           description: Only the ranks that report a problem.
-        outage: {$ref: "#/components/schemas/Outage"}
     RankProblem:
       type: object
       required: [rank, node, state, why]
@@ -506,13 +517,6 @@ components:
         node: {type: string}
         state: {type: string}
         why: {type: string}
-    Outage:
-      description: What users notice if the group is restarted or stopped now. Null if they notice nothing.
-      type: object
-      required: [restart, stop]
-      properties:
-        restart: {type: [string, "null"]}
-        stop: {type: [string, "null"]}
     Deployment:
       type: object
       required: [profile, profile_yaml, model_path, engine, policy]
@@ -648,16 +652,20 @@ components:
         node: {type: string}
         reported_at: {$ref: "status.schema.json#/$defs/time"}
         inventory: {type: object, description: "inventory.md specifies it."}
-    GroupOrder:
+    Order:
+      description: Each order uses only some of the members.
       type: object
       properties:
-        group: {type: [string, "null"], description: "Without a group, the order concerns the whole deployment."}
-    NodeOrder:
-      type: object
-      required: [node]
-      properties:
-        node: {type: string}
-        force: {type: boolean, description: "Only for a drain."}
+        group: {type: [string, "null"], description: "Without a group, a stop or a start concerns the whole deployment."}
+        node: {type: string, description: "For a cordon, a drain or an uncordon."}
+        nodes: {type: array, items: {type: string}, description: "Several nodes in place of `node`."}
+        force: {type: boolean, description: "For a drain: stop the groups that no other node can take."}
+        deployment: {$ref: "#/components/schemas/Deployment"}
+        groups: {type: object, additionalProperties: {type: integer, minimum: 1, maximum: 256}, description: "For scale: the number of groups of prefill, decode or mixed."}
+        dry_run: {type: boolean, description: "Answer with the preview, and change nothing."}
+        interrupt: {type: boolean, description: "Accept a time in which no request is answered."}
+        at_once: {type: boolean, description: "End the groups now, without a successor and without finishing their requests."}
+        no_borrow: {type: boolean, description: "Never pause a group of another role to get nodes for a successor."}
     MembersOrder:
       type: object
       required: [order, node]
@@ -668,12 +676,38 @@ components:
         super_pod: {type: string, description: "Only for `add` and `invite`."}
         force: {type: boolean, description: "Only for `remove`."}
         lifetime_seconds: {type: integer, description: "Only for `invite`: how long the join token is valid. The default is 3600."}
-    DeploymentOrder:
+    DryRun:
       type: object
-      required: [deployment]
+      required: [preview]
       properties:
-        deployment: {$ref: "#/components/schemas/Deployment"}
-        at_once: {type: boolean, description: "Restart all groups that the given deployment changes together."}
+        preview: {$ref: "#/components/schemas/Preview"}
+    Preview:
+      description: What the order does if nothing fails. It includes the rest of earlier orders.
+      type: object
+      required: [steps, lowest, final, loads_without_answer, interrupts, serves_at_end, load_seconds, stuck]
+      properties:
+        steps: {type: array, items: {$ref: "#/components/schemas/Step"}}
+        lowest: {type: array, items: {$ref: "#/components/schemas/Capacity"}, description: "The smallest number of serving groups of each role."}
+        final: {type: array, items: {$ref: "#/components/schemas/Capacity"}}
+        loads_without_answer: {type: integer, description: "The loads, one after the other, during which no request is answered."}
+        interrupts: {type: boolean, description: "Whether there is any time without an answer."}
+        serves_at_end: {type: boolean}
+        load_seconds: {type: [number, "null"], description: "The longest last load of the groups that load."}
+        stuck: {type: array, items: {type: string}, description: "The groups that stay as they are, for lack of nodes."}
+    Step:
+      type: object
+      required: [kind, group, nodes, after_loads]
+      properties:
+        kind:
+          enum: [load, admit, drain, end]
+          description: The group starts; it has passed its test, and gets requests; it finishes its requests, and ends; it ends without that.
+        group: {type: string}
+        nodes: {type: array, items: {type: string}}
+        after_loads: {type: integer, description: "The loads that must finish one after the other before this step."}
+    Capacity:
+      type: object
+      required: [role, serving, wanted]
+      properties: {role: {type: string}, serving: {type: integer}, wanted: {type: integer}}
     Acceptance:
       type: object
       required: [accepted, order, group, node, generation, text]
@@ -691,7 +725,7 @@ components:
         token: {type: [string, "null"], description: "The join token of an `invite`."}
     Difference:
       type: object
-      required: [profile, from, settings, groups, restart_with_the_store, store_owner]
+      required: [profile, from, settings, groups]
       properties:
         profile: {type: string}
         from: {type: [string, "null"]}
@@ -702,8 +736,6 @@ components:
             required: [setting, old, new]
             properties: {setting: {type: string}, old: {type: [string, "null"]}, new: {type: [string, "null"]}}
         groups: {type: array, items: {$ref: "#/components/schemas/GroupDifference"}}
-        restart_with_the_store: {type: array, items: {type: string}}
-        store_owner: {type: [string, "null"]}
     GroupDifference:
       type: object
       required: [group, change, ranks]
