@@ -19,7 +19,8 @@ func maintainNodes(_ invocation: Invocation) throws -> ExitCode {
         !record.done.contains(NodeID($0.node)) || $0.node == record.node?.name
     }.map { (name: $0.node, destination: $0.address, address: String?.some($0.address)) }
     var run = MaintenanceRun(
-        invocation: invocation, hosts: try RemoteNode.connect(invocation, to: entries),
+        invocation: invocation,
+        hosts: try RemoteNode.connect(invocation, to: entries, rebooting: record.node?.name),
         command: command, limit: limit, record: record)
 
     let planner = run.planner(status)

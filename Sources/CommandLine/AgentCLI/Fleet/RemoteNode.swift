@@ -114,7 +114,10 @@ extension RemoteNode {
         return try connect(invocation, to: entries)
     }
 
-    static func connect(_ invocation: Invocation, to entries: [Entry]) throws -> [RemoteNode] {
+    /// The node `rebooting` is not surveyed, so it need not answer now.
+    static func connect(_ invocation: Invocation, to entries: [Entry], rebooting: String? = nil)
+        throws -> [RemoteNode]
+    {
         // If an option is given twice, ssh uses the first value, which is that of the operator.
         let ssh =
             (invocation.arguments[.ssh] ?? "ssh")
@@ -125,10 +128,12 @@ extension RemoteNode {
                 name: $0.name, givenAddress: $0.address,
                 ssh: "\(ssh) -- \(shellQuoted($0.destination))", loop: loop)
         }
-        let surveys = try nodes.map { try $0.start(["survey"]) }.values(
+        let asked = nodes.filter { $0.name != rebooting }
+        let surveys = try asked.map { try $0.start(["survey"]) }.values(
             whatToDo: "Nothing was changed. `ssh NODE` must work without a question, as root or "
                 + "as a user whose sudo needs no password. --nodes and --ssh say how to connect.")
-        return try zip(nodes, surveys).map { try $0.knowing($1) }
+        return try zip(asked, surveys).map { try $0.knowing($1) }
+            + nodes.filter { $0.name == rebooting }
     }
 
     typealias Entry = (name: String, destination: String, address: String?)
