@@ -105,7 +105,8 @@ extension ReplicatedState {
         update(record)
     }
 
-    /// A failure counts against MemFabric only if the same launch has worked before, and nothing serves in its place.
+    /// A failure counts against MemFabric only if the same launch has worked before. If a predecessor still serves, the other
+    /// groups continue, because their restart would interrupt the service.
     mutating func pairsChecked(
         _ command: Command, _ name: GroupName, _ generation: Generation, failure: CanaryFinding?
     ) -> CommandRefusal? {
@@ -122,21 +123,21 @@ extension ReplicatedState {
         let isKnown =
             record.traffic == .admitted
             || deployment(ofRevision: provenRevision)?.runsTheSame(launched) == true
-        guard let rule = record.pairing.rule, isKnown, failure.verdict == .unexplained,
-            !partners(of: record).isEmpty,
-            servingPredecessor(of: name) == nil
-        else {
-            record.pairing.dueEnd = .canaryFailed(
-                RankPlace(.master, on: launched.ranks[0].node), failure)
-            update(record)
-            return nil
-        }
-        if !restartsJointly(launched.role, with: rule) {
+        let rule =
+            isKnown && failure.verdict == .unexplained && !partners(of: record).isEmpty
+            ? record.pairing.rule : nil
+        if let rule, !restartsJointly(launched.role, with: rule) {
             failedLoneRestarts.append(
                 FailedLoneRestart(role: launched.role, memfabric: rule.version, time: command.time))
             failedLoneRestarts = failedLoneRestarts.suffix(Self.failedLoneRestartLimit)
         }
-        endServingPairs(.jointRestart(with: name, memfabric: rule.version, failure: failure))
+        if let rule, servingPredecessor(of: name) == nil {
+            endServingPairs(.jointRestart(with: name, memfabric: rule.version, failure: failure))
+        } else {
+            record.pairing.dueEnd = .canaryFailed(
+                RankPlace(.master, on: launched.ranks[0].node), failure)
+            update(record)
+        }
         return nil
     }
 

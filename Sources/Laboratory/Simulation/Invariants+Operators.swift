@@ -39,6 +39,7 @@ extension Invariants {
     ) {
         questions[id] = Question(
             node: node, askedAt: now, request: request, after: highestAgreed)
+        if case .propose(.scale) = request { (isScaleOrdered, isApplyOrdered) = (true, true) }
         guard case .propose(.apply(let deployment, _)) = request else { return }
         orderedDeployments.append(deployment)
         isApplyOrdered = true

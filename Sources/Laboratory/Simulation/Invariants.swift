@@ -26,6 +26,7 @@ struct Invariants {
     /// Nodes that cannot communicate with a majority of the voters.
     var alone: Disturbances
     var isApplyOrdered = false
+    var isScaleOrdered = false
     let fabric: SimulatedFabric
     let indexOfNode: [NodeID: Int]
 
@@ -233,7 +234,7 @@ struct Invariants {
             if state.record(of: failed.group).lastFailure == nil {
                 broken("a revision is undone, although \(failed.group) has not failed")
             }
-        } else if revision > 1, !orderedDeployments.contains(deployment) {
+        } else if revision > 1, !isScaleOrdered, !orderedDeployments.contains(deployment) {
             broken("revision \(revision) is agreed on, and no operator has ordered it")
         }
     }

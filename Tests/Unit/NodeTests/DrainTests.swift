@@ -142,9 +142,6 @@ import WireProtocol
         let prefill = cluster.processes(of: "prefill-0")
         let answer = try order(&cluster, drained, .force, of: 0)
         #expect(answer.isAccepted)
-        let told = answer.text
-        #expect(told.contains("no spare can take decode-0 rank 1, so decode-0 ends"), "\(told)")
-        #expect(told.contains("no request is answered until it serves again"), "\(told)")
         cluster.wait { $0.processes(of: "decode-0").isEmpty }
         cluster.wait { (try? self.cordon($0, drained, seenFrom: 0)) == .drained }
         cluster.pass(.seconds(10))

@@ -14,7 +14,7 @@ import WireProtocol
 
 @Suite struct LaunchGateTests {
     private static let held = "die 5 held by process 4711 (python3)"
-    private static let holdsDie: @Sendable (inout NodeInventory) -> Void = {
+    static let holdsDie: @Sendable (inout NodeInventory) -> Void = {
         let holder = DeviceHolder(
             processID: 4711, name: "python3", commandLine: "", devices: ["davinci5"])
         $0.holders = $0.holders.map { $0 + [holder] }

@@ -111,9 +111,8 @@ import Testing
     @Test func `the fallback runs if a decode node has an error`() throws {
         var cluster = try withFallback()
         cluster.simulation.invariants.maintenance.everClosed = [NodeID("node-4")]
-        cluster.simulation.hosts[3].missingWeights = [
-            cluster.simulation.configuration.deployment.modelPath
-        ]
+        cluster.simulation.hosts[3].defect = LaunchGateTests.holdsDie
+
         try cluster.killShard("decode-0", rank: 1)
         cluster.wait(.seconds(90)) { serving($0) == ["mixed-0"] }
     }

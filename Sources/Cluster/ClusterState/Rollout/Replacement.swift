@@ -121,7 +121,7 @@ extension Rollout {
 
     /// Other groups do not wait for a group that was given up or has lost a node, because it may be gone for long.
     private func isDownByOrder(_ record: GroupRecord) -> Bool {
-        if case .failed = record.phase { return false }
+        if record.hasFailedForGood { return false }
         // A router needs no test request, so it is admitted while it starts.
         return (record.name.role == .router ? !record.hasServed : record.traffic != .admitted)
             && state.restartLedger.sinceServed(record.name).first?.kind != .nodeLost

@@ -194,13 +194,18 @@ public struct Rollout {
             {
                 step.withdraw.append(old.id)
             } else if !new.takesTraffic,
-                isCurrent(old) || state.plan?.group(old.name) == nil
-                    || old.retirement == .restarted && new.hasFailedForGood
+                isCurrent(old) || cannotReplace(old, new)
             {
                 step.reinstate.append(old.id)
             }
         }
         return step == RolloutStep() ? nil : step
+    }
+
+    /// Whether a successor can no longer take over beside its predecessor.
+    private func cannotReplace(_ old: GroupRecord, _ new: GroupRecord) -> Bool {
+        state.plan?.group(old.name) == nil || old.retirement == .restarted && new.hasFailedForGood
+            || old.name.role.map { state.restartsJointly($0, with: old.pairing.rule) } == true
     }
 
     /// Whether the order for which a generation retired was taken back.

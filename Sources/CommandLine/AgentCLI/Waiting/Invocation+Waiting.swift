@@ -41,7 +41,7 @@ extension Invocation {
         if dryRun.preview.interrupts, try !confirms("this order interrupts the service") {
             return .failure
         }
-        (body.dryRun, body.interrupt) = (nil, dryRun.preview.interrupts || arguments.has(.yes))
+        (body.dryRun, body.interrupt) = (nil, dryRun.preview.interrupts)
         let answer: OrderAnswer = try control.post(path, body)
         let agreed = JSONValue(merging: answer, dryRun)
         guard let goal, !arguments.has(.noWait) else {
