@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
-"""The entry of the service, with real agents in a network of their own: Debian's HAProxy, and the key of api_key_file."""
+"""The entry of the service, with real agents in a network of their own: Debian's HAProxy, the key of api_key_file, and
+routers during a change."""
 
+import concurrent.futures
 import contextlib
 import csv
 import http.client
@@ -11,6 +13,7 @@ import signal
 import socket
 import subprocess
 import sys
+import time
 import unittest
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Monitoring"))
@@ -45,6 +48,11 @@ def is_answered(address, key=None):
     with contextlib.suppress(ConnectionRefusedError), stream(address, key=key) as response:
         return b"[DONE]" in response.read()
     return False
+
+
+def accepts(port):
+    with socket.socket() as client:
+        return client.connect_ex(("127.0.0.1", port)) == 0
 
 
 class Cluster(Lab):
@@ -92,7 +100,7 @@ class Balancer(Cluster):
             for node in self.nodes:
                 self.end(node)
             # This takes longer than HAProxy needs to drop a server.
-            for _ in range(4):
+            for _ in range(8):
                 with stream(BALANCER, tokens=20) as response:
                     self.assertIn(b"[DONE]", response.read())
             self.assertEqual({node for node, requests in self.servers().items() if requests}, ready)
@@ -113,6 +121,19 @@ class Balancer(Cluster):
         self.wait_until_ready()
         wait_for("HAProxy to find the router again", lambda: len(self.servers()) == 2)
 
+    def test_no_request_fails_while_both_routers_are_replaced(self):
+        self.balance("round_robin")
+        self.settings["overrides"]["router"]["arguments"]["--policy"] = "random"
+        file = self.directory / "new.yaml"
+        file.write_text(json.dumps(json.loads((self.directory / "node-1.yaml").read_text()) | self.settings))
+        with concurrent.futures.ThreadPoolExecutor() as pool, stream(BALANCER, tokens=600) as long:
+            order = pool.submit(self.glm, "apply", file)
+            while not order.done() or len(self.servers()) < 2:
+                self.assertTrue(is_answered(BALANCER))
+            order.result()
+            self.assertEqual([router["generation"] for router in self.status()["routers"]], [2, 2])
+            self.assertIn(b"[DONE]", long.read())
+
     def test_a_router_without_workers_gets_no_requests(self):
         self.balance("round_robin")
         self.glm("stop", "mixed-0", "--yes")
@@ -126,6 +147,47 @@ class Balancer(Cluster):
         said = subprocess.run([PROGRAM, "haproxy", "--socket", self.directory / "node-1.sock"], capture_output=True, text=True)
         self.assertEqual((said.returncode, said.stdout), (1, ""))
         self.assertIn("endpoint: balancer", said.stderr)
+
+
+class Change(Lab):
+    """What the changes rely on. The real router and the rehearsal router must meet the same expectations."""
+
+    def check(self, *python):
+        engine, router = "http://127.0.0.1:8000", f"http://{BALANCER}"
+        self.environment["GLM_REHEARSAL_TOKEN_SECONDS"] = "0.05"
+        self.spawn("engine", PROGRAM, "rehearsal-engine", "python3", "-m", "sglang.launch_server", "--model-path", "/model",
+                   "--served-model-name", "glm-5", "--host", "127.0.0.1", "--port", "8000")
+        wait_for("the engine", lambda: ask(f"{engine}/health")[0] == 200)
+        process = self.spawn("router", *python, "-m", "sglang_router.launch_router", "--worker-urls", engine, "--host", "127.0.0.1",
+                             "--port", "8080", "--retry-max-retries", "6", "--retry-initial-backoff-ms", "200",
+                             "--shutdown-grace-period-secs", "6", "--log-level", "error")
+        wait_for("the router", lambda: ask(f"{router}/readiness")[0] == 200)
+        with stream(BALANCER, tokens=60) as running:
+            [worker] = json.loads(ask(f"{router}/workers")[1])["workers"]
+            with send(BALANCER, "DELETE", f"/workers/{worker['id']}"):
+                wait_for("the removal", lambda: ask(f"{router}/readiness")[0] == 503)
+            self.assertIn(b"[DONE]", running.read(), "a removal cuts no stream")
+        began = time.monotonic()
+        with stream(BALANCER) as response:
+            self.assertEqual(response.status, 503)
+        self.assertAlmostEqual(time.monotonic() - began, 2.64, delta=0.8, msg="five growing pauses")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            waiting = pool.submit(is_answered, BALANCER)
+            time.sleep(0.5)
+            ask(f"{router}/workers", {"url": engine})
+            self.assertTrue(waiting.result(), "a request waits for a worker")
+        with stream(BALANCER, tokens=40) as short, stream(BALANCER, tokens=1000) as long:
+            process.terminate()
+            wait_for("the listener to close", lambda: not accepts(8080), 1)
+            self.assertIn(b"[DONE]", short.read(), "SIGTERM cuts no stream")
+            self.assertRaises((http.client.IncompleteRead, ConnectionError), long.read)
+        self.assertEqual(process.wait(10), 0)
+
+    def test_the_real_router(self):
+        self.check(ROOT / ".build/venv/bin/python")
+
+    def test_the_rehearsal_router(self):
+        self.check(PROGRAM, "rehearsal-engine", "python3")
 
 
 class Key(Cluster):

@@ -1,12 +1,14 @@
 """A cluster with a floating address, each node in a network namespace, and the steps of the scenarios.
 
-The agents have their default timings. They find a `python3` that runs the real router and rehearsal engines.
+The agents have their default timings. They find a `python3` that runs rehearsal engines, and the real router or
+the stand-in for sgl-router.
 """
 
 import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -54,9 +56,9 @@ def wait_for(what, condition, seconds):
 class Lab:
     """Use it in `with`: no process and no namespace is left afterwards."""
 
-    def __init__(self, program, layout, spares, directory):
+    def __init__(self, program, layout, spares, router, directory):
         count, settings = LAYOUTS[layout]
-        self.program, self.directory = program, directory
+        self.program, self.router, self.directory = program, router, directory
         self.nodes = range(1, count + spares + 1)
         # One more host is on the switch. It runs no agent.
         self.stranger = count + spares + 1
@@ -95,10 +97,15 @@ class Lab:
             path.parent.mkdir(0o700, parents=True, exist_ok=True)
             path.write_text(text)
             path.chmod(mode)
+            return path
 
         write("secret", os.urandom(32).hex())
         write("loads", "")
         python = REPOSITORY / ".build/venv/bin/python"
+        if self.router == "sgl-router":
+            # Without the packages of its site, this Python has no sglang_router.
+            python = write("bin/bare-python", f'#!/bin/sh\nexec "{sys.executable}" -S "$@"\n', 0o700)
+            shutil.copy(REPOSITORY / "Tests/Support/StandInRouter/sgl-router", self.directory / "bin")
         for name in ("python", "python3"):
             write(f"bin/{name}", PYTHON.format(directory=self.directory, program=self.program, python=python), 0o700)
         for name, version in (("sglang", SGLANG), ("memfabric_hybrid", MEMFABRIC)):
@@ -140,6 +147,10 @@ class Lab:
         """The generations of engine groups that were started."""
         return set((self.directory / "loads").read_text().splitlines())
 
+    def has_mixed(self):
+        """Whether an engine has refused a partner with other weights. The router may have hidden that by a retry."""
+        return any("has other weights" in log.read_text() for log in self.directory.glob("node-*/state/**/*.log"))
+
     def holders(self):
         """The nodes with power whose kernel has the address."""
         return [n for n in self.nodes if n not in self.lost and self._ip(n, "address", "show", "to", ADDRESS)]
@@ -175,9 +186,50 @@ class Lab:
         wait_for(f"`{command}` to say: {text}", lambda: text in " ".join(self.command(command).stdout.split()), 30)
 
     def step_order(self, *words):
-        result = self.command(*words)
+        result = self.command(*words, "--timeout", "6m")
         if result.returncode != 0:
             raise LabError(f"{' '.join(words)}: {result.stderr or result.stdout}")
+
+    def step_drain(self, target):
+        self.step_order("drain", f"node-{self.find(target)[0]}")
+
+    def _changed_file(self, change):
+        overrides = self.settings["overrides"]
+        if change == "weights":
+            self.settings["model_path"] += "-new"
+        elif change == "router":
+            overrides["router"] = {"arguments": {"--policy": "random"}}
+        elif change == "crashing-decode":
+            overrides["roles"] = {"decode": {"environment": {"GLM_REHEARSAL_FAULT": "crash-after:5"}}}
+        else:
+            overrides["roles"] = {change: {"arguments": {"--mem-fraction-static": 0.71}}}
+        file = self.directory / "node-1/new.yaml"
+        file.write_text(json.dumps(self.settings | {"node": "node-1"}))
+        return str(file)
+
+    def step_change(self, change):
+        """`weights`, `router`, or a role. No order has --yes, so one that would interrupt the service is refused."""
+        self.step_order("apply", self._changed_file(change))
+
+    def step_begin_change(self, change):
+        self.step_order("apply", self._changed_file(change), "--no-wait")
+
+    def step_change_in_vain(self, change, *words):
+        """The order must fail with these words."""
+        result = self.command("apply", self._changed_file(change), "--timeout", "6m")
+        said = " ".join((result.stdout + result.stderr).split())
+        if result.returncode == 0 or " ".join(words) not in said:
+            raise LabError(f"apply ended with {result.returncode}: {said}")
+
+    def step_await_loads(self, count):
+        """The loads at the start count too."""
+        wait_for(f"{count} loads", lambda: len(self.loads()) >= int(count), 150)
+
+    def step_kill_leader(self):
+        """Only its agent ends, because the loss of a whole node would fail the requests on it."""
+        agent = self.agents[int(wait_for("a leader", lambda: self.status().get("leader"), 30).removeprefix("node-"))]
+        agent.kill()
+        agent.wait()
 
     def step_kill(self, *targets):
         for _, pid in [self.find(target) for target in targets]:

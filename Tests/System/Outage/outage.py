@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures what a client sees when something fails, and compares it with the goals of scenarios.ini. Needs root.
+"""Measures what a client sees when something fails or is changed, and compares it with the goals of scenarios.ini. Needs root.
 
 The time without an answer is the longest time between two complete short chats, so it is never less than half a second.
 The directory of a scenario that misses its goal is kept. It has the logs of the agents, the engines and the client.
@@ -53,6 +53,8 @@ def measure(lab, scenario):
             time.sleep(1)
         ended = time.monotonic()
     lab.step_await_holders(1, 2)
+    if lab.has_mixed():
+        raise LabError("a request passed between engines with different weights")
     answers = sorted(chat["ended"] for chat in chats() if chat["is_short"] and not chat["error"])
     times = [max(t for t in answers if t <= begun), *(t for t in answers if begun < t < ended), ended]
     gap = None if ended - times[-2] > CALM_SECONDS else max(b - a for a, b in zip(times, times[1:]))
@@ -63,7 +65,7 @@ def judge(program, scenario):
     """Whether the scenario meets its goal, and its row of the table."""
     directory = pathlib.Path(tempfile.mkdtemp(prefix="outage-"))
     try:
-        with Lab(program, scenario["layout"], scenario.getint("spares"), directory) as lab:
+        with Lab(program, scenario["layout"], scenario.getint("spares"), scenario["router"], directory) as lab:
             try:
                 gap, loads, failed, groups = measure(lab, scenario)
             finally:
