@@ -160,9 +160,7 @@ extension ReplicatedState {
     /// may have requests.
     private var initialWorkers: [PlannedWorker] {
         guard !predecessors.isEmpty || isHandingOver else { return plan?.workers ?? [] }
-        return runningGenerations.filter(\.takesTraffic).compactMap(\.launched).filter(
-            \.role.isEngine
-        ).map(PlannedWorker.init)
+        return lastingWorkers
     }
 
     /// The store generation that an adopted group works with; `none` if the store's owner does not run.

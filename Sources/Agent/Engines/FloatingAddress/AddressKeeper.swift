@@ -123,7 +123,10 @@ final class AddressKeeper {
             return false
         }
         // A shim that was killed may have left a redirect to another port.
-        if redirectError == nil || port != endpoint.port { try redirect.point(to: port) }
+        if redirectError == nil || port != endpoint.port {
+            try redirect.point(to: port != endpoint.port || waiting != nil ? port : nil)
+        }
+
         lock = taken
         return true
     }

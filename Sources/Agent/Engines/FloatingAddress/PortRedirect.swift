@@ -19,10 +19,10 @@ struct PortRedirect {
     /// Tries a redirect without a change.
     func check() throws(UVError) { try send(rules(to: endpoint.port), commits: false) }
 
-    /// New connections go to this port from now on. The chains stay, because translated connections need them.
-    func point(to port: UInt16) throws(UVError) {
-        let flush = message(.deleteRules, table)
-        try send(flush + (port == endpoint.port ? [] : rules(to: port)))
+    /// New connections go to this port from now on. Nil ends the translation, also for the open connections. So a successor
+    /// names its port even if that is the port of the address.
+    func point(to port: UInt16?) throws(UVError) {
+        try send(message(.deleteRules, table) + (port.map(rules) ?? []))
     }
 
     func remove() throws(UVError) { try send(message(.deleteTable, table)) }

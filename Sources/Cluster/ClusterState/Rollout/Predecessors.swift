@@ -101,6 +101,13 @@ extension ReplicatedState {
         predecessors.first { $0.name == group && $0.takesTraffic }
     }
 
+    /// The engines that take traffic, except predecessors whose successors do too. A router with fixed workers gets these,
+    /// so that one restart adds the successor and drops the predecessor.
+    var lastingWorkers: [PlannedWorker] {
+        (groups + predecessors.filter { !record(of: $0.name).takesTraffic }).filter(\.takesTraffic)
+            .compactMap(\.launched).filter(\.role.isEngine).map(PlannedWorker.init)
+    }
+
     /// The generations that must be gone before a group can start on its nodes.
     public func occupants(of group: Assignment) -> [GroupRecord] {
         guard group.role.isEngine else { return [] }

@@ -143,7 +143,7 @@ public struct Rollout {
         guard router.phase == .running, router.name.role == .router, isServing,
             facts.hasFixedWorkers(router)
         else { return false }
-        let wanted = workers.compactMap(\.launched).map(PlannedWorker.init)
+        let wanted = state.lastingWorkers
         let closed = state.runningGenerations.filter { $0.traffic != .admitted }.compactMap(
             \.launched
         ).map(PlannedWorker.init)
