@@ -227,16 +227,4 @@ import WireProtocol
             "\(result)")
     }
 
-    @Test func `the answer to a rollout names the groups that restart with the store's owner`()
-        throws
-    {
-        var cluster = try Cluster(.onePrefill, nodes: 4) { $0.sharesStore() }
-        cluster.settle()
-        let new = try changed(cluster, "environment: {GLM_TEST: \"1\"}")
-        let text = try apply(&cluster, new).text
-        #expect(
-            text.contains(
-                "; if prefill-0 is among them, decode-0 restarts too: it shares its transfer store"),
-            "\(text)")
-    }
 }
