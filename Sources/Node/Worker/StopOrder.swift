@@ -39,9 +39,9 @@ extension Worker {
             return Self.balancerDelay
         }
         // The requests of a predecessor go on while the agent of rank 0 restarts.
-        let absenceLimit = state.record(of: shard.id)?.retirement == nil ? .zero : timing.stableView
+        let hasRequests = state.record(of: shard.id)?.retirement != nil
         guard let master = masterToWaitFor(shard),
-            absentSince(master).map({ now - $0 < absenceLimit }) != false,
+            absentSince(master) == nil || hasRequests && view.hostAnswers(master),
             !isMasterGone(of: shard, on: master)
         else { return nil }
         return grace(of: ShardID(group: shard.group, generation: shard.generation, rank: .master))

@@ -28,10 +28,10 @@ extension LedgerEvent.Content: CBORRecord {
         case .fellBack(let revision, let profile, let wanted):
             output.record(25, revision, profile, wanted)
         case .undone(let revision, let proven, let id, let reason):
-            output.record(40, revision, proven, id, reason)
-        case .retired(let id, let reason): output.record(41, id, reason)
-        case .traffic(let id, let traffic): output.record(42, id, traffic)
-        case .reinstated(let id): output.record(43, id)
+            output.record(30, revision, proven, id, reason)
+        case .retired(let id, let reason): output.record(31, id, reason)
+        case .traffic(let id, let traffic): output.record(32, id, traffic)
+        case .reinstated(let id): output.record(33, id)
         case .planned(let epoch, let groups): output.record(3, epoch, groups)
         case .launched(let group, let generation, let lastEnd):
             output.record(4, group, generation, lastEnd)
@@ -97,12 +97,12 @@ extension LedgerEvent.Content: CBORRecord {
         case 21: self = try .identified(fields.next())
         case 22: self = try .revoked(fields.next())
         case 23: self = try .ordered(fields.next())
-        case 40:
+        case 30:
             self = try .undone(
                 revision: fields.next(), returnsTo: fields.next(), fields.next(), fields.next())
-        case 41: self = try .retired(fields.next(), fields.next())
-        case 42: self = try .traffic(fields.next(), fields.next())
-        case 43: self = try .reinstated(fields.next())
+        case 31: self = try .retired(fields.next(), fields.next())
+        case 32: self = try .traffic(fields.next(), fields.next())
+        case 33: self = try .reinstated(fields.next())
         case 24: self = try .skipped(fields.next(), leader: fields.next())
         case 25:
             self = try .fellBack(

@@ -197,6 +197,11 @@ extension Sample {
         Sample("uncordon", .uncordon(NodeID("node-2"))),
         Sample("record", .record(.drill("kill-shard", target: "decode-0/1"))),
         Sample("scale", .scale([RoleCount(.prefill, groups: 3)])),
+        Sample("fall back", .fallBack(from: 3, to: 0)),
+        Sample("pairs checked", .pairsChecked(decode.name, generation, failure: brokenPair)),
+        Sample("roll out", .rollOut(rolloutStep, at: 9)),
+        Sample(
+            "launch with MemFabric", .launch(decode, generation, transfer: TransferRule(memfabric))),
         Sample("apply", .apply(deployment(.sglang))),
         Sample("apply at once", .apply(deployment(.command(["x"])), .atOnce)),
         Sample(
@@ -257,6 +262,14 @@ extension Sample {
         let contents: [LedgerEvent.Content] = [
             .deployed(revision: 2, profile: "glm-5.1-mixed", atOnce: false),
             .rolloutAtOnce(profile: "glm-5.1-mixed"),
+            .fellBack(revision: 3, profile: "glm-5.1-mixed", wanted: 2),
+            .undone(revision: 3, returnsTo: 2, decodeID, .stopped),
+            .retired(decodeID, .preempted(by: prefill.name)),
+            .retired(decodeID, .decodeRankLimit(64, memfabric: memfabric)),
+            .retired(
+                decodeID,
+                .jointRestart(with: prefill.name, memfabric: memfabric, failure: brokenPair)),
+            .traffic(decodeID, .admitted), .reinstated(decodeID),
             .planned(Epoch(4), [.init(group: group, nodes: [node])]),
             .launched(group, generation, after: .stopped), .adopted(group, generation, runs: true),
             .ended(group, generation, failure, isTerminal: false),
@@ -336,7 +349,30 @@ extension Sample {
             Cordon(
                 node: NodeID("node-2"), kind: .drain, since: WallTime(millisecondsSinceEpoch: 5))
         ],
-        strategy: .atOnce)
+        strategy: .atOnce, provenRevision: 1, predecessors: [predecessor],
+        lostNodes: [LostNode(node: NodeID("node-3"), losses: 2, returnedAt: at(5))],
+        failedLoneRestarts: [FailedLoneRestart(role: .prefill, memfabric: memfabric, time: at(5))])
+
+    private static let memfabric = MemFabric.rehearsed("1.3.0")
+    private static let decodeID = GenerationID(decode.name, generation)
+    private static let brokenPair = CanaryFinding(
+        route: [decode.name], .timeout(.seconds(30)), .unexplained)
+
+    private static let predecessor: GroupRecord = {
+        var record = GroupRecord(name: decode.name)
+        (record.generation, record.phase, record.launched) = (generation, .running, decode)
+        (record.traffic, record.retirement) = (.withdrawn, .restarted)
+        record.pairing = Pairing(
+            rule: TransferRule(memfabric), partners: [prefill.name], isUnchecked: true)
+        return record
+    }()
+
+    private static let rolloutStep: RolloutStep = {
+        var step = RolloutStep()
+        step.retire(predecessor, because: .restarted, keepsTraffic: false)
+        (step.admit, step.reinstate, step.forget) = ([decodeID], [decodeID], [decodeID])
+        return step
+    }()
 
     private static func revision(_ number: UInt64, _ engine: EngineKind) -> Revision {
         let node = NodeID("node-1")

@@ -55,7 +55,7 @@ import Testing
 
     @Test func `a group that the operator stopped is ended`() {
         var group = GroupDriver.serving(failures: 4)
-        group.view.isWanted = false
+        group.view.change = .stopped
         let decision = group.decide()
         #expect(decision.end?.kind == .byOperator && !decision.isTerminal)
     }
