@@ -73,7 +73,7 @@ extension EndToEnd {
                     #expect(names.contains(name + "\n"), "the shell completes \(names)")
                 }
                 let plan = try cluster.ask(cluster.nodes[3], ["plan"])
-                let why = "decode-0 rank 0: \(cluster.nodes[2].name), the next in the configured"
+                let why = "decode-0 rank 0: \(cluster.nodes[2].name) keeps it"
                 #expect(plan.output.contains(why), "\(plan.output)")
             }
         }

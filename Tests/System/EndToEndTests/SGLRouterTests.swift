@@ -22,6 +22,8 @@ extension EndToEnd {
             settings.profileFile =
                 python.profile(extending: settings.topology.rawValue)
                 + "  arguments: {--policy: cache_aware, --cb-timeout-duration-secs: 2}\n"
+                // This Python has no MemFabric, so the agents assume the oldest one.
+                + "environment: {GLM_REHEARSAL_MEMFABRIC: 1.0.8}\n"
             try TestCluster.run(settings) { cluster in
                 let first = try cluster.waitUntilReady()
                 let node = try cluster.node(first.router?.ranks.first?.node)

@@ -131,7 +131,7 @@ import Testing
     ) throws {
         var facts = RolloutFacts()
         facts.addressHolder = (NodeID("n1"), canRedirect)
-        let preview = try preview("1P1D", on: 5, order, facts: facts)
+        let preview = try preview("1P1D", on: 6, order, facts: facts)
         #expect(text(preview).hasSuffix(last), "\(text(preview))")
         #expect(preview.movesAddress == movesAddress && !preview.interrupts)
     }

@@ -350,8 +350,14 @@ extension Sample {
                 node: NodeID("node-2"), kind: .drain, since: WallTime(millisecondsSinceEpoch: 5))
         ],
         strategy: .atOnce, provenRevision: 1, predecessors: [predecessor],
-        lostNodes: [LostNode(node: NodeID("node-3"), losses: 2, returnedAt: at(5))],
-        failedLoneRestarts: [FailedLoneRestart(role: .prefill, memfabric: memfabric, time: at(5))])
+        lostNodes: [
+            LostNode(
+                node: NodeID("node-3"), losses: 2, returnedAt: WallTime(millisecondsSinceEpoch: 5))
+        ],
+        failedLoneRestarts: [
+            FailedLoneRestart(
+                role: .prefill, memfabric: memfabric, time: WallTime(millisecondsSinceEpoch: 5))
+        ])
 
     private static let memfabric = MemFabric.rehearsed("1.3.0")
     private static let decodeID = GenerationID(decode.name, generation)
