@@ -38,6 +38,8 @@ public struct Preview: Codable, Hashable, Sendable {
     public private(set) var servesAtEnd = true
     /// Whether the floating address leaves its node. That cuts the requests in flight.
     public private(set) var movesAddress = false
+    /// The endpoint that clients use now, if the order gives the cluster another one.
+    public private(set) var closedEndpoint: ServiceEndpoint?
     /// The longest last load of the groups that load. Nil if none was measured.
     public private(set) var loadSeconds: Double?
     /// The groups that would keep running as they are, because the order cannot be completed for them.
@@ -71,6 +73,9 @@ public struct Preview: Codable, Hashable, Sendable {
         lowest = run.capacity
         while let next = orders(run.state) { complete(next, in: &run, served: served) }
         (final, servesAtEnd) = (run.capacity, run.answers)
+        if served, let old = state.deployment?.endpoint, old != run.state.deployment?.endpoint {
+            (closedEndpoint, interrupts) = (old, true)
+        }
         stuck = run.state.groups.filter { run.rollout.change(of: $0) != nil }.map(\.name)
     }
 

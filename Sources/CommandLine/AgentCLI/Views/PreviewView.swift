@@ -60,6 +60,11 @@ struct PreviewView {
 
     private var outage: String {
         guard preview.interrupts else { return "no time" }
+        if let old = preview.closedEndpoint {
+            let text =
+                "always at the old endpoint \(old); check the new one with `glm-agent doctor`"
+            return screen.styled(text, .bad)
+        }
         let count = preview.loadsWithoutAnswer
         let time = preview.loadSeconds.map {
             "about \(shortDuration(.seconds($0 * Double(count)))), "

@@ -55,6 +55,7 @@ import Testing
             {
                 deployment.profile.roles[index].environment.append(NamedValue("A", "1"))
             }
+        case "endpoint": deployment.endpoint = ServiceEndpoint(scalar: words[1])
         case "policy":
             deployment.profile.router?.arguments.append(Argument("--log-level", ["warn"]))
         default: break
@@ -134,6 +135,13 @@ import Testing
         let preview = try preview("1P1D", on: 6, order, facts: facts)
         #expect(text(preview).hasSuffix(last), "\(text(preview))")
         #expect(preview.movesAddress == movesAddress && !preview.interrupts)
+    }
+
+    @Test func `another endpoint interrupts the service at the old one`() throws {
+        var facts = RolloutFacts()
+        facts.addressHolder = (NodeID("n1"), true)
+        let preview = try preview("1P1D", on: 6, "endpoint 10.0.0.101:6688", facts: facts)
+        #expect(preview.interrupts && preview.closedEndpoint?.scalar == "10.0.0.100:6688")
     }
 
     @Test func `new weights take the traffic of both roles in one step`() throws {
