@@ -18,76 +18,82 @@ extension Invariants {
         _ record: GroupRecord, _ cause: EndCause, _ state: ReplicatedState,
         hosts: [SimulatedHost], at now: Instant
     ) {
+        self[Launch(record)].endReason = cause.reason
+        switch cause.reason {
+        case .nodeLost, .failedAfterLoss: checkIsSilent(record, hosts: hosts, at: now)
+        default: break
+        }
+        guard !isJustified(record, cause, state, at: now) else { return }
+        broken(
+            "\(record.name) of generation \(record.generation) is ended without a reason: "
+                + cause.reason.text)
+    }
+
+    private mutating func checkIsSilent(
+        _ record: GroupRecord, hosts: [SimulatedHost], at now: Instant
+    ) {
+        if !self[Launch(record)].hasFailed, serves(record, hosts: hosts, at: now) {
+            broken("\(record.name) is ended for a lost node, although its engine answers")
+        }
+    }
+
+    private func isJustified(
+        _ record: GroupRecord, _ cause: EndCause, _ state: ReplicatedState, at now: Instant
+    ) -> Bool {
         let planned = state.plan?.group(record.name)
         let history = self[Launch(record)]
-        self[Launch(record)].endReason = cause.reason
         // An operator has removed or drained one of its nodes.
         let mustLeave =
             record.launched?.ranks.contains { rosters.departed.contains($0.node) } == true
             || maintenance.excuses(record.launched)
-        let isJustified: Bool
         switch cause.reason {
-        case .canaryFailed: isJustified = history.hasFailed || history.hasFailedTransfer
+        case .canaryFailed: return history.hasFailed || history.hasFailedTransfer
         case .rankFailed, .loadStalled, .accused:
-            isJustified =
-                history.hasFailed || wasAwayInLoad(record, at: now)
+            return history.hasFailed || wasAwayInLoad(record, at: now)
         case .nodeLost, .failedAfterLoss:
             let index = cause.node.flatMap { indexOfNode[$0] } ?? 0
             // If loading takes too long, the cause may be a node that is absent at that moment.
-            isJustified =
-                history.hasFailed || wasAwayInLoad(record, at: now)
+            return history.hasFailed || wasAwayInLoad(record, at: now)
                 || disturbances.lasted(
                     ClusterSimulation.stableView - .seconds(2), of: index,
                     within: Self.lateAgreement, at: now)
-            if !history.hasFailed, serves(record, hosts: hosts, at: now) {
-                broken("\(record.name) is ended for a lost node, although its engine answers")
-            }
         case .stopped, .restarted, .forcedOut, .revoked:
-            isJustified =
-                everythingTouched || touched.contains(record.name)
+            return everythingTouched || touched.contains(record.name)
                 || maintenance.excuses(record.launched)
                 || record.launched?.ranks.contains {
                     state.roster.credentials[$0.node]?.isRevoked == true
                 } == true
         case .softwareChanged:
             // An adopted launch has no version. Otherwise only an operator changes the software or the engine.
-            isJustified =
-                record.sglang == nil || touched.contains(record.name)
+            return record.sglang == nil || touched.contains(record.name)
                 || isApplyOrdered
         case .storeLost(let name, _):
             let owner = state.record(of: name)
-            isJustified =
-                mayShareStore(record)
+            return mayShareStore(record)
                 && (owner.phase != .running || owner.generation != record.storeGeneration
                     || state.plan?.storeOwner != name)
         case .preempted(let taker):
             let isBorrowed =
                 state.predecessors.contains { $0.name.role == taker.role && $0.name != record.name }
                 || state.isObsolete(record)
-            isJustified =
-                planned == nil && (mustLeave || isBorrowed || mayPreempt(record, for: taker, state))
+            return planned == nil
+                && (mustLeave || isBorrowed || mayPreempt(record, for: taker, state))
         case .jointRestart:
-            isJustified =
-                fabric.breaksLoneRestarts && histories.values.contains(where: \.hasFailedTransfer)
+            return fabric.breaksLoneRestarts
+                && histories.values.contains(where: \.hasFailedTransfer)
         case .decodeRankLimit:
-            isJustified =
-                record.name.role == .prefill && decodeRanks(since: history) > fabric.decodeRankLimit
+            return record.name.role == .prefill
+                && decodeRanks(since: history) > fabric.decodeRankLimit
 
         // The simulated routers change their workers while they run.
-        case .workersChanged: isJustified = false
+        case .workersChanged: return false
         case .planChanged, .deploymentChanged, .removed, .drained, .launchLost:
             // Every engine depends on the address of a shared store. Ranks move only while the group does not run.
             let hasMoved = planned?.ranks != record.launched?.ranks
             // If a former cluster launched the generation and it has ended since, the launch is unknown here.
-            isJustified =
-                isApplyOrdered || record.launched == nil || !hasMoved && mayShareStore(record)
+            return isApplyOrdered || record.launched == nil || !hasMoved && mayShareStore(record)
                 || planned?.role == .router
                 || mustLeave
-        }
-        if !isJustified {
-            broken(
-                "\(record.name) of generation \(record.generation) is ended without a reason: "
-                    + cause.reason.text)
         }
     }
 
