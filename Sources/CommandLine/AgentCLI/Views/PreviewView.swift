@@ -73,6 +73,8 @@ struct PreviewView {
             !preview.servesAtEnd
             ? "until another order ends it"
             : count == 0 ? "some seconds" : "\(time ?? "")the time of \(counted(count, "load"))"
-        return screen.styled(text, .bad)
+        let waits = count > 0 && preview.servesAtEnd && preview.steps.contains { $0.kind == .drain }
+        let drain = ", plus the time that running requests need; --at-once cuts them"
+        return screen.styled(text + (waits ? drain : ""), .bad)
     }
 }

@@ -54,6 +54,11 @@ import Testing
                 .hasSuffix("without an answer    \(time)\n"))
     }
 
+    @Test func `an interruption includes the time of the running requests`() throws {
+        let text = try text(["drain decode-0 n2"], interrupts: true, loadsWithoutAnswer: 1)
+        #expect(text.contains("1 load, plus the time that running requests need"))
+    }
+
     @Test(arguments: [true, false])
     func `the view says if the floating address moves`(moves: Bool) throws {
         let text = try text(["drain router n1", "load router n1"], movesAddress: moves)
