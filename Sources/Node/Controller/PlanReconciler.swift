@@ -13,6 +13,8 @@ struct PlanReconciler: Sendable {
     private(set) var wait: PlanWait?
     private(set) var nextDeadline: Instant?
     private var plans = KnownPlans()
+    /// When this leader first saw the agreed revision.
+    private var revision: (number: UInt64, since: Instant)?
 
     mutating func reconcile(_ nodes: SchedulerInput, steps: inout StepQueue) {
         let cluster = nodes.cluster
@@ -36,9 +38,7 @@ struct PlanReconciler: Sendable {
             $0 + cluster.timing.stableView
         }
         (wait, nextDeadline) = (nil, limits.filter { $0 > cluster.now }.min())
-        // A group on a node with errors cannot start either.
-        let sound =
-            deployment.fallbacks.isEmpty ? candidates : candidates.treating(.avoided, as: .unusable)
+        let sound = deployment.fallbacks.isEmpty ? candidates : withoutErrors(candidates, nodes)
         if needsFallback(
             holdings.missingRoles(
                 in: plans.schedule(deployment, on: sound, keeping: holdings), of: deployment.profile
@@ -53,13 +53,31 @@ struct PlanReconciler: Sendable {
         steps.propose(.plan(next), about: .plan)
     }
 
+    /// A group on a node with errors cannot start. Errors from before this revision do not count, because an operator
+    /// may have repaired the node to end a fallback.
+    private mutating func withoutErrors(_ candidates: [Candidate], _ nodes: SchedulerInput)
+        -> [Candidate]
+    {
+        let since =
+            revision.flatMap { $0.number == nodes.state.revision ? $0.since : nil } ?? nodes.now
+        revision = (nodes.state.revision, since)
+        let unfit = nodes.unfit.filter { $0.value.seenAt >= since }.map(\.key.node)
+        return candidates.map {
+            $0.eligibility == .avoided && unfit.contains($0.node) ? $0.with(.unusable) : $0
+        }
+    }
+
     /// Only an operator ends a fallback, so it must not begin while the nodes are only late. A role must have lost its
     /// groups. If no engine runs, as after a power cut, the other nodes get the same time as for the first plan.
     private func needsFallback(_ missing: [Role], _ cluster: ClusterKnowledge) -> Bool {
         let records = cluster.state.groups.filter {
             $0.name.role.map(missing.contains) == true && $0.launched != nil
         }
-        guard !records.isEmpty, !records.contains(where: { $0.phase == .running }),
+        // The nodes of a predecessor become free when it gets no more requests.
+        let holdsNodes = cluster.state.predecessors.contains {
+            $0.takesTraffic && $0.name.role?.isEngine == true
+        }
+        guard !records.isEmpty, !records.contains(where: { $0.phase == .running }), !holdsNodes,
             OrphanGenerations(cluster: cluster).orphanGroups.isEmpty
         else { return false }
         let runsEngine = cluster.reports.all.values.contains {

@@ -115,6 +115,27 @@ import Testing
 
         try cluster.killShard("decode-0", rank: 1)
         cluster.wait(.seconds(90)) { serving($0) == ["mixed-0"] }
+
+        cluster.simulation.hosts[3].defect = nil
+        let wanted = try #require(cluster.machine(0).state.wantedRevision?.deployment)
+        #expect(try cluster.ask(0, .propose(.apply(wanted))).isAccepted)
+        cluster.wait(.seconds(90)) { serving($0) == ["prefill-0", "decode-0"] }
+    }
+
+    @Test func `no fallback begins if the nodes that a change has borrowed suffice`() throws {
+        let mixed = try ProfileCatalog.profile(named: Shape.mixed.rawValue).scaled(to: [.router: 1])
+        var cluster = try Cluster(.fourPrefills, nodes: 5) {
+            $0.deployment.profile = $0.deployment.profile.scaled(to: [.prefill: 3])
+            $0.deployment.fallbacks = [mixed]
+        }
+        cluster.settle()
+        #expect(try cluster.ask(0, .propose(.restart(GroupName("decode-0")))).isAccepted)
+        cluster.wait(.seconds(30)) { $0.machine(0).state.plan?.unplaced.count == 2 }
+        let last = try #require(cluster.machine(0).state.plan?.groups.first { $0.role == .prefill })
+        let lost = try #require(cluster.simulation.nodes.firstIndex { $0.node == last.nodes[0] })
+        cluster.simulation.crashHost(lost)
+        cluster.pass(.seconds(90))
+        #expect(!cluster.machine(lost == 0 ? 1 : 0).state.isFallback)
     }
 
     @Test func `a node that reboots within seconds uses up no restart budget`() throws {
