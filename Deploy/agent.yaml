@@ -152,7 +152,8 @@ model_path: /data/glm-5.1-w4a8
 #   stop_grace: 20s          # the time between SIGTERM and SIGKILL after a failure, and with --at-once
 #   obstacle_limit: 5m       # how long an error may delay a start before status asks for an operator
 #   stable_view: 15s         # how long a node must be gone before its group restarts
-#   return_hold: 60s         # how long a lost node must be back before missing groups start on it; longer if it is lost again
+#   return_hold: 60s         # how long a lost node must be back before missing groups start on it; longer if it is lost again;
+#                            # also how long a group must serve after a failure before a change goes on
 #   unresponsive_after: 60s  # how long a serving engine may fail its probes before its group restarts
 #   canary_interval: 60s     # how often a test request checks groups that serve no user; or off
 #   backoff_initial: 5s      # the pause before the first restart; each further failure doubles it

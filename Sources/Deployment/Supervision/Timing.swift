@@ -28,7 +28,8 @@ public struct Timing: Hashable, Sendable {
     public var settleAfter: Duration = .seconds(300)
     /// How long a new leader waits for absent nodes that the plan needs. After this time it plans without them.
     public var planGrace: Duration = .seconds(30)
-    /// How long a node that was lost must be back before it gets a rank that the service can do without.
+    /// How long a node that was lost must be back before it gets a rank that the service can do without. A group
+    /// must serve as long after a failure before a rollout goes on.
     public var returnHold: Duration = .seconds(60)
     /// How often to send a test request through groups that serve no user. Nil turns this off.
     public var canaryInterval: Duration? = .seconds(60)

@@ -21,8 +21,11 @@ struct GroupReconciler: Sendable {
     /// The groups for which the log already asks for an operator.
     private var complaints: Set<GroupName> = []
 
+    /// When a rollout may go on without any other change.
+    private var rolloutDeadline: Instant?
+
     var nextDeadline: Instant? {
-        var next: Instant?
+        var next = rolloutDeadline
         for machine in machines.values { next = earlier(next, machine.nextDeadline) }
         for machine in predecessors.values { next = earlier(next, machine.nextDeadline) }
         for amendment in amendments.values { next = earlier(next, amendment.due) }
@@ -55,6 +58,8 @@ struct GroupReconciler: Sendable {
         supervisePredecessors(
             cluster, gates, canary, isPlanCurrent: isPlanCurrent, steps: &steps, using: &generator)
         let rollout = rollout(cluster, gates)
+        let observer = RolloutObserver(cluster: cluster, gates: gates, conditions: conditions)
+        rolloutDeadline = state.groups.compactMap(observer.trustedAt).min()
         for name in names {
             let (record, group) = (state.record(of: name), state.plan?.group(name))
             let orphan = orphans.orphanStep(

@@ -20,6 +20,7 @@ struct RolloutObserver: ClusterReader {
     var facts: RolloutFacts {
         var facts = RolloutFacts()
         facts.answers = { conditions[$0]?.serves }
+        facts.hasJustRecovered = { trustedAt($0) != nil }
         facts.obstacle = obstacle(toReplacing:)
         facts.blocksAnother = blocksAnother
         facts.hasFixedWorkers = hasFixedWorkers
@@ -27,6 +28,15 @@ struct RolloutObserver: ClusterReader {
         facts.addressHolder = addressHolder
         facts.isGone = isGone
         return facts
+    }
+
+    /// When a generation that follows a failure will have served for `returnHold`. Nil if it has, or if none failed.
+    func trustedAt(_ record: GroupRecord) -> Instant? {
+        guard let since = record.servesSince, since <= wall, wall - since < timing.returnHold,
+            state.restartLedger.record(of: record.name, launched: record.generation)?.kind
+                == .failure
+        else { return nil }
+        return now + (timing.returnHold - (wall - since))
     }
 
     // MARK: - Routers

@@ -130,12 +130,12 @@ import Testing
         }
         cluster.settle()
         #expect(try cluster.ask(0, .propose(.restart(GroupName("decode-0")))).isAccepted)
-        cluster.wait(.seconds(30)) { $0.machine(0).state.plan?.unplaced.count == 2 }
+        cluster.wait(.seconds(30)) { (try? $0.machine(0))?.state.plan?.unplaced.count == 2 }
         let last = try #require(cluster.machine(0).state.plan?.groups.first { $0.role == .prefill })
         let lost = try #require(cluster.simulation.nodes.firstIndex { $0.node == last.nodes[0] })
         cluster.simulation.crashHost(lost)
         cluster.pass(.seconds(90))
-        #expect(!cluster.machine(lost == 0 ? 1 : 0).state.isFallback)
+        #expect(try !cluster.machine(lost == 0 ? 1 : 0).state.isFallback)
     }
 
     @Test func `a node that reboots within seconds uses up no restart budget`() throws {

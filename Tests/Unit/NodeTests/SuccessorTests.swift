@@ -108,6 +108,24 @@ import Testing
         keepServing(&cluster)
     }
 
+    @Test func `a change waits after a new group has failed, until that has served for the hold`()
+        throws
+    {
+        var cluster = try settled(.fourPrefills, nodes: 6) {
+            $0.deployment.policy.timing.returnHold = .seconds(60)
+        }
+        let last = cluster.processes(of: "prefill-3")
+        try order("change prefill", &cluster)
+        keepServing(&cluster) {
+            let record = try? $0.machine(0).state.record(of: GroupName("prefill-0"))
+            return record?.generation == Generation(2) && record?.takesTraffic == true
+        }
+        try cluster.killShard("prefill-0", rank: 0)
+        cluster.pass(.seconds(55))
+        #expect(cluster.processes(of: "prefill-3") == last)
+        keepServing(&cluster)
+    }
+
     @Test func `a change continues under another leader`() throws {
         var cluster = try settled(.fourPrefills, nodes: 6)
         try order("weights", &cluster)

@@ -68,6 +68,8 @@ public struct Preview: Codable, Hashable, Sendable {
         candidates: @escaping (ReplicatedState) -> [Candidate],
         orders: (ReplicatedState) -> [Command.Action]?
     ) {
+        var facts = facts
+        facts.hasJustRecovered = { _ in false }
         var run = DryRun(state: state, facts: facts, candidates: candidates)
         let served = run.answers
         lowest = run.capacity

@@ -110,7 +110,9 @@ extension Rollout {
             let isHandingOver =
                 state.servingPredecessor(of: other.name) != nil && !theirs.hasFailedForGood
             let isJoining = theirs.takesTraffic && awaitedRouter(of: theirs) != nil
-            if isHandingOver || isJoining
+            let mayFailAgain =
+                isRollout && theirs.revision == state.revision && facts.hasJustRecovered(theirs)
+            if isHandingOver || isJoining || mayFailAgain
                 || !isInUse(theirs) && (isRollout || isDownByOrder(theirs))
             {
                 return .service(of: other.name)

@@ -11,6 +11,8 @@ public import Supervision
 public struct RolloutFacts {
     /// Whether a generation that has served answers. Nil if this is not known.
     public var answers: (GroupRecord) -> Bool? = { _ in true }
+    /// Whether a generation follows a failure, and has served too briefly to be trusted.
+    public var hasJustRecovered: (GroupRecord) -> Bool = { _ in false }
     /// Why the successors of a generation could not start.
     public var obstacle: (GroupRecord) -> GroupWait? = { _ in nil }
     /// Whether a generation holds devices or ports for which another group waits.
