@@ -113,7 +113,8 @@ extension ClusterSimulation {
         let allowed: UInt64 = fabric.breaksLoneRestarts ? 2 : 1
         for record in engineRecords {
             let old = before.first { $0.name == record.name } ?? GroupRecord(name: record.name)
-            let loads = record.generation.value - old.generation.value
+            // A successor that was given up earlier has used a number.
+            let loads = record.nextGeneration.value - old.nextGeneration.value
             if loads > allowed {
                 invariants.broken("\(record.name) loads \(loads) times after the loss of \(node)")
             }
