@@ -186,6 +186,11 @@ private let takeovers: [(Takeover, String)] = [
         "no other node can take it: n2 is out of reach, n5 cannot run a rank (see `glm-agent doctor`)"
     ),
     (
+        .noSpare([RejectedSpare(node, .recovering)]),
+        "no other node can take it: n2 has just returned, and is used when it stays "
+            + "(or at once after `glm-agent uncordon n2`)"
+    ),
+    (
         .noSpare([RejectedSpare(node, .cordoned), RejectedSpare(spare, .noRoom)]),
         "no other node can take it: n2 is cordoned, n5 has no room, or is of another super pod"
     ),

@@ -51,57 +51,68 @@ extension Sample {
                     voterCount: 3, leader: nil))),
     ]
 
-    static let roster: [Sample] = [
-        Sample(
-            "roster that is not agreed on",
-            .roster(RosterUpdate(serial: 0, nodes: [], fences: []))),
-        Sample(
-            "roster of two nodes",
-            .roster(RosterUpdate(serial: largest, nodes: [first, second], fences: []))),
-        Sample(
-            "roster for a node that was removed",
-            .roster(
-                RosterUpdate(
-                    serial: 3, nodes: [first],
-                    fences: [
-                        .init(group: GroupName("prefill-0"), generation: Generation(largest)),
-                        .init(group: GroupName("decode-0"), generation: .none),
-                    ]))),
-        Sample("request to add a node", .request(RequestID(1), .members(.add(second)))),
-        Sample(
-            "request to remove a node",
-            .request(RequestID(1), .members(.remove(first.node, isForced: false)))),
-        Sample(
-            "request to remove a node by force",
-            .request(RequestID(largest), .members(.remove(first.node, isForced: true)))),
-        Sample(
-            "request to promote a node", .request(RequestID(1), .members(.promote(first.node)))),
-        Sample("request to demote a node", .request(RequestID(1), .members(.demote(first.node)))),
-        Sample("request to lead", .request(RequestID(1), .members(.lead(first.node)))),
-        Sample("answer: unsafe", .answer(RequestID(2), .refused(.state(.lastNode(first.node))))),
-        Sample("a first roster of two nodes", .initializeRoster([first, second])),
-        Sample("an empty first roster", .initializeRoster([])),
-        Sample("admit a node", .admit(second)),
-        Sample("remove a node", .removeNode(first.node)),
-        Sample("let a node vote", .setVoter(first.node, mayVote: true)),
-        Sample("let a node learn only", .setVoter(first.node, mayVote: false)),
-        Sample("recover alone", .recoverAlone(first)),
-        Sample("state with a roster", withRoster),
-        Sample("roster with keys", .roster(withKeys)),
-        Sample("shut a node out", .revoke(first.node)),
-        Sample(
-            "request to invite a node", .request(RequestID(1), .members(.invite(second, token)))),
-        Sample("request to revoke a node", .request(RequestID(1), .members(.revoke(first.node)))),
-        Sample("identify a node", .identify([KeyedNode(first.node, key: key)])),
-        Sample("invite a node", .invite(second, token)),
-        Sample(
-            "record the service",
-            .service(
-                Service(.reduced, because: .noNodes),
-                [RoleCapacity(.prefill, serving: 3, wanted: 4)], since: time)),
-        Sample("revoke a key", Command.Action.revoke(first.node)),
-        Sample("state with keys and a token", withToken),
-    ]
+    static let roster: [Sample] =
+        [
+            Sample(
+                "roster that is not agreed on",
+                .roster(RosterUpdate(serial: 0, nodes: [], fences: []))),
+            Sample(
+                "roster of two nodes",
+                .roster(RosterUpdate(serial: largest, nodes: [first, second], fences: []))),
+            Sample(
+                "roster for a node that was removed",
+                .roster(
+                    RosterUpdate(
+                        serial: 3, nodes: [first],
+                        fences: [
+                            .init(group: GroupName("prefill-0"), generation: Generation(largest)),
+                            .init(group: GroupName("decode-0"), generation: .none),
+                        ]))),
+            Sample("request to add a node", .request(RequestID(1), .members(.add(second)))),
+            Sample(
+                "request to remove a node",
+                .request(RequestID(1), .members(.remove(first.node, isForced: false)))),
+            Sample(
+                "request to remove a node by force",
+                .request(RequestID(largest), .members(.remove(first.node, isForced: true)))),
+            Sample(
+                "request to promote a node", .request(RequestID(1), .members(.promote(first.node)))),
+            Sample(
+                "request to demote a node", .request(RequestID(1), .members(.demote(first.node)))),
+            Sample("request to lead", .request(RequestID(1), .members(.lead(first.node)))),
+            Sample(
+                "answer: unsafe", .answer(RequestID(2), .refused(.state(.lastNode(first.node))))),
+            Sample("a first roster of two nodes", .initializeRoster([first, second])),
+            Sample("an empty first roster", .initializeRoster([])),
+            Sample("admit a node", .admit(second)),
+            Sample("remove a node", .removeNode(first.node)),
+            Sample("let a node vote", .setVoter(first.node, mayVote: true)),
+            Sample("let a node learn only", .setVoter(first.node, mayVote: false)),
+            Sample("recover alone", .recoverAlone(first)),
+            Sample("state with a roster", withRoster),
+            Sample("roster with keys", .roster(withKeys)),
+            Sample("shut a node out", .revoke(first.node)),
+            Sample(
+                "request to invite a node", .request(RequestID(1), .members(.invite(second, token)))
+            ),
+            Sample(
+                "request to revoke a node", .request(RequestID(1), .members(.revoke(first.node)))),
+            Sample("identify a node", .identify([KeyedNode(first.node, key: key)])),
+            Sample("invite a node", .invite(second, token)),
+            Sample(
+                "record the service",
+                .service(
+                    Service(.reduced, because: .noNodes),
+                    [RoleCapacity(.prefill, serving: 3, wanted: 4)], since: time)),
+            Sample("revoke a key", Command.Action.revoke(first.node)),
+            Sample("state with keys and a token", withToken),
+        ]
+        + [Service.Cause.nodeLost, .fallback, .change, .firstStart].map {
+            (cause: Service.Cause) -> Sample in
+            Sample(
+                "record an outage with the cause \(cause.rawValue)",
+                Command.Action.service(Service(.notServing, because: cause), [], since: time))
+        }
 
     private static let withRoster: ReplicatedState = {
         return ReplicatedState(

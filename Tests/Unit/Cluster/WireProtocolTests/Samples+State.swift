@@ -269,7 +269,7 @@ extension Sample {
             .retired(
                 decodeID,
                 .jointRestart(with: prefill.name, memfabric: memfabric, failure: brokenPair)),
-            .traffic(decodeID, .admitted), .reinstated(decodeID),
+            .traffic(decodeID, .pending), .traffic(decodeID, .admitted), .reinstated(decodeID),
             .planned(Epoch(4), [.init(group: group, nodes: [node])]),
             .launched(group, generation, after: .stopped), .adopted(group, generation, runs: true),
             .ended(group, generation, failure, isTerminal: false),
