@@ -76,6 +76,9 @@ extension Invariants {
             let isBorrowed =
                 state.predecessors.contains { $0.name.role == taker.role && $0.name != record.name }
                 || state.isObsolete(record)
+                // An old group that still loads ends at once for the first group of a new revision.
+                || taker.role == record.name.role && record.revision != state.revision
+                    && record.servesSince == nil
             return planned == nil
                 && (mustLeave || isBorrowed || mayPreempt(record, for: taker, state))
         case .jointRestart:
