@@ -52,8 +52,8 @@ def change_decode(agents):
     order = subprocess.run([agents.program, "apply", file, "--timeout", "10m", "--socket", agents.directory / f"{address}.sock"],
                            stdin=subprocess.DEVNULL)
     expect("exit code of apply", order.returncode, 0)
-    end = wait_for("the end of the old decode", lambda: agents.record("decode-0.g1.r0", "status")["exit"])
-    expect("end of the old decode", end, {"code": 0})
+    # The agent keeps only the log of a shard that has ended.
+    wait_for("the end of the old decode", lambda: not (agents.shard("decode-0.g1.r0") / "shim.pid").exists())
     expect("generations", [(group["name"], group["generation"]) for group in agents.status()["groups"]],
            [("prefill-0", 1), ("decode-0", 2)])
 
