@@ -523,7 +523,7 @@ components:
       properties:
         profile: {type: string}
         profile_yaml: {type: string, description: "The complete profile, with the overrides of the configuration."}
-        endpoint: {type: string, description: "The setting `endpoint`. The routers of all profiles must listen for it."}
+        endpoint: {type: [string, "null"], description: "The setting `endpoint`. The routers of all profiles must listen for it."}
         fallbacks: {type: array, items: {type: string}, description: The complete profiles of the setting `fallback`.}
         model_path: {type: string}
         engine: {oneOf: [{enum: [sglang, rehearsal]}, {$ref: "#/components/schemas/OwnEngine"}, {$ref: "#/components/schemas/ImageEngine"}]}
@@ -692,6 +692,8 @@ components:
         loads_without_answer: {type: integer, description: "The loads, one after the other, during which no request is answered."}
         interrupts: {type: boolean, description: "Whether there is any time without an answer."}
         serves_at_end: {type: boolean}
+        moves_address: {type: boolean, description: "Whether the floating address leaves its node. That cuts the requests in flight."}
+        closed_endpoint: {type: [string, "null"], description: "The endpoint that clients use now, if the order sets another one."}
         load_seconds: {type: [number, "null"], description: "The longest last load of the groups that load."}
         stuck: {type: array, items: {type: string}, description: "The groups that stay as they are, for lack of nodes."}
     Step:
