@@ -9,17 +9,12 @@ import WireProtocol
 struct ServiceReconciler: Sendable {
     /// A worse level or another cause is recorded once it has lasted this long. Its begin is recorded correctly all the same.
     private static let delay = Duration.seconds(2)
-    /// After this many changes within the window, a better level must last too. So a flapping group sends few messages.
-    private static let flapping = (
-        changes: 8, window: Duration.seconds(600), delay: Duration.seconds(60)
-    )
 
     private(set) var nextDeadline: Instant?
     /// What is not recorded yet, and when this leader first saw it.
     private var pending: (service: Service, since: Instant)?
     /// When this leader last saw the recorded level.
     private var confirmedAt: Instant?
-    private var changes: [Instant] = []
 
     mutating func reconcile(
         _ cluster: ClusterKnowledge, conditions: Conditions, steps: inout StepQueue
@@ -41,12 +36,7 @@ struct ServiceReconciler: Sendable {
             ? pending?.service == service : pending?.service.level == service.level
         let seen = continues ? pending?.since ?? now : now
         pending = (service, seen)
-        changes.removeAll { now - $0 > Self.flapping.window }
-        let betterDelay = changes.count < Self.flapping.changes ? .zero : Self.flapping.delay
-        let due =
-            seen
-            + (recorded == nil
-                ? .zero : level.isWorse(than: service.level) ? betterDelay : Self.delay)
+        let due = recorded == nil || level.isWorse(than: service.level) ? seen : seen + Self.delay
         guard due <= now else {
             nextDeadline = due
             return
@@ -57,7 +47,6 @@ struct ServiceReconciler: Sendable {
             let earliest = confirmedAt.map { cluster.wall + ($0 - now - cluster.timing.stableView) }
             since = min(since, max(failedAt, earliest ?? failedAt))
         }
-        if service.level != level { changes.append(now) }
         steps.propose(.service(service, judge.capacity, since: since), about: .service)
     }
 }

@@ -93,7 +93,7 @@ import Testing
         #expect(cluster.serviceEvents == [.serving])
     }
 
-    @Test func `a service that flaps soon causes no more events`() throws {
+    @Test func `every outage of a service that flaps is counted with its own length`() throws {
         var cluster = try settled(.onePrefill, nodes: 4)
         for _ in 0..<8 {
             #expect(try cluster.ask(0, .propose(.stop(GroupName("router")))).isAccepted)
@@ -102,8 +102,7 @@ import Testing
             cluster.settle()
             cluster.pass(.seconds(3))
         }
-        #expect(cluster.serviceEvents.count == 8 && cluster.serviceEvents.last == .notServing)
-        cluster.pass(.seconds(60))
+        #expect(cluster.serviceEvents.count { $0 == .notServing } == 8)
         #expect(cluster.serviceEvents.last == .serving)
     }
 }
