@@ -119,7 +119,7 @@ class Page(unittest.TestCase):
     def test_a_busy_cluster_is_shown_by_a_follower(self):
         self.open(next(node for node in NODES if node != self.status["leader"]))
         expect(self.find("#verdict")).to_have_text("✓ Serving")
-        expect(self.find("#service")).to_contain_text(re.compile("1 of 1 prefill group.*Outages: .*failed requests: "))
+        expect(self.find("#service")).to_contain_text(re.compile("1 of 1 prefill group.*Outages: .*failed requests since the routers started: "))
         expect(self.find("#group-router")).to_contain_text(self.status["routers"][0]["url"])
         expect(self.find("#group-decode-0 .node b")).to_have_text(["node-3", "node-4"])
         expect(self.find("#spares .die")).to_have_count(16)
