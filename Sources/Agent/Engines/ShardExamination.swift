@@ -37,7 +37,12 @@ enum ShardExamination: Sendable {
         let status = ShimStatus.read(from: directory)
         let lines = (try? LogReader(directory).tail(lines: ShardReport.logTailLines)) ?? []
         let logTail = ShardReport.logTail(of: lines)
-        if let status, status.phase == .ended {
+        if var status, status.phase == .ended || claim.isOfEarlierBoot {
+            if status.phase != .ended,
+                let touched = Files.modificationTime(of: directory.statusFile)
+            {
+                status.endedAt = min(EndTime(touched + ShimStatus.touchInterval), .now)
+            }
             self = .ended(status, logTail: logTail)
             return
         }

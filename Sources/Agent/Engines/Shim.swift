@@ -36,6 +36,7 @@ final class Shim {
     /// The identities of the files when they were last written.
     private var written: [String: FileIdentity] = [:]
     private var keepTimer: LoopTimer?
+    private var touchTimer: LoopTimer?
     private var lastComplaint = ""
     private var server: ShimServer?
     private var engine: ChildProcess?
@@ -78,6 +79,9 @@ final class Shim {
             written[path] = FileIdentity(of: path)
         }
         keepTimer = loop.every(Self.keepInterval) { [weak self] in self?.keepDirectory() }
+        touchTimer = loop.every(ShimStatus.touchInterval) { [weak self] in
+            self?.attempt { try Files.touch(directory.statusFile) }
+        }
         try watchOthers()
         start()
     }

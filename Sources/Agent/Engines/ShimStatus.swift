@@ -18,6 +18,9 @@ struct ShimStatus: JSONInlined, Hashable, Sendable {
         case ended
     }
 
+    /// How often a shim touches the file. After a power cut, the time of the file tells when the engine ended.
+    static let touchInterval = Duration.seconds(10)
+
     var phase = Phase.starting
     /// Whether a stop was ordered before the engine ended by itself.
     var isStopRequested = false
@@ -48,6 +51,11 @@ struct ShimClaim: JSONInlined, Hashable, Sendable {
 
     /// An agent found no shim. None will start the engine any more.
     static let abandoned = ShimClaim(shim: nil)
+
+    var isOfEarlierBoot: Bool {
+        guard let shim, let current = ProcessIdentity.current else { return false }
+        return shim.boot != current.boot
+    }
 
     /// nil when nobody has claimed the launch yet.
     static func read(from directory: ShardDirectory) -> ShimClaim? {

@@ -1,6 +1,7 @@
 // Blocking file operations, for the start of the agent and as work of a FileQueue. Data that must survive a power cut
 // is synced, and so is its directory. `rename` alone only ensures that a reader sees either the old or the new file.
 
+public import Base
 import Glibc
 
 /// File operations that block. Every function may be called from any thread.
@@ -131,6 +132,18 @@ public enum Files {
     /// Whether the path exists. A dangling link counts.
     public static func exists(_ path: String) -> Bool {
         (try? status(path)) != nil
+    }
+
+    /// Sets the time of the last change to now.
+    public static func touch(_ path: String) throws(UVError) {
+        try systemCall("touch", path) { utimes(path, nil) }
+    }
+
+    /// When the file was last changed. Nil if that cannot be read.
+    public static func modificationTime(of path: String) -> WallTime? {
+        (try? status(path)).map {
+            WallTime(millisecondsSinceEpoch: Int64($0.st_mtim.tv_sec) * 1000)
+        }
     }
 
     /// Checks whether files can be made in that directory, without making one.

@@ -32,7 +32,8 @@ extension ClusterSimulation {
             give(.shard(shard, .adopted(processID: processID)), to: index)
         }
         for shard in hosts[index].ended {
-            give(.shard(shard, .exited(.unknown, logTail: [])), to: index)
+            let time = hosts[index].crashTimes.removeValue(forKey: shard)
+            give(.shard(shard, .exited(.unknown, at: time, logTail: [])), to: index)
         }
         give(.tick, to: index)
         for pair in network.pairs(of: index) { scheduleDial(pair) }
@@ -142,6 +143,7 @@ extension ClusterSimulation {
         for shard in hosts[index].engines.keys.sorted() {
             hosts[index].engines[shard] = nil
             hosts[index].ended.append(shard)
+            hosts[index].crashTimes[shard] = EndTime(wall(of: index))
             engineFailed(shard)
         }
     }

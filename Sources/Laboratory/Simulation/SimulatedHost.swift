@@ -8,6 +8,7 @@ import ClusterState
 import Consensus
 import Node
 import Planning
+import Supervision
 import WireProtocol
 
 struct SimulatedHost {
@@ -73,6 +74,8 @@ struct SimulatedHost {
     var runID: UInt64 = 0
     var isAgentUp = false
     var isHostUp = true
+    /// When each shard ended that a crash of the host has taken. The agent reads this from the files of its shim.
+    var crashTimes: [ShardID: EndTime] = [:]
     /// Until this time, the agent is stopped by a signal or gets no CPU time.
     var pausedUntil = Instant.zero
     /// Whether the agent crashes at its next write. The write may be missing, partial or complete.

@@ -89,6 +89,7 @@ struct Diagnoses: ClusterReader {
         case .nodeLost:
             // The time since which the agent does not answer. The node may have failed somewhat earlier.
             return cause.node.flatMap { absentSince($0) }.flatMap { view.wall(at: $0) }
+                ?? failedAt(cause.rank, on: cause.node, record)
         case .failure: return failedAt(cause.rank, on: cause.node, record)
         case .planChanged, .byOperator, .dependency: return nil
         }

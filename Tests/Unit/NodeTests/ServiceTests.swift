@@ -68,6 +68,21 @@ import Testing
         #expect(service.cause == .failure && service.expectedAt == launch + load)
     }
 
+    @Test(arguments: [0, 30])
+    func `a power cut is counted from its begin`(lastBootSeconds: Int) throws {
+        var cluster = try settled(.onePrefill, nodes: 4)
+        for index in cluster.indices { cluster.simulation.crashHost(index) }
+        cluster.pass(.seconds(300))
+        for index in 0..<3 { cluster.simulation.boot(index) }
+        cluster.pass(.seconds(lastBootSeconds))
+        cluster.simulation.boot(3)
+        cluster.settle(within: .seconds(200))
+        cluster.pass(.seconds(3))
+        let counted = try cluster.status(0).service.downtimeSeconds.elements
+        let seconds = counted.filter { $0.name != "firstStart" }.map(\.value).reduce(0, +)
+        #expect((300...420).contains(seconds), "\(counted)")
+    }
+
     @Test func `the first start and a stop are planned`() throws {
         var cluster = try settled(.onePrefill, nodes: 4)
         #expect(cluster.serviceEvents == [.serving])

@@ -4,7 +4,7 @@
 import Base
 import EventLoop
 import Glibc
-import Host
+@testable import Host
 import Planning
 import Supervision
 import Testing
@@ -85,6 +85,26 @@ extension EnginesTests {
             #expect(bench.run { !Files.exists(bench.directory.launchFile) })
             try bench.replaceHost()
             #expect(try bench.host.adoptAll().isEmpty)
+        }
+
+        @Test func `after a reboot, the time of the status file tells when the engine ended`()
+            throws
+        {
+            let bench = try Workbench()
+            bench.launch(script: "exec sleep 1000")
+            #expect(bench.runToStart())
+            bench.host.close()
+            let shim = try #require(bench.shim)
+            shim.send(signal: SIGKILL)
+            #expect(bench.run { !shim.isAlive })
+            let earlier = ProcessIdentity(processID: shim.processID, startTicks: 1, boot: "earlier")
+            try Record(ShimClaim(shim: earlier)).write(to: bench.directory.claimFile)
+            let touched = timeval(tv_sec: 1_700_000_000, tv_usec: 0)
+            #expect(utimes(bench.directory.statusFile, [touched, touched]) == 0)
+            try bench.replaceHost()
+            #expect(try bench.host.adoptAll().count == 1)
+            #expect(bench.runToEnd())
+            #expect(bench.ends.first?.endedAt?.milliseconds == 1_700_000_010_000)
         }
 
         @Test func `if a shim is killed, its engine and all child processes end`() throws {
