@@ -357,6 +357,7 @@ extension ReplicatedState {
         -> CommandRefusal?
     {
         if let refusal = setWanted(command, group, false) { return refusal }
+        if atOnce { cutRequests { group == nil || group == $0 } }
         for record in runningGenerations where atOnce && (group == nil || group == record.name) {
             _ = end(
                 command, record.name, record.generation, EndCause(.stopped), isTerminal: false,
@@ -401,6 +402,7 @@ extension ReplicatedState {
                 mayBorrow: strategy.mayBorrow,
                 mayInterrupt: strategy.isAtOnce ? self.strategy.mayInterrupt : strategy.mayInterrupt
             ))
+        if strategy.isAtOnce { cutRequests { $0 == group } }
         let cause = EndCause(.restarted)
         var record = record(of: group)
         // The rollout replaces a generation that has requests.

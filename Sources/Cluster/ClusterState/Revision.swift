@@ -72,6 +72,7 @@ extension ReplicatedState {
     mutating func apply(_ command: Command, _ new: Deployment, _ strategy: Strategy)
         -> CommandRefusal?
     {
+        if strategy.isAtOnce { cutRequests { _ in true } }
         guard new != deployment else {
             // An operator who does not want to wait may change the remaining groups with another strategy.
             guard strategy != self.strategy, provenRevision != revision || strategy.isAtOnce else {

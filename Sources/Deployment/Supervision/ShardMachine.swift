@@ -89,7 +89,9 @@ public struct ShardMachine: Hashable, Sendable {
     private var isProbing = false
     /// When the last probe started.
     private var askedAt = Instant.zero
-    private var isEnding = false
+    /// The time that the engine has got for its end. Nil until it must end.
+    private var grace: Duration?
+    private var isEnding: Bool { grace != nil }
     /// The part of the shard that is permanently lost although its main process runs.
     private var loss: ShardDamage?
 
@@ -223,9 +225,10 @@ public struct ShardMachine: Hashable, Sendable {
         nextDeadline = nil
     }
 
+    /// A second end counts only if it shortens the grace.
     private mutating func end(into actions: inout [ShardAction]) {
-        guard !isEnding, !isGone else { return }
-        isEnding = true
+        guard !isGone, grace.map({ policy.stopGrace < $0 }) ?? true else { return }
+        grace = policy.stopGrace
         nextDeadline = nil
         report.reason = nil
         if report.state == .waiting {

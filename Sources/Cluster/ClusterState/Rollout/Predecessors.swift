@@ -216,6 +216,14 @@ extension ReplicatedState {
         return nil
     }
 
+    /// Takes from the ended predecessors of these groups the time for their requests.
+    mutating func cutRequests(of isMeant: (GroupName) -> Bool) {
+        for (index, record) in predecessors.enumerated()
+        where record.phase != .running && isMeant(record.name) {
+            predecessors[index].retirement = nil
+        }
+    }
+
     // MARK: - The end of a rollout
 
     /// Whether a generation serves only until its successor does, or a successor has no traffic yet.
