@@ -129,7 +129,7 @@ class Lab:
     def command(self, *words):
         """Runs the command line on the last node that works."""
         node = max(set(self.nodes) - set(self.apart), key=lambda n: (self.agents[n].poll() is None, n))
-        return subprocess.run([self.program, *words, "--socket", str(self.directory / f"node-{node}/agent.sock")],
+        return subprocess.run(self.network.inside(node, self.program, *words, "--socket", str(self.directory / f"node-{node}/agent.sock")),
                               stdin=subprocess.DEVNULL, capture_output=True, text=True)
 
     def status(self):
@@ -197,6 +197,9 @@ class Lab:
         overrides = self.settings["overrides"]
         if change == "weights":
             self.settings["model_path"] += "-new"
+        elif change == "used-endpoint":
+            self.settings["endpoint"] = f"{SUBNET}.101:{PORT}"
+            self._ip(self.stranger, "address", "add", f"{SUBNET}.101/24", "dev", "eth0")
         elif change == "router":
             overrides["router"] = {"arguments": {"--policy": "random"}}
         elif change == "crashing-decode":

@@ -4,6 +4,9 @@
 import AgentRuntime
 import Base
 import ControlAPI
+import Doctor
+import Engines
+import EventLoop
 import Node
 import Planning
 import Profiles
@@ -67,7 +70,9 @@ extension Invocation {
         if file.deployment.engine.image != nil {
             console.warn(try missingSGLang(file.deployment, root: file.root))
         }
-        let cluster = try control.status().cluster
+        let status = try control.status()
+        try checkAddress(of: file.deployment, status)
+        let cluster = status.cluster
         guard let other = file.cluster, other != cluster else {
             if arguments.command.name == CommandSpec.apply.name, !file.nodeSettings.isEmpty {
                 console.complain(
@@ -85,6 +90,34 @@ extension Invocation {
             exitCode: .usage, request: .refused)
     }
 
+    /// The old endpoint closes, so a new floating address must be usable. Only a node can ask its network.
+    /// During a change, an old router may still hold the address.
+    private func checkAddress(of new: Deployment, _ status: ClusterStatus) throws {
+        guard let host = new.endpoint?.address?.host, !control.isURL, status.rollout == nil,
+            try control.deployment().endpoint?.address?.host != host,
+            let own = status.members.first(where: { $0.node == status.node })?.address
+        else { return }
+        let loop = try Loop()
+        defer { loop.close() }
+        func ask(_ host: String) throws -> AddressSurvey {
+            try loop.result { AddressSurvey.take(of: host, loop, completion: $0) }
+        }
+        // The agent may run in another network namespace than this command.
+        guard try ask(own).interface != nil else { return }
+        let survey = try ask(host)
+        if let error = survey.error {
+            return console.warn(["cannot ask who has the endpoint \(host): \(error)"])
+        }
+        let fault =
+            survey.interface == nil
+            ? "no interface of this node is in the network of"
+            : survey.answers.first.map { "the host \($0) has" }
+        guard let fault else { return }
+        throw CommandFailure(
+            "\(fault) the endpoint \(host); nothing is changed",
+            whatToDo: "Set `endpoint` to a free address in a network that all nodes are in.",
+            request: .refused)
+    }
 }
 
 extension CommandSpec {

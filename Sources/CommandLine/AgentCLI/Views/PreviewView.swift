@@ -59,11 +59,13 @@ struct PreviewView {
     }
 
     private var outage: String {
+        guard preview.servesNow else {
+            let end = preview.servesAtEnd ? "the service is back" : "another order ends it"
+            return "already now, and until \(end)"
+        }
         guard preview.interrupts else { return "no time" }
         if let old = preview.closedEndpoint {
-            let text =
-                "always at the old endpoint \(old); check the new one with `glm-agent doctor`"
-            return screen.styled(text, .bad)
+            return screen.styled("always at the old endpoint \(old)", .bad)
         }
         let count = preview.loadsWithoutAnswer
         let time = preview.loadSeconds.map {
