@@ -661,7 +661,7 @@ components:
         nodes: {type: array, items: {type: string}, description: "Several nodes in place of `node`."}
         force: {type: boolean, description: "For a drain: stop the groups that no other node can take."}
         deployment: {$ref: "#/components/schemas/Deployment"}
-        groups: {type: object, additionalProperties: {type: integer, minimum: 1, maximum: 256}, description: "For scale: the number of groups of prefill, decode or mixed."}
+        groups: {type: object, additionalProperties: {type: integer, minimum: 1, maximum: 256}, description: "For scale: the number of groups of prefill, decode or mixed, or of routers."}
         dry_run: {type: boolean, description: "Answer with the preview, and change nothing."}
         interrupt: {type: boolean, description: "Accept a time in which no request is answered."}
         at_once: {type: boolean, description: "End the groups now, without a successor and without finishing their requests."}

@@ -226,8 +226,8 @@ extension OrderBody {
                 throw Rejection(.badRequest, "\"groups\" is missing", help)
             }
             return try elements.map { element in
-                guard let role = Role(rawValue: element.name), role.isEngine else {
-                    let known = Role.allCases.filter(\.isEngine).map(\.rawValue)
+                guard let role = Role(rawValue: element.name), role != .store else {
+                    let known = Role.allCases.filter { $0 != .store }.map(\.rawValue)
                     throw Rejection(.badRequest, unknown("role", element.name, known: known), help)
                 }
                 guard RoleCount.range.contains(element.value) else {

@@ -28,7 +28,7 @@ extension ReplicatedState {
     /// A fallback is not scaled, because it would then replace the deployment that the operator wants back.
     public func refusal(toScale counts: [RoleCount]) -> CommandRefusal? {
         if isFallback, let wanted = wantedRevision { return .fallbackRuns(wanted: wanted.number) }
-        let roles = deployment?.profile.roles.map(\.role) ?? []
+        let roles = deployment?.profile.counts.map(\.role) ?? []
         return counts.first { !roles.contains($0.role) }.map { .unknownRole($0.role, known: roles) }
     }
 

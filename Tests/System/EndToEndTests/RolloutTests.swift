@@ -182,6 +182,9 @@ extension EndToEnd {
                     tooMany.code == 1 && tooMany.output.contains("would not fit"),
                     "\(tooMany.output)")
                 #expect(try cluster.ask(node, ["scale", "prefil=2"]).code == 2)
+                #expect(try cluster.ask(node, ["scale", "prefill=1", "prefill=2"]).code == 2)
+                #expect(try cluster.ask(node, ["scale", "router=2"]).code == 0)
+                #expect(try cluster.ask(node, ["scale", "router=1"]).code == 0)
                 let more = try cluster.ask(node, ["scale", "prefill=2"])
                 #expect(more.code == 0, "\(more.output)")
                 #expect(try cluster.status(node).group("prefill-1")?.state == "ready")

@@ -28,11 +28,15 @@ func showDifference(_ path: String, _ invocation: Invocation) throws -> ExitCode
 
 func scaleGroups(_ invocation: Invocation) throws -> ExitCode {
     var body = OrderBody()
+    var named: Set<Substring> = []
     body.groups = NamedValues(
         try invocation.arguments.positionals.map { word in
             let parts = word.split(separator: "=", omittingEmptySubsequences: false)
             guard parts.count == 2, let count = Int(parts[1]) else {
                 throw invocation.misuse("\"\(word)\" is not of the form ROLE=N, such as prefill=3")
+            }
+            guard named.insert(parts[0]).inserted else {
+                throw invocation.misuse("the role \(parts[0]) is named twice")
             }
             return (name: String(parts[0]), value: count)
         })
@@ -150,12 +154,13 @@ extension CommandSpec {
         discussion: """
             This command applies the deployment in force with other numbers under `groups`. Only the difference
             starts or ends. A group that ends finishes its requests first. While a fallback runs, the command is
-            refused. To change the number of routers, use `glm-agent apply`.
+            refused.
             """,
         options: OptionSpec.replacing,
         positionals: [
             PositionalSpec(
-                "ROLE=N", repeats: true, "prefill, decode or mixed, and the number of groups")
+                "ROLE=N", repeats: true,
+                "prefill, decode, mixed or router, and the number of groups")
         ],
         examples: [
             "glm-agent scale prefill=3 decode=1": "run three prefill groups and one decode group"

@@ -183,7 +183,7 @@ import WireProtocol
         (HTTPMethod.post, "/v1/restart", "{}", HTTPStatus.badRequest),
         (.post, "/v1/stop", "{", .badRequest),
         (.post, "/v1/scale", #"{"groups": {"prefill": 0}}"#, .badRequest),
-        (.post, "/v1/scale", #"{"groups": {"router": 2}}"#, .badRequest),
+        (.post, "/v1/scale", #"{"groups": {"store": 2}}"#, .badRequest),
         (.post, "/v1/drain", #"{"nodes": []}"#, .badRequest),
         (.post, "/v1/members", #"{"order": "add", "node": "a", "address": "host"}"#, .badRequest),
         (.post, "/v1/members", #"{"order": "move", "node": "a"}"#, .badRequest),
