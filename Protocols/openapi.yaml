@@ -691,6 +691,7 @@ components:
         final: {type: array, items: {$ref: "#/components/schemas/Capacity"}}
         loads_without_answer: {type: integer, description: "The loads, one after the other, during which no request is answered."}
         interrupts: {type: boolean, description: "Whether there is any time without an answer."}
+        serves_now: {type: boolean}
         serves_at_end: {type: boolean}
         moves_address: {type: boolean, description: "Whether the floating address leaves its node. That cuts the requests in flight."}
         closed_endpoint: {type: [string, "null"], description: "The endpoint that clients use now, if the order sets another one."}

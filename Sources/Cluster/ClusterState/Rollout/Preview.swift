@@ -35,6 +35,7 @@ public struct Preview: Codable, Hashable, Sendable {
     public private(set) var loadsWithoutAnswer = 0
     /// Whether a moment without an answer occurs at all. It may be short, as for a router, or last, as for a stop.
     public private(set) var interrupts = false
+    public private(set) var servesNow = true
     public private(set) var servesAtEnd = true
     /// Whether the floating address leaves its node. That cuts the requests in flight.
     public private(set) var movesAddress = false
@@ -72,7 +73,7 @@ public struct Preview: Codable, Hashable, Sendable {
         facts.hasJustRecovered = { _ in false }
         var run = DryRun(state: state, facts: facts, candidates: candidates)
         let served = run.answers
-        lowest = run.capacity
+        (lowest, servesNow) = (run.capacity, served)
         while let next = orders(run.state) { complete(next, in: &run, served: served) }
         (final, servesAtEnd) = (run.capacity, run.answers)
         if served, let old = state.deployment?.endpoint, old != run.state.deployment?.endpoint {

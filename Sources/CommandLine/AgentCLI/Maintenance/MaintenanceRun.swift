@@ -126,7 +126,7 @@ struct MaintenanceRun {
     }
 
     private func post(_ path: String, _ body: some Encodable) throws {
-        let _: OrderAnswer = try control.patiently { try control.post(path, body) }
+        let _: OrderAnswer = try patiently { try control.post(path, body) }
     }
 
     private func checkQuorum(without node: String) throws {
@@ -307,19 +307,5 @@ extension ControlClient {
     func state() throws -> ReplicatedState {
         let answer: StateAnswer = try patiently { try confirmed("/v1/state") }
         return try reading(answer.state)
-    }
-
-    /// Repeats a request while the cluster elects a leader.
-    fileprivate func patiently<Answer>(_ request: () throws -> Answer) throws -> Answer {
-        let deadline = currentInstant() + Follower.stallTimeout
-        while true {
-            do {
-                return try request()
-            } catch let error as CommandFailure
-                where error.isUnavailable && currentInstant() < deadline
-            {
-                usleep(250_000)
-            }
-        }
     }
 }

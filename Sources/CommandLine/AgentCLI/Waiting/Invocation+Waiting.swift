@@ -4,6 +4,7 @@
 import ClusterState
 import Base
 import ControlAPI
+import Glibc
 import Node
 import YAML
 
@@ -33,8 +34,10 @@ extension Invocation {
         var body = order
         (body.atOnce, body.noBorrow) = (arguments.has(.atOnce), arguments.has(.noBorrow))
         body.dryRun = true
-        let dryRun: PreviewAnswer = try control.post(path, body)
         let before = try control.status()
+        let dryRun: PreviewAnswer = try patiently(
+            for: before.leader == nil ? .zero : Follower.stallTimeout
+        ) { try control.post(path, body) }
         let view = PreviewView(preview: dryRun.preview, screen: console.screen)
         if arguments.has(.preview) { return show(dryRun) { _ in view.text } }
         prose?.show(view.text)
@@ -123,6 +126,22 @@ extension Invocation {
 
             if let ending = follower.ending(at: currentInstant()) { return ending }
             view.pause(.milliseconds(250))
+        }
+    }
+}
+
+/// Repeats a request while the cluster elects a leader.
+func patiently<Answer>(for limit: Duration = Follower.stallTimeout, _ request: () throws -> Answer)
+    throws -> Answer
+{
+    let deadline = currentInstant() + limit
+    while true {
+        do {
+            return try request()
+        } catch let error as CommandFailure
+            where error.isUnavailable && currentInstant() < deadline
+        {
+            usleep(250_000)
         }
     }
 }

@@ -10,7 +10,7 @@ import Testing
     /// Each step is like `load decode-0 n3`.
     private func text(
         _ steps: [String], interrupts: Bool = false, loadsWithoutAnswer: Int = 0,
-        servesAtEnd: Bool = true, movesAddress: Bool = false
+        servesNow: Bool = true, servesAtEnd: Bool = true, movesAddress: Bool = false
     ) throws -> String {
         let steps = steps.map { $0.split(separator: " ").map(String.init) }.map {
             words -> JSONValue in
@@ -24,7 +24,7 @@ import Testing
             "steps": .array(steps), "lowest": capacity, "final": capacity,
             "loads_without_answer": loadsWithoutAnswer.json, "interrupts": interrupts.json,
             "serves_at_end": servesAtEnd.json, "load_seconds": 600, "stuck": [],
-            "moves_address": movesAddress.json,
+            "moves_address": movesAddress.json, "serves_now": servesNow.json,
         ])
         return PreviewView(preview: preview).text
     }
@@ -57,6 +57,11 @@ import Testing
     @Test func `an interruption includes the time of the running requests`() throws {
         let text = try text(["drain decode-0 n2"], interrupts: true, loadsWithoutAnswer: 1)
         #expect(text.contains("1 load, plus the time that running requests need"))
+    }
+
+    @Test func `an order during an outage does not promise answers`() throws {
+        #expect(
+            try text([], servesNow: false).contains("already now, and until the service is back"))
     }
 
     @Test(arguments: [true, false])
