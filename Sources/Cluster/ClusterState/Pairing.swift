@@ -171,6 +171,20 @@ extension ReplicatedState {
         return runningGenerations.contains(where: \.isAtRankLimit)
     }
 
+    /// The prefill groups can stay if the decode generation that they must not meet was given up.
+    mutating func forgetRankLimits() {
+        guard groups.contains(where: \.isAtRankLimit), let plan,
+            groups.allSatisfy({
+                $0.name.role != .decode || $0.takesTraffic
+                    || $0.phase != .running && !plan.contains($0.name)
+            })
+        else { return }
+        for (index, record) in groups.enumerated() where record.isAtRankLimit && record.takesTraffic
+        {
+            groups[index].pairing.dueEnd = nil
+        }
+    }
+
     /// The serving generations with which a generation transfers.
     private func partners(of record: GroupRecord) -> [GroupRecord] {
         guard

@@ -16,7 +16,10 @@ extension ReplicatedState {
             skip(because: error)
             return .invalid(error)
         }
-        defer { finishRollout() }
+        defer {
+            forgetRankLimits()
+            finishRollout()
+        }
         return perform(command)
     }
 
