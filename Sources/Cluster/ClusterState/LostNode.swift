@@ -25,12 +25,20 @@ extension ReplicatedState {
             ? lost : nil
     }
 
-    /// Counts the end of a generation against the node whose loss caused it.
-    mutating func noteLoss(_ reason: EndReason, at time: WallTime) {
-        let isAccused = if case .accused = reason { true } else { false }
-        guard reason.kind == .nodeLost || isAccused, let node = reason.place?.node,
-            roster.contains(node)
-        else { return }
+    /// Counts the end of an engine against the node whose loss caused it.
+    mutating func noteLoss(of group: Assignment, _ reason: EndReason, at time: WallTime) {
+        let node: NodeID? =
+            switch reason {
+            case .accused(let place, _): place.node
+            // The store on a lost node may end before the engine on it does.
+            case .storeLost: group.ranks.first { !present.contains($0.node) }?.node
+            default: reason.kind == .nodeLost ? reason.place?.node : nil
+            }
+        if let node, group.role.isEngine { noteLoss(of: node, at: time) }
+    }
+
+    mutating func noteLoss(of node: NodeID, at time: WallTime) {
+        guard roster.contains(node) else { return }
         forgetOldLosses(at: time)
         var lost = lostNodes.first { $0.node == node } ?? LostNode(node: node)
         lost.losses = min(lost.losses + 1, 100)

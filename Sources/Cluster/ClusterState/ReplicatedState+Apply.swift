@@ -222,7 +222,7 @@ extension ReplicatedState {
         }
         record.phase = isTerminal ? .failed(cause) : .ended(cause)
         groups.put(record, sortedBy: \.name)
-        if record.launched?.role.isEngine == true { noteLoss(cause.reason, at: command.time) }
+        if let group = record.launched { noteLoss(of: group, cause.reason, at: command.time) }
         if cause.reason != .removed {
             noteEnd(command, of: group, generation, cause, failedAt: failedAt)
         }
@@ -340,7 +340,7 @@ extension ReplicatedState {
             groups[index].failures -= 1
             groups[index].phase = .ended(cause)
             groups[index].lastFailure?.cause = cause
-            noteLoss(cause.reason, at: command.time)
+            noteLoss(of: place.node, at: command.time)
         }
         note(command, .lost(gone.sorted()))
         return nil
