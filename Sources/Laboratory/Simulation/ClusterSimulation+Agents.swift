@@ -1,5 +1,6 @@
 // Agents that start and crash, and the streams between them.
 
+import Profiles
 import Base
 import ClusterState
 import Consensus
@@ -49,6 +50,8 @@ extension ClusterSimulation {
         var node = NodeConfiguration(
             cluster: "simulated", version: "0", local: nodes[index].node, interface: "eth0",
             nodes: hosts[index].listed, deployment: hosts[index].file)
+        node.allowance = Allowance(
+            own: hosts[index].file, lists: [.settings: [Self.changedVariable]])
         node.joins = hosts[index].joins
         node.settings = hosts[index].settings
         node.voterGrace = .seconds(6)
@@ -62,6 +65,8 @@ extension ClusterSimulation {
         return node
     }
 
+    /// A simulated change of a role sets this variable. The files of all nodes allow it.
+    static let changedVariable = "CHANGED_AT"
     static let stableView = Duration.seconds(5)
     /// Longer than `stableView`, as in the default settings.
     static let probeLimit = Duration.seconds(8)

@@ -80,8 +80,7 @@ extension ClusterSimulation {
         var running = 0
         for group in plan.groups {
             let record = newest.state.record(of: group.name)
-
-            guard record.launched == group else { return false }
+            guard record.phase == .running, record.launched == group else { return false }
             for (rank, planned) in group.ranks.enumerated() {
                 let shard = ShardID(
                     group: group.name, generation: record.generation, rank: NodeRank(rank))

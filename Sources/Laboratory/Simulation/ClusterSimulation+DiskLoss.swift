@@ -45,7 +45,7 @@ extension ClusterSimulation {
 
     /// Some nodes lose their disks, then all agents start again. Checks until the cluster has converged again.
     mutating func loseManyDisks() {
-        guard invariants.violation == nil, areFilesComplete, doFilesAllowEachOther else { return }
+        guard invariants.violation == nil, areFilesComplete else { return }
         areRepairsDone = true
         var chance = SeededGenerator(seed: configuration.seed ^ 0xF0_26E7)
         giveOrder(using: &chance)
@@ -82,14 +82,6 @@ extension ClusterSimulation {
         return members.allSatisfy { index in
             let listed = hosts[index].listed.compactMap { indexOfNode[$0.node] }.sorted()
             return listed == members && !hosts[index].joins
-        }
-    }
-
-    /// Without data, the file of any node may seed the deployment. A node refuses it if its own file does not allow it.
-    private var doFilesAllowEachOther: Bool {
-        let files = memberIndices.map { hosts[$0].file }.uniqued
-        return files.allSatisfy { own in
-            files.allSatisfy { Allowance(own: own).objection(to: $0, on: nodes[0].node) == nil }
         }
     }
 

@@ -17,6 +17,7 @@ extension ClusterSimulation {
         let node = nodes[index].node
         invariants.launched(
             shard, spec, on: node, beside: hosts[index].oldestShard(of: shard.group))
+        invariants[Invariants.Launch(shard)].starts.append(now)
         invariants.acts(node, on: shard, isLaunch: true, disk: hosts[index].disk)
         let group = machines[index]?.state.record(of: shard.id)?.launched
         nextProcessID += 1

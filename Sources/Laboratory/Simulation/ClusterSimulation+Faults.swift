@@ -198,7 +198,7 @@ extension ClusterSimulation {
             generator.chance(0.7)
         {
             new.profile.roles[role].environment.append(
-                NamedValue("CHANGED_AT", "\(now.nanoseconds)"))
+                NamedValue(Self.changedVariable, "\(now.nanoseconds)"))
         }
         new.policy.timing.settleAfter += .seconds(Int.random(in: 0...2, using: &generator))
         var counts = SeededGenerator(seed: configuration.seed ^ UInt64(now.nanoseconds))

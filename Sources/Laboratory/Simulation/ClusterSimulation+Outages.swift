@@ -124,7 +124,13 @@ extension ClusterSimulation {
             if case .preempted = reason { count("preemptions") }
             // A shared store that moves changes the launch of every group.
             let isForStore = fabric.sharesStore && record.launched?.store != old.launched?.store
-            if loads > 0, reason.kind != .dependency, !isForStore {
+            // A group that MemFabric ends may leave its nodes to one that has lost its own.
+            let isForPeer = before.contains {
+                $0.name.role == record.name.role && $0.phase == .running
+                    && invariants.endReason(of: $0)?.kind == .dependency
+                    && newestMachine?.state.plan?.unplaced($0.name) != nil
+            }
+            if loads > 0, reason.kind != .dependency, !isForStore, !isForPeer {
                 invariants.broken(
                     "\(record.name) loads again, although it did not need \(node): \(reason.text)")
             }

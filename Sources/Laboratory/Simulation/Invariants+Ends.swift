@@ -49,11 +49,11 @@ extension Invariants {
         switch cause.reason {
         case .canaryFailed: return history.hasFailed || history.hasFailedTransfer
         case .rankFailed, .loadStalled, .accused:
-            return history.hasFailed || wasAwayInLoad(record, at: now)
+            return history.hasFailed || wasDelayedInLoad(record, at: now)
         case .nodeLost, .failedAfterLoss:
             let index = cause.node.flatMap { indexOfNode[$0] } ?? 0
             // If loading takes too long, the cause may be a node that is absent at that moment.
-            return history.hasFailed || wasAwayInLoad(record, at: now)
+            return history.hasFailed || wasDelayedInLoad(record, at: now)
                 || disturbances.lasted(
                     ClusterSimulation.stableView - .seconds(2), of: index,
                     within: Self.lateAgreement, at: now)
@@ -143,16 +143,17 @@ extension Invariants {
         }
     }
 
-    /// Whether a node was absent while the generation loaded. An absent node cannot start its rank, so the others
-    /// cannot serve. The simulated load limit is short, so even a short absence may exceed it. A generation that has
-    /// served does not load any more.
-    private func wasAwayInLoad(_ record: GroupRecord, at now: Instant) -> Bool {
+    /// Whether a node was absent while the generation loaded, or started its rank late because its devices were not free.
+    /// The simulated load limit is short, so even a short delay may exceed it.
+    private func wasDelayedInLoad(_ record: GroupRecord, at now: Instant) -> Bool {
         guard record.servesSince == nil else { return false }
+        let slack =
+            ClusterSimulation.loadLimit - ClusterSimulation.probeLimit
+            - ClusterSimulation.longestLoad
+        let starts = self[Launch(record)].starts
+        if let first = starts.first, let last = starts.last, last - first > slack { return true }
         return (record.launched?.ranks ?? []).compactMap { indexOfNode[$0.node] }.contains {
-            disturbances.lasted(
-                ClusterSimulation.loadLimit - ClusterSimulation.probeLimit
-                    - ClusterSimulation.longestLoad, of: $0,
-                within: ClusterSimulation.loadLimit, at: now)
+            disturbances.lasted(slack, of: $0, within: ClusterSimulation.loadLimit, at: now)
         }
     }
 }

@@ -80,6 +80,8 @@ struct Invariants {
         /// The log indices of the launch and of its end.
         var launchedAt: LogIndex?
         var endedAt: LogIndex?
+        /// When its ranks have started, in that order.
+        var starts: [Instant] = []
         /// The nodes of the previous launch that were alive for the leader when it proposed this one.
         var waitedFor: Set<NodeID> = []
         /// The nodes that were examined for it, and had free dies and the weights.
