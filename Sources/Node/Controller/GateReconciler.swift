@@ -191,7 +191,7 @@ struct GateReconciler: Sendable {
             if cluster.now - unfitness.seenAt > cluster.configuration.gateInterval * 3 {
                 unfitness.since = cluster.now
             }
-            unfitness.seenAt = cluster.now
+            (unfitness.seenAt, unfitness.revision) = (cluster.now, cluster.state.revision)
             unfit[key] = unfitness
             let input = schedulerInput(cluster)
             if !wasUnfit, input.isUnfit(node), input.eligibility(of: node) == .avoided {

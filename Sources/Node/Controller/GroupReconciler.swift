@@ -108,11 +108,6 @@ struct GroupReconciler: Sendable {
         if let action = next.action { steps.propose(action, about: .rollout) }
     }
 
-    private func rollout(_ cluster: ClusterKnowledge, _ gates: GateReconciler) -> Rollout {
-        let facts = RolloutObserver(cluster: cluster, gates: gates, conditions: conditions).facts
-        return Rollout(cluster.state, facts, schedule: gates.schedulerInput(cluster).plan(in:))
-    }
-
     /// A predecessor that fails just ends, because its group already has a successor.
     private mutating func supervisePredecessors(
         _ cluster: ClusterKnowledge, _ gates: GateReconciler, _ canary: CanaryReconciler,

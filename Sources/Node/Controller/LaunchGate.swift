@@ -59,4 +59,6 @@ struct Unfitness: Sendable {
     var since: Instant
     /// When the last such finding was made.
     var seenAt: Instant
+    /// The revision in force at that time.
+    var revision: UInt64 = 0
 }

@@ -13,8 +13,6 @@ struct PlanReconciler: Sendable {
     private(set) var wait: PlanWait?
     private(set) var nextDeadline: Instant?
     private var plans = KnownPlans()
-    /// When this leader first saw the agreed revision.
-    private var revision: (number: UInt64, since: Instant)?
 
     mutating func reconcile(_ nodes: SchedulerInput, steps: inout StepQueue) {
         let cluster = nodes.cluster
@@ -55,13 +53,8 @@ struct PlanReconciler: Sendable {
 
     /// A group on a node with errors cannot start. Errors from before this revision do not count, because an operator
     /// may have repaired the node to end a fallback.
-    private mutating func withoutErrors(_ candidates: [Candidate], _ nodes: SchedulerInput)
-        -> [Candidate]
-    {
-        let since =
-            revision.flatMap { $0.number == nodes.state.revision ? $0.since : nil } ?? nodes.now
-        revision = (nodes.state.revision, since)
-        let unfit = nodes.unfit.filter { $0.value.seenAt >= since }.map(\.key.node)
+    private func withoutErrors(_ candidates: [Candidate], _ nodes: SchedulerInput) -> [Candidate] {
+        let unfit = nodes.unfit.filter { $0.value.revision == nodes.state.revision }.map(\.key.node)
         return candidates.map {
             $0.eligibility == .avoided && unfit.contains($0.node) ? $0.with(.unusable) : $0
         }
