@@ -83,6 +83,7 @@ struct ServiceJudge: NodePart {
             return group.role == .router && state.service.current?.level == .notServing
                 ? nil : .failure
         }
+        if state.borrower(from: group) != nil { return .change }
         var last = restarts(of: group).first
         switch last?.reason {
         case .storeLost(let other, _), .jointRestart(let other, _, _):

@@ -72,6 +72,8 @@ extension GroupWait: CBORRecord {
         case .interruption: output.record(17)
         case .spare: output.record(18)
         case .admission: output.record(19)
+        case .steadiness(let group): output.record(20, group)
+        case .lent(let group): output.record(21, group)
         }
     }
 
@@ -98,6 +100,8 @@ extension GroupWait: CBORRecord {
         case 17: self = .interruption
         case 18: self = .spare
         case 19: self = .admission
+        case 20: self = try .steadiness(of: fields.next())
+        case 21: self = try .lent(to: fields.next())
         default: throw fields.invalid(Self.self)
         }
     }

@@ -66,6 +66,10 @@ public enum GroupWait: Hashable, Sendable {
     /// In a rollout, this other group must change first, or serve again.
     case turn(of: GroupName)
     case service(of: GroupName)
+    /// This group has failed in the rollout. It serves again, but not yet for long.
+    case steadiness(of: GroupName)
+    /// The successor of this group loads on its nodes.
+    case lent(to: GroupName)
     /// The change would interrupt the service, and the operator has not accepted that.
     case interruption
     /// No other node can take the rank of a drained node.

@@ -57,8 +57,8 @@ struct GroupReconciler: Sendable {
         let names = (planned + unplanned + orphans.orphanGroups).uniqued
         supervisePredecessors(
             cluster, gates, canary, isPlanCurrent: isPlanCurrent, steps: &steps, using: &generator)
-        let rollout = rollout(cluster, gates)
         let observer = RolloutObserver(cluster: cluster, gates: gates, conditions: conditions)
+        let rollout = observer.rollout
         rolloutDeadline = state.groups.compactMap(observer.trustedAt).min()
         for name in names {
             let (record, group) = (state.record(of: name), state.plan?.group(name))
@@ -103,7 +103,8 @@ struct GroupReconciler: Sendable {
         }
         gates.keep(only: planned)
         guard isPlanCurrent, orphans.orphanGroups.isEmpty else { return }
-        let next = self.rollout(cluster, gates).next()
+        let next = RolloutObserver(cluster: cluster, gates: gates, conditions: conditions).rollout
+            .next()
         waits = next.waits
         if let action = next.action { steps.propose(action, about: .rollout) }
     }

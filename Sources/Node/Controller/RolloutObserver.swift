@@ -17,6 +17,10 @@ struct RolloutObserver: ClusterReader {
 
     private var rules: GateRules { GateRules(cluster: cluster) }
 
+    var rollout: Rollout {
+        Rollout(state, facts, schedule: gates.schedulerInput(cluster).plan(in:))
+    }
+
     var facts: RolloutFacts {
         var facts = RolloutFacts()
         facts.answers = { conditions[$0]?.serves }

@@ -107,6 +107,7 @@ struct SchedulerInput: ClusterReader {
     /// Why a wanted group has no nodes. Nil if it has them.
     func shortage(of group: GroupName) -> GroupWait? {
         guard let plan = state.plan, let unplaced = plan.unplaced(group) else { return nil }
+        if let borrower = state.borrower(from: group) { return .lent(to: borrower) }
         let idle = members.map(\.node).filter { node in
             eligibility(of: node) != .eligible
                 && !plan.groups.contains { $0.role.isEngine && $0.rank(of: node) != nil }

@@ -135,7 +135,9 @@ extension StatusReport {
         let availability = ClusterStatus.Availability(
             serving: summary.serves, ageSeconds: view.leaderViewAt.map { (now - $0).inSeconds },
             isStale: !consensus.hasQuorum, nextLaunch: summary.launchAt,
-            needsOperator: summary.needsOperator, unplaced: state.plan?.unplaced(record.name) != nil
+            needsOperator: summary.needsOperator,
+            unplaced: state.plan?.unplaced(record.name) != nil
+                && state.borrower(from: record.name) == nil
         )
         var judgement = GroupJudgement(
             condition: summary.condition,

@@ -14,6 +14,10 @@ public struct ServiceStatus: Codable, Hashable, Sendable {
         case nodes, `operator`
         /// The leader has not decided yet whether a group restarts, or when.
         case decision
+        /// The nodes are lent to the successor of another group.
+        case change
+        /// An old generation on the same nodes finishes its requests first.
+        case requests
         /// No load of this role was measured yet.
         case firstLoad
     }
@@ -95,12 +99,17 @@ extension StatusReport {
         guard state.isWanted(record.name), summary?.condition != .failed,
             summary?.needsOperator != true
         else { return .waits(.operator) }
-        guard state.plan?.group(record.name) != nil else { return .waits(.nodes) }
+        guard let planned = state.plan?.group(record.name) else {
+            return .waits(state.borrower(from: record.name) == nil ? .nodes : .change)
+        }
         if record.phase == .running {
             // The generation ends at `until` if its node or its progress does not return.
             if case .noSpare = summary?.then { return .waits(.decision) }
             let launch = summary?.until ?? (record.hasServed ? nil : record.launchedAt)
             return launch.map(Forecast.at) ?? .waits(.decision)
+        }
+        if state.occupants(of: planned).contains(where: { $0.retirement != nil }) {
+            return .waits(.requests)
         }
         switch summary?.reason {
         case .waits(.absentRank(_, .successor(_, let time)), _): return .at(time ?? wall)

@@ -33,6 +33,8 @@ extension ServiceStatus {
         return switch waitsFor {
         case .nodes: "\(what) waits for nodes"
         case .operator: "\(what) waits for an operator"
+        case .change: "\(what) waits for the end of that change"
+        case .requests: "the next load waits for running requests"
         case .firstLoad: "no load was measured yet, so its end is unknown"
         case .decision, nil: "it is not known yet when \(what) returns"
         }

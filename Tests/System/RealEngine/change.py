@@ -52,7 +52,7 @@ def change_decode(agents):
     order = subprocess.run([agents.program, "apply", file, "--timeout", "10m", "--socket", agents.directory / f"{address}.sock"],
                            stdin=subprocess.DEVNULL)
     expect("exit code of apply", order.returncode, 0)
-    # The agent keeps only the log of a shard that has ended.
+    # The limits of this test are shorter than drain_timeout, so the old decode has ended by itself.
     wait_for("the end of the old decode", lambda: not (agents.shard("decode-0.g1.r0") / "shim.pid").exists())
     expect("generations", [(group["name"], group["generation"]) for group in agents.status()["groups"]],
            [("prefill-0", 1), ("decode-0", 2)])

@@ -123,7 +123,59 @@ import Testing
         try cluster.killShard("prefill-0", rank: 0)
         cluster.pass(.seconds(55))
         #expect(cluster.processes(of: "prefill-3") == last)
+        let whys = try cluster.status(0).groups.map(\.why)
+        #expect(whys.contains { $0.contains("until prefill-0 has served for") }, "\(whys)")
         keepServing(&cluster)
+    }
+
+    @Test func `lent nodes are told as a part of the change, not as a lack of nodes`() throws {
+        var cluster = try settled(.fourPrefills, nodes: 6)
+        try order("change decode", &cluster)
+        keepServing(&cluster) { $0.processes(of: "decode-0").count == 4 }
+        let leader = try #require(cluster.leader)
+        let status = try cluster.status(leader)
+        #expect(status.service.cause == .change && status.service.waitsFor == .change)
+        #expect(
+            try cluster.group("prefill-3", by: leader).why.contains(
+                "lent to the change of decode-0"))
+    }
+
+    @Test(arguments: [0, 1])
+    func `a successor on borrowed nodes that loses one borrows one more`(rank: Int) throws {
+        var cluster = try settled(.fourPrefills, nodes: 6)
+        let before = try loads(cluster)
+        try order("change decode", &cluster)
+        keepServing(&cluster) { $0.processes(of: "decode-0").count == 4 }
+        let lost = try cluster.nodes(of: "decode-0")[rank]
+        cluster.simulation.crashHost(lost)
+        keepServing(&cluster) { (try? $0.machine(0).state.provenRevision) == 2 }
+        cluster.pass(.seconds(40))
+        // Decode loads twice, and two of the three lenders find nodes again.
+        #expect(try loads(cluster) - before == 4, "\(cluster.story)")
+    }
+
+    @Test(arguments: ["stop", "restart", "apply"])
+    func `an order with at-once ends a group that still finishes its requests`(order: String) throws
+    {
+        var cluster = try settled(.fourPrefills, nodes: 6) {
+            $0.deployment.policy.timing.drainTimeout = .seconds(900)
+        }
+        let (group, old) = (GroupName("prefill-3"), cluster.processes(of: "prefill-3"))
+        let node = try cluster.nodes(of: "prefill-3")[0]
+        let shard = try cluster.machine(0).state.record(of: group).shard(.master)
+        cluster.simulation.hosts[node].engines[shard]?.isWedged = true
+        #expect(try cluster.ask(0, .propose(.stop(group))).isAccepted)
+        cluster.pass(.seconds(60))
+        #expect(old.isSubset(of: cluster.processes))
+        let deployment = try #require(cluster.machine(0).state.deployment)
+        let action: Command.Action =
+            switch order {
+            case "stop": .stop(group, .atOnce)
+            case "restart": .restart(group, .atOnce)
+            default: .apply(deployment, .atOnce)
+            }
+        #expect(try cluster.ask(0, .propose(action)).isAccepted)
+        cluster.wait(.seconds(40)) { old.isDisjoint(with: $0.processes) }
     }
 
     @Test func `a change continues under another leader`() throws {

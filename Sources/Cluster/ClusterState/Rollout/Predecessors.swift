@@ -101,6 +101,14 @@ extension ReplicatedState {
         predecessors.first { $0.name == group && $0.takesTraffic }
     }
 
+    /// The group whose successor loads on the nodes that this group has lent for a change.
+    public func borrower(from lender: GroupName) -> GroupName? {
+        guard plan?.unplaced(lender) != nil, case .ended(let cause) = record(of: lender).phase,
+            case .preempted = cause.reason
+        else { return nil }
+        return predecessors.first { $0.takesTraffic && $0.name.role?.isEngine == true }?.name
+    }
+
     /// The engines that take traffic, except predecessors whose successors do too. A router with fixed workers gets these,
     /// so that one restart adds the successor and drops the predecessor.
     var lastingWorkers: [PlannedWorker] {
@@ -140,13 +148,6 @@ extension ReplicatedState {
     {
         guard sequence == nextSequence else { return .wrongPlan(epoch) }
         for retirement in step.retire { retire(command, retirement) }
-        for id in step.withdraw {
-            guard var record = predecessors.first(where: { $0.id == id }), record.takesTraffic
-            else { continue }
-            record.traffic = .withdrawn
-            update(record)
-            note(command, .traffic(id, .withdrawn))
-        }
         for id in step.admit {
             guard var record = record(of: id), record.hasServed, record.traffic == .pending else {
                 continue
@@ -154,6 +155,13 @@ extension ReplicatedState {
             record.traffic = .admitted
             update(record)
             note(command, .traffic(id, .admitted))
+        }
+        for id in step.withdraw {
+            guard var record = predecessors.first(where: { $0.id == id }), record.takesTraffic
+            else { continue }
+            record.traffic = .withdrawn
+            update(record)
+            note(command, .traffic(id, .withdrawn))
         }
         for id in step.reinstate { reinstate(command, id) }
         predecessors.removeAll { step.forget.contains($0.id) && $0.phase != .running }

@@ -110,12 +110,13 @@ extension Rollout {
             let isHandingOver =
                 state.servingPredecessor(of: other.name) != nil && !theirs.hasFailedForGood
             let isJoining = theirs.takesTraffic && awaitedRouter(of: theirs) != nil
-            let mayFailAgain =
-                isRollout && theirs.revision == state.revision && facts.hasJustRecovered(theirs)
-            if isHandingOver || isJoining || mayFailAgain
+            if isHandingOver || isJoining
                 || !isInUse(theirs) && (isRollout || isDownByOrder(theirs))
             {
                 return .service(of: other.name)
+            }
+            if isRollout, theirs.revision == state.revision, facts.hasJustRecovered(theirs) {
+                return .steadiness(of: other.name)
             }
         }
         return state.servingPredecessor(of: next.record.name).map { .service(of: $0.name) }

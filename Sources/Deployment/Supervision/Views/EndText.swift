@@ -42,8 +42,7 @@ extension EndReason {
         case .restarted: "restarted by the operator"
         case .forcedOut(let place): "\(place.holder), is drained by force, and no spare can take it"
         case .revoked(let place): "\(place.holder), is revoked"
-        case .preempted(let group):
-            "\(group) takes its place, because no other group of that role has nodes"
+        case .preempted(let group): "\(group) needs its nodes, because no others are free"
         case .jointRestart(let group, let version, let failure?):
             "\(group) restarted alone, and then \(failure.requestsText). With MemFabric \(version), "
                 + "all groups now restart together"

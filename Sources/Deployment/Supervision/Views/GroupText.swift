@@ -83,6 +83,8 @@ extension GroupWait {
         case .lostLaunch(let group, let generation, let wait): wait.text(of: group, generation)
         case .turn(let group): "\(group) comes before it"
         case .service(let group): "until \(group) serves"
+        case .steadiness(let group): "until \(group) has served for `return_hold` after its failure"
+        case .lent(let group): "for the nodes that it has lent to the change of \(group)"
         case .interruption:
             "for free nodes, because it would interrupt the service now; give the order again to accept that"
         case .spare: "for a node that can take its rank"

@@ -148,7 +148,7 @@ import Testing
         let steps = try preview("1P1D", on: 8, "weights").steps.map {
             "\($0.kind.rawValue) \($0.afterLoads)"
         }
-        #expect(steps == ["load 0", "load 0", "drain 1", "drain 1", "admit 1", "admit 1"])
+        #expect(steps == ["load 0", "load 0", "admit 1", "admit 1", "drain 1", "drain 1"])
     }
 
     @Test

@@ -246,6 +246,11 @@ private let waits: [(GroupWait, String)] = [
     ),
     (.spare, "for a node that can take its rank"),
     (.admission, "for a test request with a partner of its revision"),
+    (
+        .steadiness(of: GroupName("prefill-0")),
+        "until prefill-0 has served for `return_hold` after its failure"
+    ),
+    (.lent(to: GroupName("decode-0")), "for the nodes that it has lent to the change of decode-0"),
 ]
 
 private let groupReasons: [(GroupReason, String)] = [
