@@ -24,6 +24,8 @@ public struct Command: Hashable, Sendable {
         case pairsChecked(GroupName, Generation, failure: CanaryFinding?)
         /// A fallback of that revision becomes the next revision. Takes effect only if that revision is in force.
         case fallBack(from: UInt64, to: Int)
+        /// Returns to the proven revision, because the launch gate does not let this generation start.
+        case undo(revision: UInt64, GenerationID, EndReason)
         /// Takes over a running generation whose launch record was lost with disks. Without a planned group, the
         /// generation ends. Takes effect only if it is newer than the known generation. `of`: the cluster that launched
         /// it, if that is another one.

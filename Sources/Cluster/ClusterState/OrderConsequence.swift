@@ -60,7 +60,7 @@ extension ReplicatedState {
         case .revoke(let node): .revoke(node)
         case .seed, .plan, .launch, .adopt, .end, .settle, .elected, .joined, .lost, .serves,
             .amend,
-            .initializeRoster, .recoverAlone, .record, .identify, .fallBack, .pairsChecked,
+            .initializeRoster, .recoverAlone, .record, .identify, .fallBack, .undo, .pairsChecked,
             .rollOut,
             .service:
             .done

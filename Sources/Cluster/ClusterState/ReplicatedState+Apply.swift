@@ -31,6 +31,7 @@ extension ReplicatedState {
         case .rollOut(let step, let sequence): return rollOut(command, step, at: sequence)
         case .plan(let plan): return replan(command, plan)
         case .fallBack(let revision, let index): return fallBack(command, from: revision, to: index)
+        case .undo(let revision, let id, let reason): return undo(command, revision, id, reason)
         case .launch(let group, let generation, let sglang, let transfer, let stoppedAt):
             return launch(
                 command, group, generation, sglang: sglang, transfer, stoppedAt: stoppedAt)

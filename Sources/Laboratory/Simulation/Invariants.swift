@@ -221,7 +221,14 @@ struct Invariants {
     private mutating func checkDeployment(_ state: ReplicatedState, at now: Instant) {
         guard state.revision > revision, let deployment = state.deployment else { return }
         revision = state.revision
-        if state.isFallback, let wanted = state.wantedRevision?.deployment {
+        if case .undo(_, let failed, _) = state.revisions.last?.author {
+            orderedDeployments.append(deployment)
+            let record = state.record(of: failed.group)
+            // The launch gate may block a generation that was never launched.
+            if record.lastFailure == nil, failed.generation != record.nextGeneration {
+                broken("a revision is undone, although \(failed.group) has not failed")
+            }
+        } else if state.isFallback, let wanted = state.wantedRevision?.deployment {
             isApplyOrdered = true
             let closed = maintenance.everClosed.compactMap { indexOfNode[$0] }
             let usable = members(of: state).count {
@@ -230,11 +237,6 @@ struct Invariants {
             }
             if usable >= wanted.profile.leastNodeCount {
                 broken("a fallback begins, although \(usable) nodes are usable")
-            }
-        } else if case .undo(_, let failed, _) = state.revisions.last?.author {
-            orderedDeployments.append(deployment)
-            if state.record(of: failed.group).lastFailure == nil {
-                broken("a revision is undone, although \(failed.group) has not failed")
             }
         } else if revision > 1, !isScaleOrdered, !orderedDeployments.contains(deployment) {
             broken("revision \(revision) is agreed on, and no operator has ordered it")

@@ -94,6 +94,9 @@ struct GroupReconciler: Sendable {
                 for: record, decision, gates[name], cluster, isPlanCurrent: isPlanCurrent,
                 steps: steps)
             if let proposal { steps.propose(proposal, about: .group(name)) }
+            if let undo = observer.undo(blocking: record) {
+                steps.propose(undo, about: .deployment)
+            }
         }
         // Nothing would clear the deadlines of a group that is no longer planned.
         machines = machines.filter { names.contains($0.key) }

@@ -107,6 +107,24 @@ struct RolloutObserver: ClusterReader {
 
     // MARK: - Successors that cannot start
 
+    /// A change may wait for its weights or its software while the old groups serve. If one of them ends meanwhile, it
+    /// could not start again. So the change is undone then.
+    func undo(blocking record: GroupRecord) -> Command.Action? {
+        let hasFailed = record.lastFailure?.generation == record.generation
+        guard record.phase != .running, state.isWanted(record.name),
+            let group = state.plan?.group(record.name),
+            case .gateFinding(_, let node, let evidence, _) = gates.obstacle(
+                to: group, cluster, counting: { [.weights, .versions].contains($0.check) }),
+            state.dependsOnUnprovenChange(group), hasFailed || !rollout.isServing
+        else { return nil }
+        let rank = node.flatMap(group.rank) ?? .master
+        let problem = RankProblem(
+            RankPlace(rank, on: group.nodes[rank.value]), .exited, .launchFailed(evidence))
+        return .undo(
+            revision: state.revision, GenerationID(record.name, record.nextGeneration),
+            .rankFailed(problem))
+    }
+
     /// Why a generation that has served is not replaced yet. After a change of the deployment every successor must be able
     /// to start, because the end of one group can end others. A rank moves only to a node that can run it.
     func obstacle(toReplacing record: GroupRecord) -> GroupWait? {

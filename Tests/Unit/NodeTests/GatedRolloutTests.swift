@@ -106,4 +106,21 @@ import Testing
         try apply(new)
         cluster.wait { $0.processes.isDisjoint(with: running) }
     }
+
+    @Test mutating func `a change that waits for its weights is undone if a group must restart`()
+        throws
+    {
+        let prefill = cluster.processes(of: "prefill-0")
+        for index in cluster.indices {
+            cluster.simulation.hosts[index].missingWeights = [Self.path]
+        }
+        try apply(new)
+        cluster.pass(.seconds(10))
+        try cluster.killShard("decode-0", rank: 1)
+        cluster.pass(.seconds(5))
+        cluster.settle()
+        #expect(try cluster.machine(0).state.deployment == old)
+        #expect(try cluster.status(0).undone?.why.contains(Self.path) == true)
+        #expect(cluster.processes(of: "prefill-0") == prefill)
+    }
 }

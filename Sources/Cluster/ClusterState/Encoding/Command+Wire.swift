@@ -59,6 +59,7 @@ extension Command.Action: CBORRecord {
         case .invite(let node, let token): output.record(25, node, token)
         case .revoke(let node): output.record(26, node)
         case .fallBack(let revision, let index): output.record(27, revision, index)
+        case .undo(let revision, let id, let reason): output.record(32, revision, id, reason)
         case .pairsChecked(let group, let generation, let failure):
             output.record(28, group, generation, failure)
         case .service(let service, let capacity, let since):
@@ -103,6 +104,7 @@ extension Command.Action: CBORRecord {
         case 25: self = try .invite(fields.next(), fields.next())
         case 26: self = try .revoke(fields.next())
         case 27: self = try .fallBack(from: fields.next(), to: fields.next())
+        case 32: self = try .undo(revision: fields.next(), fields.next(), fields.next())
         case 28: self = try .pairsChecked(fields.next(), fields.next(), failure: fields.next())
         case 29: self = try .service(fields.next(), fields.next(), since: fields.next())
         default: throw fields.invalid(Self.self)

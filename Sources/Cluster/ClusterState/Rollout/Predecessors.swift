@@ -232,43 +232,10 @@ extension ReplicatedState {
         }
     }
 
-    // MARK: - The end of a rollout
-
     /// Whether a generation serves only until its successor does, or a successor has no traffic yet.
     public var isHandingOver: Bool {
         predecessors.contains(where: \.takesTraffic)
             || groups.contains { $0.phase == .running && $0.traffic == .pending }
-    }
-
-    /// When everything runs as ordered, the revision is proven, and the strategy of the last order ends.
-    mutating func finishRollout() {
-        guard strategy != Strategy() || provenRevision != revision, let plan,
-            plan.revision == revision, !isHandingOver,
-            groups.allSatisfy({ change(of: $0) == nil })
-        else { return }
-        strategy = Strategy()
-        let roles = deployment?.profile.roles.map(\.role) ?? []
-        if roles.allSatisfy({ role in groups.contains { $0.takesTraffic && $0.name.role == role } }
-        ) {
-            provenRevision = revision
-        }
-    }
-
-    /// Returns to the proven revision if the first generation with a new launch has failed before it got any traffic.
-    mutating func undoIfBroken(_ command: Command, by failed: GroupRecord, _ cause: EndCause) {
-        let isUntried =
-            failed.name.role == .router ? failed.servesSince == nil : failed.traffic == .pending
-        guard cause.isFailure, isUntried, failed.revision == revision,
-            !strategy.isAtOnce,
-            case .order = revisions.last?.author, let launched = failed.launched,
-            provenRevision != revision, let proven = deployment(ofRevision: provenRevision),
-            !proven.runsTheSame(launched),
-            !groups.contains(where: {
-                $0.takesTraffic && $0.revision == revision && $0.name.role == launched.role
-            })
-        else { return }
-        add(proven, by: .undo(of: revision, failed.id, cause.reason), command)
-        reviveFailed()
     }
 }
 

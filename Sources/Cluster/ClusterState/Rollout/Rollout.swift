@@ -114,7 +114,8 @@ public struct Rollout {
         return roles.contains(.mixed) || roles.isSuperset(of: [.prefill, .decode])
     }
 
-    var isServing: Bool { canServe(workers) }
+    /// Whether the generations that take traffic can answer a request.
+    public var isServing: Bool { canServe(workers) }
 
     /// Whether another generation of the role answers if this one gets no more requests.
     func hasPeer(_ record: GroupRecord) -> Bool {

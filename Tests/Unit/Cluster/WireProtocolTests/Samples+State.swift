@@ -198,6 +198,9 @@ extension Sample {
         Sample("record", .record(.drill("kill-shard", target: "decode-0/1"))),
         Sample("scale", .scale([RoleCount(.prefill, groups: 3)])),
         Sample("fall back", .fallBack(from: 3, to: 0)),
+        Sample(
+            "undo",
+            .undo(revision: 3, GenerationID(GroupName("decode-0"), Generation(2)), .planChanged)),
         Sample("pairs checked", .pairsChecked(decode.name, generation, failure: brokenPair)),
         Sample("roll out", .rollOut(rolloutStep, at: 9)),
         Sample(
