@@ -204,4 +204,17 @@ import Testing
         cluster.simulation.boot(5)
         keepServing(&cluster)
     }
+
+    @Test func `a change with which the only router does not start is undone`() throws {
+        var cluster = try settled(.onePrefill, nodes: 4) {
+            $0.failsAtStart = { $0.group.name == "router" && $0.generation == Generation(2) }
+        }
+        let old = try #require(cluster.machine(0).state.deployment)
+        var new = old
+        new.profile.router?.arguments.append(Argument("--log-level", ["loud"]))
+        #expect(try cluster.ask(0, .propose(.apply(new))).isAccepted)
+        cluster.pass(.seconds(10))
+        cluster.settle()
+        #expect(try cluster.machine(0).state.deployment == old)
+    }
 }

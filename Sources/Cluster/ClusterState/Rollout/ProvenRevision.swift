@@ -12,7 +12,7 @@ extension ReplicatedState {
             groups.allSatisfy({ change(of: $0) == nil })
         else { return }
         strategy = Strategy()
-        let roles = deployment?.profile.roles.map(\.role) ?? []
+        let roles = deployment?.profile.counts.filter { $0.groups > 0 }.map(\.role) ?? []
         if roles.allSatisfy({ role in groups.contains { $0.takesTraffic && $0.name.role == role } }
         ) {
             provenRevision = revision
