@@ -132,11 +132,12 @@ extension ReplicatedState {
             record.restarts += cause.kind == .byOperator || cause.reason == .removed ? 0 : 1
         case .running, .failed: return record.refusal
         }
-        // A successor, or a group with a new launch, gets requests only after a test.
+        // After the first start, a successor, an added group and a new launch get requests only after a test.
+        let isChanged =
+            provenRevision != revision
+            && deployment(ofRevision: provenRevision)?.runsTheSame(group) == false
         let isNew =
-            record.traffic != .admitted
-            || record.launched?.launchHash != group.launchHash && provenRevision != revision
-                && provenRevision > 0
+            record.traffic != .admitted || isChanged || record.launched == nil && provenRevision > 0
         record.traffic = isNew && group.role.isEngine ? .pending : .admitted
         record.isRestartOrdered = false
         record.generation = generation

@@ -40,13 +40,20 @@ extension ReplicatedState {
     public var revision: UInt64 { revisions.isEmpty ? 0 : revisions[revisions.count - 1].number }
 
     /// The newest revision that is no fallback. It is the one in force unless a fallback runs.
-    public var wantedRevision: Revision? {
-        revisions.last { if case .fallback = $0.author { false } else { true } }
-    }
+    public var wantedRevision: Revision? { revisions.last { !isFallback($0) } }
 
     /// Whether the revision in force is a fallback.
-    public var isFallback: Bool {
-        if case .fallback = revisions.last?.author { true } else { false }
+    public var isFallback: Bool { revisions.last.map(isFallback) == true }
+
+    /// The undoing of a change may return to a fallback.
+    private func isFallback(_ revision: Revision) -> Bool {
+        switch revision.author {
+        case .fallback: true
+        case .file, .order: false
+        case .undo:
+            revisions.last { $0.number < revision.number && $0.deployment == revision.deployment }
+                .map(isFallback) == true
+        }
     }
 
     /// The deployment of a revision. Nil if the state does not keep it.

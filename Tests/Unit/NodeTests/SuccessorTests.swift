@@ -217,4 +217,29 @@ import Testing
         cluster.settle()
         #expect(try cluster.machine(0).state.deployment == old)
     }
+
+    @Test func `a fallback runs again if the wanted deployment does not start`() throws {
+        let mixed = try ProfileCatalog.profile(named: Shape.mixed.rawValue)
+        var cluster = try settled(.onePrefill, nodes: 4) {
+            $0.deployment.fallbacks = [mixed]
+            $0.failsAtStart = { $0.group.name == "decode-0" && $0.generation > Generation(1) }
+        }
+        let wanted = try #require(cluster.machine(0).state.deployment)
+        cluster.simulation.crashHost(3)
+        cluster.wait(.seconds(120)) { (try? $0.machine(0).state.provenRevision) == 2 }
+        cluster.simulation.boot(3)
+        cluster.pass(.seconds(20))
+        #expect(try cluster.ask(0, .propose(.apply(wanted))).isAccepted)
+        cluster.wait(.seconds(120)) { (try? $0.machine(0).state.provenRevision) == 4 }
+        let state = try cluster.machine(0).state
+        #expect(state.isFallback && state.wantedRevision?.deployment == wanted)
+    }
+
+    @Test func `an added group gets requests only after a test request`() throws {
+        var cluster = try settled(.onePrefill, nodes: 6)
+        #expect(try cluster.ask(0, .propose(.scale([RoleCount(.prefill, groups: 2)]))).isAccepted)
+        keepServing(&cluster)
+        let ledger = try cluster.machine(0).state.ledger
+        #expect(ledger.contains { $0.kind == .admitted && $0.group == GroupName("prefill-1") })
+    }
 }
