@@ -65,8 +65,8 @@ extension ClusterSimulation {
         }
         hosts[index].engines[shard]?.isStopping = true
         let delay = generator.duration(in: .milliseconds(10)...Self.longestStop)
-        let isWedged = hosts[index].engines[shard]?.isWedged == true
-        after(delay + (isWedged ? grace : .zero)) { $0.engineStopped(index, shard) }
+        let isSlow = hosts[index].engines[shard].map { $0.isWedged || $0.hasLongRequest } == true
+        after(delay + (isSlow ? grace : .zero)) { $0.engineStopped(index, shard) }
     }
 
     /// If a healthy generation ends, rank 0 must be stopped before the other ranks, as long as its node is reachable.

@@ -32,6 +32,8 @@ struct SimulatedHost {
         var partners: [ShardID: Int] = [:]
         /// Whether the process runs but answers nothing. Only SIGKILL ends it.
         var isWedged = false
+        /// Whether it needs all the time that it gets for its end.
+        var hasLongRequest = false
         /// Whether it was ordered to end.
         var isStopping = false
     }

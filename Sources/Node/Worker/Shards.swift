@@ -51,12 +51,32 @@ extension Worker {
         guard let record = state.record(of: shard.id), case .ended(let cause) = record.phase else {
             return timing.stopGrace
         }
-        if record.retirement != nil, shard.rank == .master { return timing.drainTimeout }
-        let givesWay =
-            [.planChanged, .dependency].contains(cause.kind)
-            && state.service.current?.level == .notServing
-        return cause.kind == .nodeLost || givesWay
-            ? min(timing.stopGrace, .seconds(3)) : timing.stopGrace
+        let isDown = state.service.current?.level == .notServing
+        let short = min(timing.stopGrace, .seconds(3))
+        if record.retirement != nil, shard.rank == .master {
+            let isUnplanned = isDown && state.service.current?.cause?.isPlanned == false
+            return hasLostNode(record) || isUnplanned && delaysService(record)
+                ? short : timing.drainTimeout
+        }
+        let givesWay = [.planChanged, .dependency].contains(cause.kind) && isDown
+        return cause.kind == .nodeLost || givesWay ? short : timing.stopGrace
+    }
+
+    private func hasLostNode(_ record: GroupRecord) -> Bool {
+        (record.launched?.nodes ?? []).contains { node in
+            !view.hostAnswers(node)
+                && absentSince(node).map { now - $0 >= timing.stableView } == true
+        }
+    }
+
+    /// Whether a role without a serving group waits for the nodes of this predecessor.
+    private func delaysService(_ record: GroupRecord) -> Bool {
+        (state.plan?.groups ?? []).contains { group in
+            state.occupants(of: group).contains { $0.id == record.id }
+                && !state.runningGenerations.contains {
+                    $0.takesTraffic && $0.name.role == group.role
+                }
+        }
     }
 
     /// Whether an unwanted shard may be ended. The record on disk may be older than the shard, or the record of its

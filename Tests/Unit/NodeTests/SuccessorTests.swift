@@ -163,7 +163,7 @@ import Testing
         let (group, old) = (GroupName("prefill-3"), cluster.processes(of: "prefill-3"))
         let node = try cluster.nodes(of: "prefill-3")[0]
         let shard = try cluster.machine(0).state.record(of: group).shard(.master)
-        cluster.simulation.hosts[node].engines[shard]?.isWedged = true
+        cluster.simulation.hosts[node].engines[shard]?.hasLongRequest = true
         #expect(try cluster.ask(0, .propose(.stop(group))).isAccepted)
         cluster.pass(.seconds(60))
         #expect(old.isSubset(of: cluster.processes))
@@ -241,5 +241,22 @@ import Testing
         keepServing(&cluster)
         let ledger = try cluster.machine(0).state.ledger
         #expect(ledger.contains { $0.kind == .admitted && $0.group == GroupName("prefill-1") })
+    }
+
+    @Test func `a group that finishes its requests gives way if the service needs its nodes`()
+        throws
+    {
+        var cluster = try settled(.fourPrefills, nodes: 6) {
+            $0.deployment.policy.timing.drainTimeout = .seconds(900)
+        }
+        let master = try cluster.nodes(of: "decode-0")[0]
+        let shard = try cluster.machine(0).state.record(of: GroupName("decode-0")).shard(.master)
+        cluster.simulation.hosts[master].engines[shard]?.hasLongRequest = true
+        try order("change decode", &cluster)
+        keepServing(&cluster) { $0.simulation.hosts[master].engines[shard]?.isStopping == true }
+        cluster.pass(.seconds(30))
+        #expect(cluster.simulation.hosts[master].engines[shard] != nil)
+        cluster.simulation.crashHost(try cluster.nodes(of: "decode-0")[1])
+        cluster.wait(.seconds(60)) { $0.simulation.serves }
     }
 }
