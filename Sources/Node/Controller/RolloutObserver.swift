@@ -61,11 +61,14 @@ struct RolloutObserver: ClusterReader {
             .fixedWorkers(router.shard(.master))) == true
     }
 
-    /// A router whose agent is away for long cannot be told. It gives up the address when it has no workers left.
+    /// A router whose agent is away cannot be told. It is awaited as long as it may get requests.
     private func lists(_ router: GroupRecord, _ worker: PlannedWorker) -> Bool? {
-        guard let node = router.launched?.nodes.first,
-            absentSince(node).map({ now - $0 < timing.stableView }) != false
-        else { return nil }
+        guard let node = router.launched?.nodes.first else { return nil }
+        if let since = absentSince(node), now - since >= timing.stableView,
+            conditions[router]?.serves == false || addressHolder != nil
+        {
+            return nil
+        }
         guard absentSince(node) == nil, let listed = reports[node]?[router.shard(.master)]?.workers
         else {
             // Until the router tells, it is assumed to have the opposite of what is wanted.

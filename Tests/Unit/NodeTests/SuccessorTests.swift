@@ -259,4 +259,18 @@ import Testing
         cluster.simulation.crashHost(try cluster.nodes(of: "decode-0")[1])
         cluster.wait(.seconds(60)) { $0.simulation.serves }
     }
+
+    @Test func `a predecessor stays while a router without its agent sends requests to it`() throws
+    {
+        var cluster = try settled(.onePrefill, nodes: 6)
+        let router = try cluster.nodes(of: "router")[0]
+        cluster.simulation.crashAgent(router)
+        cluster.pass(.seconds(15))
+        #expect(
+            try cluster.ask(5, .propose(.restart(GroupName("decode-0"), Self.careful))).isAccepted)
+        let end = cluster.simulation.now + .seconds(60)
+        keepServing(&cluster) { $0.simulation.now > end }
+        cluster.simulation.startAgent(router)
+        keepServing(&cluster)
+    }
 }
