@@ -273,4 +273,17 @@ import Testing
         cluster.simulation.startAgent(router)
         keepServing(&cluster)
     }
+
+    @Test func `the last serving group of a role is not removed for one without nodes`() throws {
+        var cluster = try settled(.twoPrefills, nodes: 6)
+        let lost = try cluster.nodes(of: "prefill-0")
+        for index in lost { cluster.simulation.crashHost(index) }
+        cluster.pass(.seconds(40))
+        let order = Command.Action.scale([RoleCount(.prefill, groups: 1)])
+        #expect(try cluster.ask(5, .propose(order)).isAccepted)
+        let end = cluster.simulation.now + .seconds(30)
+        keepServing(&cluster) { $0.simulation.now > end }
+        for index in lost { cluster.simulation.boot(index) }
+        keepServing(&cluster)
+    }
 }

@@ -71,10 +71,17 @@ extension ReplicatedState {
         }
     }
 
+    /// A removed group counts too, as long as no group that stays in its role serves.
     private var occupiedNodes: Set<NodeID> {
+        let serving = groups.filter(\.takesTraffic).compactMap(\.launched).filter(\.role.isEngine)
+        let needed = serving.filter { group in
+            let count = deployment?.profile.groups(of: group.role) ?? 0
+            return count > 0 && group.index >= count
+                && !serving.contains { $0.role == group.role && $0.index < count }
+        }
         let engines = predecessors.filter(\.takesTraffic).compactMap(\.launched).filter(
             \.role.isEngine)
-        return Set(engines.flatMap(\.ranks).map(\.node))
+        return Set((engines + needed).flatMap(\.ranks).map(\.node))
     }
 
     /// The nodes that the groups keep in the next plan if they can.
