@@ -10,7 +10,9 @@ import Supervision
 
 extension ClusterSimulation {
     mutating func launch(_ shard: ShardID, _ spec: LaunchSpec?, on index: Int) {
-        let loads = generator.duration(in: .milliseconds(200)...Self.longestLoad)
+        let loads =
+            configuration.neverLoads?(shard) == true
+            ? .seconds(86_400) : generator.duration(in: .milliseconds(200)...Self.longestLoad)
         let delay = generator.duration(in: .milliseconds(1)...(.milliseconds(50)))
         count("launches")
         note("\(nodes[index].node) launches \(shard)")

@@ -48,6 +48,8 @@ public struct SimulationConfiguration: Sendable {
     var plantedBug: PlantedBug?
     /// Which shards end right after their start.
     var failsAtStart: (@Sendable (ShardID) -> Bool)?
+    /// The shards whose load does not end.
+    var neverLoads: (@Sendable (ShardID) -> Bool)?
 
     var restartBudget: Int {
         get { deployment.policy.timing.restartBudget }

@@ -286,4 +286,31 @@ import Testing
         for index in lost { cluster.simulation.boot(index) }
         keepServing(&cluster)
     }
+
+    @Test(arguments: ["drain node-6", "restart decode-0"])
+    func `an order is given up if the successor fails for good, and the lenders load again`(
+        text: String
+    ) throws {
+        var cluster = try settled(.fourPrefills, nodes: 7) {
+            $0.deployment.policy.timing.restartBudget = 2
+            $0.failsAtStart = { $0.group.name == "decode-0" && $0.generation > Generation(1) }
+        }
+        let old = cluster.processes(of: "decode-0")
+        try order(text, &cluster)
+        keepServing(&cluster)
+        #expect(cluster.processes(of: "decode-0") == old)
+    }
+
+    @Test func `a drain waits if another role needs the nodes of the successor`() throws {
+        var cluster = try settled(.onePrefill, nodes: 6) {
+            $0.neverLoads = { $0.group.name == "decode-0" && $0.generation > Generation(1) }
+            $0.deployment.policy.timing.loadLimit = .seconds(600)
+        }
+        let old = cluster.processes(of: "decode-0")
+        for node in ["node-3", "node-4"] { try order("drain \(node)", &cluster) }
+        keepServing(&cluster) { $0.processes(of: "decode-0").count == 4 }
+        cluster.simulation.crashHost(1)
+        cluster.wait(.seconds(90)) { $0.simulation.serves }
+        #expect(old.isSubset(of: cluster.processes))
+    }
 }

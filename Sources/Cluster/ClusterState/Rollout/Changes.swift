@@ -97,6 +97,10 @@ extension ReplicatedState {
             first
         }
         let occupied = occupiedNodes
+        // A role without nodes gets free nodes before a rank that only should move.
+        let hasAllRoles = (plan?.unplaced ?? []).allSatisfy { missing in
+            !missing.role.isEngine || plan?.groups.contains { $0.role == missing.role } == true
+        }
         for (index, held) in holdings.groups.enumerated() {
             let record = record(of: held.group)
             holdings.groups[index].activity = activity(of: record)
@@ -111,7 +115,7 @@ extension ReplicatedState {
                     )
                     let leaves =
                         old == .unusable
-                        || (old == .draining || old == .avoided) && new != .unusable
+                        || (old == .draining || old == .avoided) && new != .unusable && hasAllRoles
                     if !leaves { holdings.groups[index].nodes[rank] = running }
                 }
             } else if held.group.role?.isEngine == true {

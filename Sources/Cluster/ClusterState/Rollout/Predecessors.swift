@@ -188,6 +188,7 @@ extension ReplicatedState {
     private mutating func reinstate(_ command: Command, _ id: GenerationID) {
         guard var old = predecessors.first(where: { $0.id == id }), old.takesTraffic else { return }
         var successor = record(of: id.group)
+        let isGivenUp = successor.hasFailedForGood
         predecessors.removeAll { $0.id == id }
         if successor.generation != id.generation {
             if successor.phase == .running {
@@ -200,7 +201,14 @@ extension ReplicatedState {
             predecessors.append(successor)
         }
         old.retirement = nil
-        if successor.hasFailedForGood { old.isRestartOrdered = false }
+        // The order is given up. Otherwise the same successor would be tried again and again.
+        if isGivenUp {
+            old.isRestartOrdered = false
+            cordons = cordons.map {
+                $0.kind == .drain && old.launched?.rank(of: $0.node) != nil
+                    ? Cordon(node: $0.node, kind: .cordon, since: $0.since) : $0
+            }
+        }
         old.abandoned = successor.lastGeneration
         old.lastFailure = successor.lastFailure
         old.isStoppedByOperator = successor.isStoppedByOperator

@@ -1,5 +1,6 @@
 // A revision is *proven* when all its roles have served. If a later revision cannot start, the cluster returns to it.
 
+import Base
 public import Planning
 import Profiles
 import Supervision

@@ -212,7 +212,7 @@ extension Rollout {
         return lenders.isEmpty || canServe(left) ? lenders.map(\.name) : nil
     }
 
-    private func plan(after step: RolloutStep) -> Plan? {
+    func plan(after step: RolloutStep) -> Plan? {
         var after = state
         after.apply(
             Command(.rollOut(step, at: state.nextSequence), at: WallTime(millisecondsSinceEpoch: 0))

@@ -193,11 +193,11 @@ public struct Rollout {
             let new = state.record(of: old.name)
             if isInUse(new) || !state.isWanted(old.name)
                 || state.strategy.isAtOnce && !isCurrent(old)
-                || lacksNodesForService
+                || lacksNodesForService && !freesEnoughNodes(old)
             {
                 step.withdraw.append(old.id)
             } else if !new.takesTraffic,
-                isCurrent(old) || cannotReplace(old, new)
+                isCurrent(old) || cannotReplace(old, new) || lacksNodesForService
             {
                 step.reinstate.append(old.id)
             }
@@ -207,7 +207,12 @@ public struct Rollout {
 
     /// Whether a successor can no longer take over beside its predecessor.
     private func cannotReplace(_ old: GroupRecord, _ new: GroupRecord) -> Bool {
-        state.plan?.group(old.name) == nil || old.retirement == .restarted && new.hasFailedForGood
+        let mayGiveUp =
+            switch old.retirement {
+            case .restarted, .drained: state.cordonedRank(of: old.launched, .force) == nil
+            default: false
+            }
+        return state.plan?.group(old.name) == nil || mayGiveUp && new.hasFailedForGood
             || old.name.role.map { state.restartsJointly($0, with: old.pairing.rule) } == true
     }
 
@@ -228,6 +233,14 @@ public struct Rollout {
             !workers.contains { $0.name.role == role }
                 && state.plan?.groups.contains { $0.role == role } != true
         }
+    }
+
+    /// Whether every role has nodes if a predecessor stays on its drained nodes, and its successor is given up.
+    private func freesEnoughNodes(_ old: GroupRecord) -> Bool {
+        var step = RolloutStep()
+        step.reinstate = [old.id]
+        guard case .drained = old.retirement, let plan = plan(after: step) else { return false }
+        return roles.allSatisfy { role in plan.groups.contains { $0.role == role } }
     }
 
     /// Gives traffic to the successors that have passed their test. If they cannot pair with the old groups, one of each

@@ -45,7 +45,8 @@ struct DrainedGoal: Goal {
             Pending(
                 subject: node, state: "is no longer drained",
                 obstacle: .lasting(
-                    "somebody has ended the drain of \(node): `glm-agent events` shows when"))
+                    "the drain of \(node) has ended, by an order or because a successor has failed: `glm-agent events` shows why"
+                ))
         }
     }
 
