@@ -83,7 +83,13 @@ struct ServiceJudge: NodePart {
             return group.role == .router && state.service.current?.level == .notServing
                 ? nil : .failure
         }
+        if let failure = failureOfPredecessor(of: record) {
+            return failure.cause.kind == .nodeLost ? .nodeLost : .failure
+        }
         if state.borrower(from: group) != nil { return .change }
+        if let old = state.servingPredecessor(of: group) {
+            return absences(in: old).isEmpty ? .failure : .nodeLost
+        }
         var last = restarts(of: group).first
         switch last?.reason {
         case .storeLost(let other, _), .jointRestart(let other, _, _):
@@ -110,10 +116,17 @@ struct ServiceJudge: NodePart {
                 let record = state.record(of: group)
                 return record.hasServed
                     ? absences(in: record).min().flatMap(view.wall(at:))
-                    : restarts(of: group).last.map { $0.failedAt ?? $0.detectedAt }
+                    : failureOfPredecessor(of: record)?.time
+                        ?? restarts(of: group).last.map { $0.failedAt ?? $0.detectedAt }
             }
             return times.count == groups.count ? times.max() : nil
         }.min()
+    }
+
+    /// The failure of a generation that had retired for an order, and still served.
+    private func failureOfPredecessor(of record: GroupRecord) -> GroupFailure? {
+        guard let first = restarts(of: record.name).last, first.isOrdered else { return nil }
+        return record.lastFailure.flatMap { $0.generation == first.ended ? $0 : nil }
     }
 
     /// The ends of a group since it last served, newest first. Those of an earlier deployment explain nothing.

@@ -313,4 +313,18 @@ import Testing
         cluster.wait(.seconds(90)) { $0.simulation.serves }
         #expect(old.isSubset(of: cluster.processes))
     }
+
+    @Test func `the failure of a predecessor is an unplanned outage`() throws {
+        var cluster = try settled(.onePrefill, nodes: 6) {
+            $0.neverLoads = { $0.group.name == "decode-0" && $0.generation > Generation(1) }
+            $0.deployment.policy.timing.loadLimit = .seconds(600)
+        }
+        let old = try cluster.nodes(of: "decode-0")
+        try order("change decode", &cluster)
+        keepServing(&cluster) { $0.processes(of: "decode-0").count == 4 }
+        cluster.simulation.crashHost(old[1])
+        cluster.pass(.seconds(60))
+        #expect(try cluster.status(0).service.cause?.isPlanned == false)
+        #expect(try !cluster.status(0).service.history.contains("change"))
+    }
 }

@@ -226,6 +226,14 @@ extension ReplicatedState {
         // Only a generation that ends as planned has time for its requests.
         if cause.reason != record.retirement || strategy.isAtOnce { record.retirement = nil }
         update(record)
+        // Clients notice the failure of a predecessor, so it counts as that of its group.
+        if predecessor.takesTraffic, !cause.leavesEngineSound, let group = record.launched {
+            noteLoss(of: group, cause.reason, at: command.time)
+            var current = self.record(of: record.name)
+            current.lastFailure = GroupFailure(
+                generation: record.generation, cause: cause, time: command.time)
+            update(current)
+        }
         var short = cause
         short.logTail = cause.quotedLog
         note(command, .ended(record.name, record.generation, short, isTerminal: false))
