@@ -81,6 +81,9 @@ extension MaintenancePlan {
         var notes: [String] = []
         if preview.loadsWithoutAnswer > 0, steps.contains(where: { !$0.stop.isEmpty }) {
             notes.append("The time of the command on the nodes of a stopped role comes on top.")
+            notes.append(
+                "If this command ends early, that role stays stopped until you run it again. So run it in tmux."
+            )
         }
         if addressMoves > 0 {
             notes.append(
