@@ -150,8 +150,9 @@ versions:
 routers:
   sglang_router.launch_router:
     is_module: true
-    # A request waits 6 s for a worker. Ten failed attempts would open a circuit breaker. By default, SIGTERM cuts streams after 180 s.
-    behind_endpoint: --retry-max-retries 8 --retry-initial-backoff-ms 200 --shutdown-grace-period-secs 1800
+    # A request waits 6 s for a worker. Ten failed attempts open the circuit breakers of both workers of a pair, by default
+    # for 60 s. By default, SIGTERM cuts streams after 180 s.
+    behind_endpoint: --retry-max-retries 8 --retry-initial-backoff-ms 200 --cb-timeout-duration-secs 2 --shutdown-grace-period-secs 1800
     changes:
       - {removed: --worker-urls, why: --prefill and --decode name the workers}
       - {removed: --model-id --no-tokenizer --chat-routing --stale-request-timeout-secs, why: only sgl-router needs it}

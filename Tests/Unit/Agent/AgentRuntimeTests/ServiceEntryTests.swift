@@ -184,7 +184,7 @@ import YAML
     @Test func `the changes name the endpoint, the key file and the fallback`() throws {
         #expect(
             try read(Self.all).changes(from: read("")).filter {
-                !$0.setting.contains("retry") && !$0.setting.contains("grace")
+                !["retry", "grace", "--cb-"].contains(where: $0.setting.contains)
             }.map { "\($0.setting): \($0.new ?? "-")" }
                 == [
                     "groups.router: 2", "endpoint: 10.0.0.100:6688", "fallback: [\(Self.mixed)]",
