@@ -327,4 +327,17 @@ import Testing
         #expect(try cluster.status(0).service.cause?.isPlanned == false)
         #expect(try !cluster.status(0).service.history.contains("change"))
     }
+
+    @Test func `successors get requests at once if their predecessors no longer answer`() throws {
+        var cluster = try settled(.onePrefill, nodes: 8) {
+            $0.deployment.policy.timing.stableView = .seconds(30)
+            $0.deployment.policy.timing.unresponsiveAfter = .seconds(30)
+            $0.hangChance = 1
+        }
+        let old = try cluster.nodes(of: "decode-0")
+        try order("weights", &cluster)
+        keepServing(&cluster) { $0.processes(of: "decode-0").count == 4 }
+        cluster.simulation.crashHost(old[0])
+        cluster.wait(.seconds(20)) { $0.simulation.serves }
+    }
 }

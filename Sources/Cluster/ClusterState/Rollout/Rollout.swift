@@ -253,7 +253,8 @@ public struct Rollout {
             else { return false }
             // While no request is answered, a test could only delay the service.
             return !record.pairing.isUnchecked
-                || state.deployment?.policy.timing.canaryInterval == nil || !isServing
+                || state.deployment?.policy.timing.canaryInterval == nil
+                || !canServe(workers.filter { facts.answers($0) != false })
         }
         var step = RolloutStep()
         step.admit = ready.filter { new in workers.allSatisfy { state.canPair(new, $0) } }.map(\.id)
