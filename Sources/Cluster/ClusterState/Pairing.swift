@@ -152,23 +152,28 @@ extension ReplicatedState {
         }
     }
 
-    /// A restart helps only a prefill group that has met decode ranks which are gone.
     /// - Returns: whether a prefill group must not meet this decode generation.
     private mutating func endPrefillGroupsAtTheirLimit(for decode: GroupRecord) -> Bool {
-        let running = runningGenerations.filter {
-            $0.name.role == .decode && $0.traffic != .withdrawn
-        }
-        let serving = running.filter(\.hasServed).map(deviceCount).reduce(0, +)
-        let loading = running.map(deviceCount).reduce(0, +) - serving
-        for var prefill in partners(of: decode) {
-            let pairing = prefill.pairing
-            guard let rule = pairing.rule, let limit = rule.decodeRankLimit, pairing.dueEnd == nil,
-                pairing.decodeRanks > serving, pairing.decodeRanks + loading > limit
-            else { continue }
-            prefill.pairing.dueEnd = .decodeRankLimit(limit, memfabric: rule.version)
+        let loading = runningGenerations.filter { $0.name.role == .decode && !$0.hasServed }
+        for var prefill in partners(of: decode) where prefill.pairing.dueEnd == nil {
+            prefill.pairing.dueEnd = rankLimit(of: prefill, meeting: loading)
             update(prefill)
         }
         return runningGenerations.contains(where: \.isAtRankLimit)
+    }
+
+    /// Why a prefill generation cannot meet the ranks of these decode groups in addition. Nil if it can. A restart helps
+    /// only a prefill group that has met decode ranks which are gone.
+    func rankLimit(of prefill: GroupRecord, meeting decodes: [GroupRecord]) -> EndReason? {
+        let serving = runningGenerations.filter {
+            $0.name.role == .decode && $0.hasServed && $0.traffic != .withdrawn
+        }
+        let met = prefill.pairing.decodeRanks
+        guard let rule = prefill.pairing.rule, let limit = rule.decodeRankLimit,
+            met > serving.map(deviceCount).reduce(0, +),
+            met + decodes.map(deviceCount).reduce(0, +) > limit
+        else { return nil }
+        return .decodeRankLimit(limit, memfabric: rule.version)
     }
 
     /// The prefill groups can stay if the decode generation that they must not meet was given up.

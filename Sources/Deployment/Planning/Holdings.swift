@@ -12,7 +12,7 @@ public struct Holding: Hashable, Sendable {
         /// The group runs, but cannot pair with the groups that are launched now.
         case obsolete
         case waiting, loading
-        /// The group serves, but must load again for a new revision.
+        /// The group serves, but must load again for a new revision, or for the next decode generation.
         case outdated
         case serving
     }

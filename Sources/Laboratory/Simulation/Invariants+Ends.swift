@@ -85,8 +85,13 @@ extension Invariants {
             return fabric.breaksLoneRestarts
                 && histories.values.contains(where: \.hasFailedTransfer)
         case .decodeRankLimit:
+            // A prefill group may be replaced before the decode successor is launched.
+            let next =
+                record.retirement == nil
+                ? nil : state.groups.first { $0.name.role == .decode }?.launched
             return record.name.role == .prefill
-                && decodeRanks(since: history) > fabric.decodeRankLimit
+                && decodeRanks(since: history) + (next.map(SimulatedFabric.ranks) ?? 0)
+                    > fabric.decodeRankLimit
 
         // The simulated routers change their workers while they run.
         case .workersChanged: return false

@@ -78,8 +78,11 @@ import Testing
         #expect(cluster.simulation.counters["drains"] ?? 0 > 0)
     }
 
-    @Test func `decode changes again and again without reaching the limit of MemFabric`() throws {
-        var cluster = try settled(.fourPrefills, nodes: 6)
+    @Test(arguments: [Shape.fourPrefills, .twoPrefills, .onePrefill])
+    func `decode changes again and again without reaching the limit of MemFabric`(shape: Shape)
+        throws
+    {
+        var cluster = try settled(shape, nodes: 6)
         for _ in 1...3 {
             try order("change decode", &cluster)
             keepServing(&cluster)

@@ -140,11 +140,19 @@ extension ReplicatedState {
         case _ where !isWanted || record.isStoppedByOperator: .stopped
         case .failed: .stopped
         case .running where isObsolete(record): .obsolete
+        case .running where !record.hasServed: .loading
         case .running:
-            record.hasServed ? (record.revision == revision ? .serving : .outdated) : .loading
-
+            record.revision == revision && !isNearRankLimit(record) ? .serving : .outdated
         case .idle, .ended: .waiting
         }
+    }
+
+    /// Whether a prefill generation must end if a decode group loads again.
+    private func isNearRankLimit(_ record: GroupRecord) -> Bool {
+        guard record.pairing.decodeRanks > 0,
+            let decode = groups.first(where: { $0.name.role == .decode })
+        else { return false }
+        return rankLimit(of: record, meeting: [decode]) != nil
     }
 }
 

@@ -150,6 +150,7 @@ extension Rollout {
         // Without a router, clients would not find a successor at another address.
         let lenders =
             state.plan?.routers.isEmpty == false && !isInTheWay(record) ? lenders(for: beside) : nil
+        if lenders != nil, let first = prefillStep(before: beside, of: record) { return first }
         if lenders?.isEmpty == true { return beside }
         if hasPeer(record) { return pause }
         if lenders != nil { return beside }
@@ -159,6 +160,23 @@ extension Rollout {
             return nil
         }
         return interruption([next], &waits)
+    }
+
+    /// A decode successor needs a prefill group that can still meet its ranks. If there is none, and no room to load one at
+    /// the same time, one prefill group is replaced first.
+    private func prefillStep(before step: RolloutStep, of decode: GroupRecord) -> RolloutStep? {
+        let prefills = state.groups.filter { $0.takesTraffic && $0.name.role == .prefill }
+        let limits = prefills.compactMap { state.rankLimit(of: $0, meeting: [decode]) }
+        guard decode.name.role == .decode, let first = prefills.first,
+            limits.count == prefills.count
+        else { return nil }
+        var (both, alone) = (step, RolloutStep())
+        both.retire(first, because: limits[0], keepsTraffic: true)
+        guard lenders(for: both) == nil else { return nil }
+        alone.retire(first, because: limits[0], keepsTraffic: true)
+        if lenders(for: alone)?.isEmpty == true { return alone }
+        alone.withdraw = [first.id]
+        return hasPeer(first) ? alone : nil
     }
 
     /// One group of each role starts beside the obsolete ones. The others keep their traffic until these take it.

@@ -1,5 +1,6 @@
 // The goals of `glm-agent apply`, `scale` and `restart`: everything runs as ordered, and no predecessor is left.
 
+import ClusterState
 import Base
 import ControlAPI
 import Doctor
