@@ -262,7 +262,7 @@ extension ReplicatedState {
         let isOrdered =
             cause.kind == .byOperator
             || (cause.kind == .planChanged
-                && (record(of: group).revision != revision
+                && (record(of: group).revision != revision && !isFallback
                     || cordonedRank(of: record(of: group).launched, .drain) != nil))
         let restart = RestartRecord(
             group: group, ended: generation, epoch: epoch, reason: cause.reason,

@@ -16,6 +16,13 @@ struct RolloutGoal: Goal {
         if let undone = status.undone, undone.revision != undoneBefore {
             return GoalState(pending: [Pending(undone)])
         }
+        if status.service.cause == .fallback {
+            let why =
+                "the deployment does not fit on the usable nodes, so its fallback runs: see `glm-agent status`"
+            return GoalState(pending: [
+                Pending(subject: "the change", state: "has ended", obstacle: .lasting(why))
+            ])
+        }
         var progress = ServingGoal(skipsStopped: true).progress(at: status)
         progress.addRollout(of: status)
         if status.wanted != .stopped {
