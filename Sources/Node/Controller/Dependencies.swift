@@ -135,8 +135,10 @@ struct Dependencies: ClusterReader {
             group.ranks[0] == record.launched?.ranks[0], let plan = state.plan,
             plan.groups.contains(where: {
                 let decode = state.record(of: $0.name)
+                let mayHaveMet =
+                    record.servesSince == nil || decode.pairing.partners.contains(record.name)
                 return $0.role == .decode && decode.phase == .running
-                    && (decode.hasServed || state.sharesStore)
+                    && (decode.hasServed && mayHaveMet || state.sharesStore)
                     && decode.storeGeneration == record.storeGeneration
                     && decode.pairing.dueEnd == nil
             })
