@@ -61,7 +61,7 @@ struct PlanReconciler: Sendable {
     }
 
     /// Only an operator ends a fallback, so it must not begin while the nodes are only late. A role must have lost its
-    /// groups. If no engine runs, as after a power cut, the other nodes get the same time as for the first plan.
+    /// groups. If no engine has survived, as after a power cut, the other nodes get as much time as the way back would cost.
     private func needsFallback(_ missing: [Role], _ cluster: ClusterKnowledge) -> Bool {
         let records = cluster.state.groups.filter {
             $0.name.role.map(missing.contains) == true && $0.launched != nil
@@ -73,10 +73,14 @@ struct PlanReconciler: Sendable {
         guard !records.isEmpty, !records.contains(where: { $0.phase == .running }), !holdsNodes,
             OrphanGenerations(cluster: cluster).orphanGroups.isEmpty
         else { return false }
-        let runsEngine = cluster.reports.all.values.contains {
-            $0.shards.contains { $0.shard.group.role?.isEngine == true && $0.state == .ready }
+        let began = cluster.reportTimes.since
+        let hasSurvivor = cluster.reports.all.values.flatMap(\.shards).contains { report in
+            let launch = cluster.state.record(of: report.shard.id)?.launchedAt
+            return report.shard.group.role?.isEngine == true && report.state == .ready
+                && launch.map { $0 < cluster.wall + (began - cluster.now) } != false
         }
-        return runsEngine || cluster.now >= cluster.reportTimes.since + cluster.timing.planGrace
+        let load = records.compactMap { cluster.state.expectedLoad(of: $0.name) }.max() ?? .zero
+        return hasSurvivor || cluster.now >= began + max(cluster.timing.planGrace, load)
     }
 
     /// The index of the first fallback of which one group of each role fits.

@@ -122,6 +122,23 @@ import Testing
         cluster.wait(.seconds(90)) { serving($0) == ["prefill-0", "decode-0"] }
     }
 
+    @Test func `after a power cut, no fallback begins for a node that boots within the grace`()
+        throws
+    {
+        let mixed = try ProfileCatalog.profile(named: Shape.mixed.rawValue)
+        var cluster = try Cluster(.onePrefill, nodes: 4) {
+            $0.deployment.fallbacks = [mixed]
+            $0.deployment.policy.timing.planGrace = .seconds(40)
+        }
+        cluster.settle()
+        for index in cluster.indices { cluster.simulation.crashHost(index) }
+        for index in 0..<3 { cluster.simulation.boot(index) }
+        cluster.pass(.seconds(35))
+        cluster.simulation.boot(3)
+        cluster.settle(within: .seconds(120))
+        #expect(try cluster.machine(0).state.revision == 1)
+    }
+
     @Test func `no fallback begins if the nodes that a change has borrowed suffice`() throws {
         let mixed = try ProfileCatalog.profile(named: Shape.mixed.rawValue).scaled(to: [.router: 1])
         var cluster = try Cluster(.fourPrefills, nodes: 5) {
