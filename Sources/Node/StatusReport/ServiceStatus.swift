@@ -105,6 +105,13 @@ extension StatusReport {
         if record.phase == .running {
             // The generation ends at `until` if its node or its progress does not return.
             if case .noSpare = summary?.then { return .waits(.decision) }
+            // The limit of a silent host moves with each probe. Such a generation mostly ends after `stable_view`.
+            let silent = (record.launched?.nodes ?? []).filter { !view.hostAnswers($0) }.compactMap(
+                absentSince
+            ).min()
+            if record.hasServed, let since = silent.flatMap(view.wall(at:)) {
+                return .at(max(wall, since + timing.stableView))
+            }
             let launch = summary?.until ?? (record.hasServed ? nil : record.launchedAt)
             return launch.map(Forecast.at) ?? .waits(.decision)
         }
