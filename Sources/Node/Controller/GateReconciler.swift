@@ -188,9 +188,7 @@ struct GateReconciler: Sendable {
             }
             let wasUnfit = schedulerInput(cluster).isUnfit(node)
             var unfitness = unfit[key] ?? Unfitness(since: cluster.now, seenAt: cluster.now)
-            if cluster.now - unfitness.seenAt > cluster.configuration.gateInterval * 3 {
-                unfitness.since = cluster.now
-            }
+            if !unfitness.isCurrent(cluster) { unfitness.since = cluster.now }
             (unfitness.seenAt, unfitness.revision) = (cluster.now, cluster.state.revision)
             unfit[key] = unfitness
             let input = schedulerInput(cluster)

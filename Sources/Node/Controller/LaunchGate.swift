@@ -61,4 +61,9 @@ struct Unfitness: Sendable {
     var seenAt: Instant
     /// The revision in force at that time.
     var revision: UInt64 = 0
+
+    /// Whether the series goes on. The gate repeats an examination with errors in each interval.
+    func isCurrent(_ cluster: ClusterKnowledge) -> Bool {
+        cluster.now - seenAt <= cluster.configuration.gateInterval * 3
+    }
 }

@@ -51,10 +51,12 @@ struct PlanReconciler: Sendable {
         steps.propose(.plan(next), about: .plan)
     }
 
-    /// A group on a node with errors cannot start. Errors from before this revision do not count, because an operator
-    /// may have repaired the node to end a fallback.
+    /// A group on a node with errors cannot start. Only the errors that the gate finds now count, because they may have
+    /// passed, or an operator may have repaired the node to end a fallback.
     private func withoutErrors(_ candidates: [Candidate], _ nodes: SchedulerInput) -> [Candidate] {
-        let unfit = nodes.unfit.filter { $0.value.revision == nodes.state.revision }.map(\.key.node)
+        let unfit = nodes.unfit.filter {
+            $0.value.revision == nodes.state.revision && $0.value.isCurrent(nodes.cluster)
+        }.map(\.key.node)
         return candidates.map {
             $0.eligibility == .avoided && unfit.contains($0.node) ? $0.with(.unusable) : $0
         }
