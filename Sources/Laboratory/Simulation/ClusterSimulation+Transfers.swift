@@ -131,8 +131,13 @@ extension ClusterSimulation {
         hosts[prefill.host].engines[prefill.shard]?.partners[decode.shard] =
             SimulatedFabric.ranks(of: decode.group)
         let met = hosts[prefill.host].engines[prefill.shard]?.partners.values.reduce(0, +) ?? 0
-        // The count is lost with the log. Then only a test request can find the broken pair.
-        if met > fabric.decodeRankLimit, diskLossWatch == nil {
+        if [prefill, decode].contains(where: {
+            newestMachine?.state.record(of: $0.shard.id)?.servesSince == nil
+        }) {
+            hosts[prefill.host].engines[prefill.shard]?.hasUncountedPartner = true
+        }
+        // The count may be lost with the log, or lack a partner. Then only a test request can find the broken pair.
+        if met > fabric.decodeRankLimit, diskLossWatch == nil, !prefill.engine.hasUncountedPartner {
             invariants.broken("\(prefill.shard) meets \(met) decode ranks in its life")
         }
     }

@@ -101,6 +101,12 @@ extension Invariants {
             // If a former cluster launched the generation and it has ended since, the launch is unknown here.
             return isApplyOrdered || record.launched == nil || !hasMoved && mayShareStore(record)
                 || planned?.role == .router
+                // A group that gives its nodes to another role may get others.
+                || (state.plan?.groups ?? []).contains {
+                    $0.role.isEngine
+                        && $0.ranks.contains { record.launched?.rank(of: $0.node) != nil }
+                        && $0.role != record.name.role && mayPreempt(record, for: $0.name, state)
+                }
                 || mustLeave
         }
     }

@@ -32,6 +32,8 @@ struct SimulatedHost {
         var partners: [ShardID: Int] = [:]
         /// Whether the process runs but answers nothing. Only SIGKILL ends it.
         var isWedged = false
+        /// Whether a new router has paired it before the leader knew that both serve.
+        var hasUncountedPartner = false
         /// Whether it needs all the time that it gets for its end.
         var hasLongRequest = false
         /// Whether it was ordered to end.
