@@ -123,6 +123,9 @@ extension ReplicatedState {
         let isKnown =
             record.traffic == .admitted
             || deployment(ofRevision: provenRevision)?.runsTheSame(launched) == true
+            || runningGenerations.contains {
+                $0.takesTraffic && $0.name.role == name.role && $0.revision == record.revision
+            }
         let rule =
             isKnown && failure.verdict == .unexplained && !partners(of: record).isEmpty
             ? record.pairing.rule : nil
