@@ -20,6 +20,8 @@ public struct Canary: Hashable, Sendable {
     /// The rounds in which every request to an unchecked engine was refused, or waited behind the requests of users.
     private var fruitlessRounds: [CanaryEngine: Int] = [:]
     private static let roundLimit = 20
+    /// Whether a route that failed in the check of a restarted engine still fails.
+    private var isRechecking = false
     public private(set) var findings: [CanaryEngine: CanaryFinding] = [:]
     private var engines: [CanaryEngine] = []
     private var routes: [CanaryRoute] = []
@@ -45,7 +47,8 @@ public struct Canary: Hashable, Sendable {
             fruitlessRounds = [:]
             (roundBegan, pending, misses, loads) = (now, nil, [:], [:])
         }
-        let pause = unchecked.isEmpty ? interval : min(interval, Self.checkInterval)
+        let pause =
+            unchecked.isEmpty && !isRechecking ? interval : min(interval, Self.checkInterval)
         guard pending == nil, now - roundBegan >= pause else { return nil }
         roundBegan = now
         routes = allRoutes.filter { route in
@@ -74,6 +77,7 @@ public struct Canary: Hashable, Sendable {
         loads = answer.loads
         let quiet = routes.filter {
             !servesUsers($0) || $0.engines.contains(where: unchecked.contains)
+                || isRechecking && misses[$0] != nil
         }
         if call.routes.isEmpty, !quiet.isEmpty {
             pending = CanaryCall(
@@ -84,6 +88,7 @@ public struct Canary: Hashable, Sendable {
             route.engines.contains { answer.replies[route]?[$0] != .answered }
         }
         count(failed, answer)
+        isRechecking = (isRechecking || !unchecked.isEmpty) && misses.values.contains { $0 > 0 }
         for engine in unchecked {
             checks += [check(engine, answer, failed: failed)].compactMap { $0 }
         }
@@ -91,7 +96,7 @@ public struct Canary: Hashable, Sendable {
         return nil
     }
 
-    /// An engine passes if one of its routes works. If another route fails, the ordinary rounds find its partner. Nil while
+    /// An engine passes if one of its routes works. If another route fails, the next rounds find its partner. Nil while
     /// the requests show nothing.
     private mutating func check(
         _ engine: CanaryEngine, _ answer: CanaryAnswer, failed: [CanaryRoute]
