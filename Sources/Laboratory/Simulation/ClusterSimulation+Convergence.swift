@@ -45,6 +45,13 @@ extension ClusterSimulation {
         for lost in state.lostNodes where lost.losses > 1 {
             askAnyMember(.propose(.uncordon(lost.node)))
         }
+        // Broken transfers go on after the last fault, and may use up a small restart budget.
+        for record in state.groups {
+            guard case .failed(let cause) = record.phase, case .canaryFailed = cause.reason else {
+                continue
+            }
+            askAnyMember(.propose(.start(record.name)))
+        }
         if state.isFallback, let wanted = state.wantedRevision {
             askAnyMember(.propose(.apply(wanted.deployment)))
         } else if !state.strategy.mayInterrupt, let deployment = state.deployment {

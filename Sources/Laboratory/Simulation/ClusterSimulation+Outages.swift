@@ -130,7 +130,16 @@ extension ClusterSimulation {
                     && invariants.endReason(of: $0)?.kind == .dependency
                     && newestMachine?.state.plan?.unplaced($0.name) != nil
             }
-            if loads > 0, reason.kind != .dependency, !isForStore, !isForPeer {
+            // Invariants+Ends.swift checks these ends: a transfer has really failed, or another role needs the nodes.
+            if case .canaryFailed = reason { continue }
+            let yields =
+                reason == .planChanged
+                && engineRecords.contains {
+                    $0.name.role != record.name.role
+                        && $0.launched?.ranks.contains { old.runningRank(on: $0.node) != nil }
+                            == true
+                }
+            if loads > 0, reason.kind != .dependency, !isForStore, !isForPeer, !yields {
                 invariants.broken(
                     "\(record.name) loads again, although it did not need \(node): \(reason.text)")
             }

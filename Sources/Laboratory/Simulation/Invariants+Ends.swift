@@ -73,14 +73,12 @@ extension Invariants {
                 && (owner.phase != .running || owner.generation != record.storeGeneration
                     || state.plan?.storeOwner != name)
         case .preempted(let taker):
-            let isBorrowed =
-                state.predecessors.contains { $0.name.role == taker.role && $0.name != record.name }
-                || state.isObsolete(record)
-                // An old group that still loads ends at once for the first group of a new revision.
-                || taker.role == record.name.role && record.revision != state.revision
-                    && record.servesSince == nil
+            let isBorrowed = state.predecessors.contains {
+                $0.name.role == taker.role && $0.name != record.name
+            }
             return planned == nil
-                && (mustLeave || isBorrowed || mayPreempt(record, for: taker, state))
+                && (mustLeave || isBorrowed || wasObsolete(record, state)
+                    || mayPreempt(record, for: taker, state))
         case .jointRestart:
             return fabric.breaksLoneRestarts
                 && histories.values.contains(where: \.hasFailedTransfer)
@@ -101,13 +99,24 @@ extension Invariants {
             // If a former cluster launched the generation and it has ended since, the launch is unknown here.
             return isApplyOrdered || record.launched == nil || !hasMoved && mayShareStore(record)
                 || planned?.role == .router
-                // A group that gives its nodes to another role may get others.
-                || (state.plan?.groups ?? []).contains {
-                    $0.role.isEngine
-                        && $0.ranks.contains { record.launched?.rank(of: $0.node) != nil }
-                        && $0.role != record.name.role && mayPreempt(record, for: $0.name, state)
-                }
+                || yieldsNodes(record, state)
                 || mustLeave
+        }
+    }
+
+    /// Whether a generation could not pair with the groups that are launched now.
+    private func wasObsolete(_ record: GroupRecord, _ state: ReplicatedState) -> Bool {
+        if case .decodeRankLimit = record.pairing.dueEnd { return true }
+        return state.deployment.flatMap {
+            state.deployment(ofRevision: record.revision)?.canPair(with: $0)
+        } == false
+    }
+
+    /// Whether another role takes nodes of a group. The group may get other nodes for them.
+    private func yieldsNodes(_ record: GroupRecord, _ state: ReplicatedState) -> Bool {
+        (state.plan?.groups ?? []).contains {
+            $0.role.isEngine && $0.ranks.contains { record.launched?.rank(of: $0.node) != nil }
+                && $0.role != record.name.role && mayPreempt(record, for: $0.name, state)
         }
     }
 

@@ -64,7 +64,7 @@ import Testing
             4163, 4193, 4334,
             4645, 5081, 5176, 5237, 5330,
             5365,
-            6073, 6358, 6375, 6669, 6729, 7857, 8247, 8670, 8808, 9240, 9623, 9913,
+            6073, 6358, 6375, 6669, 6729, 6833, 7857, 8247, 8670, 8808, 9240, 9623, 9913,
         ] as [UInt64])
     func `seeds that once showed a bug break no invariant any more`(seed: UInt64) throws {
         Self.result(of: try .scenario(seed: seed))
