@@ -103,12 +103,13 @@ extension Invocation {
         else { return }
         let loop = try Loop()
         defer { loop.close() }
-        func ask(_ host: String) throws -> AddressSurvey {
-            try loop.result { AddressSurvey.take(of: host, loop, completion: $0) }
+        // The agent may run in another network namespace. This command cannot bind its address then.
+        let probe = try? StreamListener(loop, on: Endpoint(host: own, port: 0)) { $0.close() }
+        guard let probe else { return }
+        probe.close()
+        let survey: AddressSurvey = try loop.result {
+            AddressSurvey.take(of: host, loop, completion: $0)
         }
-        // The agent may run in another network namespace than this command.
-        guard try ask(own).interface != nil else { return }
-        let survey = try ask(host)
         if let error = survey.error {
             return console.warn(["cannot ask who has the endpoint \(host): \(error)"])
         }
