@@ -34,7 +34,7 @@ class Maintenance(unittest.TestCase):
     def form(self, **settings):
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="maintain-"))
         print("the logs are in", self.directory)
-        self.lab = lab = Lab(PROGRAM, "4P1D", 0, self.directory)
+        self.lab = lab = Lab(PROGRAM, "4P1D", 0, "sglang_router", self.directory)
         lab.settings |= {"groups": {"prefill": 3}} | settings
         lab.settings["overrides"]["environment"]["GLM_REHEARSAL_LOAD_SECONDS"] = 3
         self.processes = []
