@@ -99,6 +99,16 @@ public struct FailureDiagnosis: Hashable, Sendable {
             || tiedRanks != other.tiedRanks || otherFindings.count > other.otherFindings.count
     }
 
+    /// Whether another start can succeed.
+    public var outlook: FailureKind.Outlook { FailureKind.named(kind, saying: line).outlook }
+
+    /// Whether two generations show the same failure. Times, pids, addresses, ranks and nodes do not count.
+    public func isSameFailure(as other: FailureDiagnosis) -> Bool {
+        guard kind == other.kind else { return false }
+        guard [.unknown, .wrapper].contains(FailureKind.named(kind).role) else { return true }
+        return line.filter(\.isLetter) == other.line.filter(\.isLetter)
+    }
+
     /// For example `rank 3 on node-2, die 5`.
     public var place: String { "rank \(rank) on \(node)" + (die.map { ", die \($0)" } ?? "") }
 

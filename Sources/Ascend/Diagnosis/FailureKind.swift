@@ -18,6 +18,15 @@ public struct FailureKind: Hashable, Sendable {
         case noise
     }
 
+    /// Whether another start can succeed. A wrong "cannot heal" stops a service, so a guess is always ``mayHeal``.
+    public enum Outlook: String, Codable, Hashable, Sendable, CaseIterable {
+        case mayHeal
+        /// The same start fails again on this node. The fault is in the node: a file, a package or a device.
+        case needsOtherNode
+        /// The same command fails on every node.
+        case needsChange
+    }
+
     /// A stable ID for scripts: `EI0006`, `npu-memory`.
     public let id: String
     /// A short title for people.
@@ -25,6 +34,7 @@ public struct FailureKind: Hashable, Sendable {
     public let role: Role
     public internal(set) var meaning: String
     public internal(set) var remedy: String
+    public internal(set) var outlook = Outlook.mayHeal
     /// The error codes of this kind: `EI0006`, `507015`.
     public internal(set) var codes: [String] = []
     /// Who documents this kind or has seen it.

@@ -59,7 +59,7 @@ public struct FaultTable: Sendable {
 extension FailureKind {
     private static let fields = [
         "title", "role", "survives", "alive", "meaning", "remedy", "codes", "finds", "samples",
-        "source", "variants",
+        "source", "variants", "outlook",
     ]
 
     fileprivate init?(_ id: String, _ reader: YAMLReader) {
@@ -74,6 +74,9 @@ extension FailureKind {
             id: id, title: title, role: Role(rawValue: role) ?? .unknown, meaning: meaning,
             remedy: remedy)
         self.source = source
+        outlook =
+            fields["outlook"]?.choice(of: Outlook.allCases.map(\.rawValue)).flatMap(Outlook.init)
+            ?? .mayHeal
         codes = (fields["codes"]?.string() ?? "").split(separator: " ").map(String.init)
         patterns = fields["finds"]?.lines ?? []
         samples = fields["samples"]?.lines ?? []

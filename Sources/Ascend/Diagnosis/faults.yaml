@@ -14,6 +14,10 @@
 #               noise        healthy engines log the line too; it is ignored
 #   survives  true if engines also log the line and continue to run. It then explains an end only shortly before it.
 #   alive     true if the line explains why an engine that runs does not answer requests
+#   outlook   whether another start can succeed. Set it only if the text has one meaning:
+#               mayHeal         the default
+#               needsOtherNode  the same start fails again on this node: a file, a package or a device of it is broken
+#               needsChange     the same command fails on every node
 #   meaning   what is wrong, without a full stop
 #   remedy    what to do, without a full stop
 #   codes     error codes: EI0006, or a number as in `error code is 507015` and `ret=507015`
@@ -58,6 +62,7 @@ client-gone:
 driver-volume:
   title: the driver directory of the host is missing in the container
   role: cause
+  outlook: needsOtherNode
   meaning: >-
     the container was started without the driver libraries of the host, so torch_npu cannot load
   remedy: >-
@@ -95,6 +100,7 @@ no-devices:
 device-permission:
   title: the process may not open the device files of the NPUs
   role: cause
+  outlook: needsOtherNode
   meaning: >-
     the container or the user has no permission for /dev/davinci*
   remedy: >-
@@ -125,6 +131,7 @@ other-container:
 few-cpus:
   title: the container may not use the CPUs to which SGLang binds its processes
   role: cause
+  outlook: needsOtherNode
   meaning: >-
     SGLANG_SET_CPU_AFFINITY=1 binds each rank to fixed CPUs of the host, and the container has only some of them
   remedy: >-
@@ -327,6 +334,7 @@ EI0006:
 EI0001:
   title: an environment variable of HCCL has a bad value
   role: cause
+  outlook: needsChange
   meaning: HCCL refuses a value of an HCCL_ variable
   remedy: correct the variable that the line names, in the profile or in `overrides`
   codes: EI0001
@@ -643,6 +651,7 @@ host-memory:
 memory-error:
   title: the memory of the die has a hardware error
   role: cause
+  outlook: needsOtherNode
   meaning: >-
     the memory of this die has an error that it cannot correct (UCE, ECC)
   remedy: >-
@@ -967,6 +976,7 @@ port-in-use:
 no-dist-init:
   title: --dist-init-addr is missing
   role: cause
+  outlook: needsChange
   meaning: the group has several nodes, and its ranks do not know where to connect
   remedy: >-
     add --dist-init-addr to the profile; glm-agent has added it to the published mixed profile
@@ -979,6 +989,7 @@ no-dist-init:
 weights-broken:
   title: a file of the weights cannot be read
   role: cause
+  outlook: needsOtherNode
   meaning: a file is incomplete or damaged, for example because a copy was interrupted
   remedy: >-
     compare sizes and checksums with another node (`glm-agent doctor`), and copy the file again
@@ -1012,6 +1023,7 @@ weights-missing:
 arguments:
   title: the installed SGLang refuses an argument of its command line
   role: cause
+  outlook: needsChange
   meaning: >-
     the installed SGLang is older or newer than the argument, or does not accept its value
   remedy: >-
@@ -1028,6 +1040,7 @@ arguments:
 operator-missing:
   title: an operator is missing in the installed CANN
   role: cause
+  outlook: needsOtherNode
   meaning: >-
     CANN is older than this SGLang needs, or the package of custom operators is not installed, or its set_env.bash was not
     read
@@ -1044,6 +1057,7 @@ operator-missing:
 kernel-package:
   title: the installed sgl-kernel-npu does not fit this SGLang
   role: cause
+  outlook: needsOtherNode
   meaning: SGLang calls a kernel that the installed package sgl-kernel-npu does not have
   remedy: install the sgl-kernel-npu version that belongs to this SGLang
   finds: |
@@ -1056,6 +1070,7 @@ kernel-package:
 operator-abi:
   title: a library of NNAL or ATB does not fit the installed PyTorch
   role: cause
+  outlook: needsOtherNode
   meaning: the library was built for another C++ ABI or another version
   remedy: >-
     read the set_env.sh of the fitting ABI in `source:`: /usr/local/Ascend/nnal/atb/set_env.sh --cxx_abi=1, or =0
@@ -1069,6 +1084,7 @@ operator-abi:
 compiler-version:
   title: the compiler of CANN is older than triton-ascend needs
   role: cause
+  outlook: needsOtherNode
   meaning: triton-ascend gives the compiler an argument that it does not know
   remedy: install versions of CANN and triton-ascend that fit together, as the profile names them
   finds: |
