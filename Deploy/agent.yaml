@@ -158,6 +158,6 @@ model_path: /data/glm-5.1-w4a8
 #   canary_interval: 60s     # how often a test request checks groups that serve no user; or off
 #   backoff_initial: 5s      # the pause before the first restart; each further failure doubles it
 #   backoff_limit: 10m       # the longest pause before a restart
-#   restart_budget: 5        # after this number of failures in a row, a group waits for an operator
+#   restart_budget: 5        # after this number of failed starts in a row, a group waits for an operator
 #   settle_after: 5m         # how long a group must serve before its earlier failures no longer count
 #   plan_grace: 30s          # how long a new leader waits for missing nodes before the first plan

@@ -70,7 +70,7 @@ struct AppliedLog: Sendable {
         let serial = state.roster.serial
         let refusal = state.apply(command)
         switch command.action {
-        case .end(let group, _, _, _, _), .restart(let group, _), .adopt(let group, _, _, _):
+        case .end(let group, _, _, _), .restart(let group, _), .adopt(let group, _, _, _):
             endings[group] = entry.index
         case .stop(let group, let strategy) where strategy.isAtOnce:
             for name in group.map({ [$0] }) ?? state.groups.map(\.name) {

@@ -35,24 +35,27 @@ extension WhyAnswer {
 
 extension WhyAnswer {
     /// The last failure, if it explains the group's current state. For a serving group it must explain the last
-    /// restart. A failure is outdated if the group has served since or has ended for another reason.
+    /// restart. A failure is outdated if the group has served steadily since or has ended for another reason.
     public var presentFailure: ClusterStatus.Failure? {
         guard let failed = lastFailure?.generation else { return nil }
         let hasEndedSince =
             generation > failed + 1 || lastRestart?.endedGeneration.value ?? 0 > failed
+        let counts = lastFailure?.restartRule != nil
         let isPresent =
             switch state {
             case .backoff, .failed: true
-            case .degraded, .down, .stopped: false
+            case .stopped: false
+            case .degraded, .down: !hasEndedSince && counts
             case .ready: !hasEndedSince
-            default: !hasEndedSince && lastRestart?.readyAt == nil
+            default: !hasEndedSince && (counts || lastRestart?.readyAt == nil)
             }
         return isPresent ? lastFailure : nil
     }
 
     /// Whether the generation after the last failure has a problem of its own.
     public var hasNewProblem: Bool {
-        state == .waiting || (state == .ready && !(why.isEmpty && ranks.isEmpty))
+        [.waiting, .degraded, .down].contains(state)
+            || (state == .ready && !(why.isEmpty && ranks.isEmpty))
     }
 
     /// The state of the group, and what it waits for.
@@ -75,7 +78,8 @@ extension WhyAnswer {
     ) -> (what: String, why: String, remedy: String) {
         let wait = state == .failed ? " The group waits for `glm-agent restart \(group)`." : ""
         let (what, why, remedy) = failure.sentences(emphasized: emphasized)
-        return (what, why, remedy + wait)
+        let rule = failure.restartRule.map { "\nRestart rule: \($0)" } ?? ""
+        return (what, why, remedy + rule + wait)
     }
 }
 

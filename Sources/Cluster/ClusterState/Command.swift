@@ -31,8 +31,9 @@ public struct Command: Hashable, Sendable {
         /// it, if that is another one.
         case adopt(GroupName, Generation, Assignment?, of: ClusterNumber? = nil)
         /// Ends a generation. Takes effect only if it runs. `failedAt`: when the failure happened, if known.
-        case end(
-            GroupName, Generation, EndCause, isTerminal: Bool, failedAt: WallTime? = nil)
+        case end(GroupName, Generation, EndCause, failedAt: WallTime? = nil)
+        /// No launch follows that generation. Takes effect only if the restart rule of the group says so.
+        case giveUp(GenerationID)
         /// That generation has served long enough, so the group's failure count is reset.
         case settle(GroupName, Generation)
         /// The operator stops one group; nil means all.

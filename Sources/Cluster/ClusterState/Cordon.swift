@@ -99,6 +99,7 @@ extension ReplicatedState {
 
     mutating func uncordon(_ command: Command, _ node: NodeID) -> CommandRefusal? {
         lostNodes.removeAll { $0.node == node }
+        stopAvoiding(node)
         guard cordon(of: node) != nil else { return nil }
         cordons.removeAll { $0.node == node }
         note(command, .cordoned(node, nil))

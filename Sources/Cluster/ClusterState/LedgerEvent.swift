@@ -24,7 +24,8 @@ public struct LedgerEvent: Hashable, Sendable {
         case launched(GroupName, Generation, after: EndReason?)
         /// The launch of this generation was lost with disks. It was taken over or ended.
         case adopted(GroupName, Generation, runs: Bool)
-        case ended(GroupName, Generation, EndCause, isTerminal: Bool)
+        case ended(GroupName, Generation, EndCause)
+        case gaveUp(GenerationID, EndCause, RestartRule)
         case diagnosed(GroupName, Generation, FailureDiagnosis)
         /// `load` is the time since the launch. `restart` led to this generation.
         case ready(GroupName, Generation, load: Duration?, restart: RestartRecord?)
@@ -116,7 +117,8 @@ public struct LedgerEvent: Hashable, Sendable {
         case .planned: .planned
         case .launched: .launched
         case .adopted(_, _, let runs): runs ? .launched : .ended
-        case .ended(_, _, _, let isTerminal): isTerminal ? .failed : .ended
+        case .ended: .ended
+        case .gaveUp: .failed
         case .diagnosed: .diagnosed
         case .ready: .ready
         case .settled: .settled
@@ -146,7 +148,7 @@ public struct LedgerEvent: Hashable, Sendable {
     /// The node that the event is about. Nil if there is none, or more than one.
     public var node: NodeID? {
         switch content {
-        case .ended(_, _, let cause, _): cause.node
+        case .ended(_, _, let cause), .gaveUp(_, let cause, _): cause.node
         case .diagnosed(_, _, let diagnosis): diagnosis.node
         case .joined(let nodes), .lost(let nodes): nodes.count == 1 ? nodes[0] : nil
         case .elected(let node, _, _), .cordoned(let node, _), .removed(let node),
@@ -165,11 +167,11 @@ public struct LedgerEvent: Hashable, Sendable {
     private var subject: (group: GroupName?, generation: Generation?) {
         switch content {
         case .launched(let group, let generation, _), .adopted(let group, let generation, _),
-            .ended(let group, let generation, _, _), .diagnosed(let group, let generation, _),
+            .ended(let group, let generation, _), .diagnosed(let group, let generation, _),
             .ready(let group, let generation, _, _), .settled(let group, let generation):
             (group, generation)
         case .retired(let id, _), .traffic(let id, _), .reinstated(let id),
-            .undone(_, _, let id, _):
+            .undone(_, _, let id, _), .gaveUp(let id, _, _):
             (id.group, id.generation)
         case .wanted(let group, _): (group, nil)
         case .restarted(let group): (group, nil)

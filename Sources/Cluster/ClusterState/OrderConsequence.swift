@@ -59,7 +59,7 @@ extension ReplicatedState {
         case .invite(let node, let token): .invite(node.node, expires: token.expires)
         case .revoke(let node): .revoke(node)
         case .seed, .plan, .launch, .adopt, .end, .settle, .elected, .joined, .lost, .serves,
-            .amend,
+            .amend, .giveUp,
             .initializeRoster, .recoverAlone, .record, .identify, .fallBack, .undo, .pairsChecked,
             .rollOut,
             .service:
@@ -79,7 +79,8 @@ extension ReplicatedState {
         case .cordon(let node, let kind, _) where isCordoned(node, asMuchAs: kind):
             .cordon(node, cordon(of: node)?.kind)
         case .uncordon(let node)
-        where cordon(of: node) == nil && !lostNodes.contains { $0.node == node }: .cordon(node, nil)
+        where cordon(of: node) == nil && !lostNodes.contains { $0.node == node } && !isAvoided(node):
+            .cordon(node, nil)
         case .admit(let new) where roster.nodes.contains(new): .member(new)
         case .removeNode(let node) where roster.departures.contains(where: { $0.node.node == node }):
             .removed(node)

@@ -40,9 +40,9 @@ extension ReplicatedState {
 
         case .adopt(let group, let generation, let launched, let cluster):
             return adopt(command, group, generation, launched, of: cluster)
-        case .end(let group, let generation, let cause, let isTerminal, let failedAt):
-            return end(
-                command, group, generation, cause, isTerminal: isTerminal, failedAt: failedAt)
+        case .end(let group, let generation, let cause, let failedAt):
+            return end(command, group, generation, cause, failedAt: failedAt)
+        case .giveUp(let id): return giveUp(command, id)
         case .settle(let group, let generation):
             return settle(command, group, generation)
         case .stop(let group, let strategy):
@@ -76,11 +76,6 @@ extension ReplicatedState {
         }
     }
 
-    /// Allows failed groups to launch again, after a new deployment or an order by the operator.
-    mutating func reviveFailed() {
-        for index in groups.indices { groups[index].revive() }
-    }
-
     private mutating func replan(_ command: Command, _ plan: Plan) -> CommandRefusal? {
         guard plan.epoch == epoch.next else { return .wrongPlan(epoch) }
         if let nonMember = plan.groups.lazy.compactMap(roster.nonMember).first {
@@ -107,6 +102,7 @@ extension ReplicatedState {
             LedgerEvent.GroupNodes(group: $0, nodes: plan.group($0)?.ranks.map(\.node) ?? [])
         }
         note(command, .planned(epoch, nodes))
+        reconsiderFailed()
         return nil
     }
 
@@ -210,7 +206,7 @@ extension ReplicatedState {
 
     private mutating func end(
         _ command: Command, _ group: GroupName, _ generation: Generation, _ cause: EndCause,
-        isTerminal: Bool, failedAt: WallTime?
+        failedAt: WallTime?
     ) -> CommandRefusal? {
         if let old = predecessors.first(where: { $0.id == GenerationID(group, generation) }) {
             return end(command, predecessor: old, cause)
@@ -218,11 +214,16 @@ extension ReplicatedState {
         var record = record(of: group)
         if let refusal = record.refusal(unlessRunning: generation) { return refusal }
         record.failures += cause.isFailure ? 1 : 0
+        if record.takesTraffic {
+            record.failedStarts = FailedStarts()
+        } else if cause.isFailure {
+            record.failedStarts.add(cause, isEngine: group.role?.isEngine == true)
+        }
         if !cause.leavesEngineSound {
             record.lastFailure = GroupFailure(
                 generation: generation, cause: cause, time: command.time)
         }
-        record.phase = isTerminal ? .failed(cause) : .ended(cause)
+        record.phase = .ended(cause)
         groups.put(record, sortedBy: \.name)
         if let group = record.launched { noteLoss(of: group, cause.reason, at: command.time) }
         if cause.reason != .removed {
@@ -231,7 +232,7 @@ extension ReplicatedState {
         // The ledger has many events, so each keeps only a few lines of the log.
         var short = cause
         short.logTail = cause.quotedLog
-        note(command, .ended(group, generation, short, isTerminal: isTerminal))
+        note(command, .ended(group, generation, short))
         undoIfBroken(command, by: record, cause)
         return nil
     }
@@ -246,8 +247,12 @@ extension ReplicatedState {
             record.generation == generation
         else { return record.refusal }
         guard failure.cause.diagnosis != diagnosis else { return .redundant }
-        record.lastFailure?.cause.diagnosis = diagnosis
+        var cause = failure.cause
+        cause.diagnosis = diagnosis
+        record.lastFailure?.cause = cause
+        record.failedStarts.replace(failure.cause, by: cause)
         groups.put(record, sortedBy: \.name)
+        reconsiderFailed()
         restartLedger.diagnosed(group, generation, diagnosis)
         note(command, .diagnosed(group, generation, diagnosis))
         return nil
@@ -277,7 +282,7 @@ extension ReplicatedState {
     ) -> CommandRefusal? {
         var record = record(of: group)
         if let refusal = record.refusal(unlessRunning: generation) { return refusal }
-        record.failures = 0
+        record.forgetFailures()
         groups.put(record, sortedBy: \.name)
         note(command, .settled(group, generation))
         return nil
@@ -294,6 +299,7 @@ extension ReplicatedState {
         record.lastLoad = load ?? record.lastLoad
         groups.put(record, sortedBy: \.name)
         pairServes(group)
+        noteStart(of: record)
         restartLedger.serves(group, generation, at: command.time)
         let restart = restartLedger.record(of: group, launched: generation)
         note(command, .ready(group, generation, load: load, restart: restart))
@@ -340,6 +346,7 @@ extension ReplicatedState {
             let place = RankPlace(NodeRank(rank), on: ranks[rank].node)
             let cause = EndCause(.nodeLost(place), diagnosis: failure.cause.diagnosis)
             groups[index].failures -= 1
+            groups[index].failedStarts.removeLast()
             groups[index].phase = .ended(cause)
             groups[index].lastFailure?.cause = cause
             noteLoss(of: place.node, at: command.time)
@@ -365,7 +372,7 @@ extension ReplicatedState {
         if atOnce { cutRequests { group == nil || group == $0 } }
         for record in runningGenerations where atOnce && (group == nil || group == record.name) {
             _ = end(
-                command, record.name, record.generation, EndCause(.stopped), isTerminal: false,
+                command, record.name, record.generation, EndCause(.stopped),
                 failedAt: nil)
         }
         return nil
@@ -416,7 +423,7 @@ extension ReplicatedState {
             noteEnd(command, of: group, record.generation, cause, failedAt: nil)
         }
         restartLedger.ordered(group)
-        record.failures = 0
+        record.forgetFailures()
         record.isStoppedByOperator = false
         if record.phase != .idle, !record.isRestartOrdered { record.phase = .ended(cause) }
         groups.put(record, sortedBy: \.name)
@@ -431,12 +438,6 @@ extension GroupRecord {
     fileprivate func refusal(unlessRunning expected: Generation) -> CommandRefusal? {
         generation == expected && phase == .running
             ? nil : refusal
-    }
-
-    /// Resets the failure count. A group that was given up may launch again.
-    fileprivate mutating func revive() {
-        failures = 0
-        if case .failed(let cause) = phase { phase = .ended(cause) }
     }
 }
 

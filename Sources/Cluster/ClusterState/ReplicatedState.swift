@@ -41,6 +41,8 @@ public struct ReplicatedState: Hashable, Sendable {
     public internal(set) var roster = Roster()
     /// Sorted by name.
     public internal(set) var lostNodes: [LostNode] = []
+    /// The nodes on which a group failed to start before it started elsewhere; sorted.
+    public internal(set) var avoidedNodes: [NodeID] = []
     /// The oldest comes first.
     public internal(set) var failedLoneRestarts: [FailedLoneRestart] = []
     public internal(set) var service = ServiceRecord()
@@ -113,6 +115,8 @@ public struct GroupRecord: Hashable, Sendable {
     public var sglang: Version?
     /// The number of failed launches in a row. It determines the backoff and survives a change of leader.
     public var failures = 0
+    /// Those of them since the group last got requests.
+    public var failedStarts = FailedStarts()
     /// The number of launches after a failure, a lost node or a changed plan. Restarts by the operator do not count.
     public var restarts = 0
     public var isStoppedByOperator = false
@@ -163,6 +167,6 @@ public indirect enum GroupPhase: Hashable, Sendable {
     case running
     /// The newest generation has ended or must end on every node. The next one may be launched.
     case ended(EndCause)
-    /// The restart budget is used up. Only an operator can make the group launch again.
+    /// The group is given up by its ``RestartRule``.
     case failed(EndCause)
 }

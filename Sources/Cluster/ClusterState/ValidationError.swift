@@ -2,6 +2,7 @@
 // are increased. So a node checks them before it uses them. These rules must be the same in every version, because all
 // nodes must skip the same entries.
 
+import Supervision
 import Base
 import Planning
 
@@ -48,7 +49,10 @@ extension ReplicatedState {
         let counters =
             revisions.map(\.number) + [epoch.value, nextSequence, roster.serial]
             + groups.flatMap {
-                [$0.lastGeneration.value, UInt64($0.failures), UInt64($0.restarts)]
+                [
+                    $0.lastGeneration.value, UInt64($0.failures), UInt64($0.restarts),
+                    UInt64($0.failedStarts.count),
+                ]
             }
         guard counters.allSatisfy({ $0 < countLimit }) else { return .counterTooHigh }
         let nodes = roster.nodes + roster.departures.map(\.node)

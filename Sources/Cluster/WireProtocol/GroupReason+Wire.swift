@@ -14,9 +14,8 @@ extension GroupReason: CBORRecord {
         switch self {
         case .waits(let wait, let lastEnd): output.record(1, wait, lastEnd)
         case .obstructed(let wait, let limit): output.record(2, wait, limit)
-        case .backoff(let failures, let budget, let lastEnd):
-            output.record(3, failures, budget, lastEnd)
-        case .gaveUp(let failures, let lastEnd): output.record(4, failures, lastEnd)
+        case .backoff(let rule, let lastEnd): output.record(3, rule, lastEnd)
+        case .gaveUp(let rule, let lastEnd): output.record(4, rule, lastEnd)
         case .loading(let reason): output.record(5, reason)
         case .stalled(let place, let progress): output.record(6, place, progress)
         case .rank(let problem, let silentRank): output.record(7, problem, silentRank)
@@ -32,10 +31,8 @@ extension GroupReason: CBORRecord {
         switch try fields.choice() {
         case 1: self = try .waits(fields.next(), lastEnd: fields.next())
         case 2: self = try .obstructed(fields.next(), longerThan: fields.next())
-        case 3:
-            self = try .backoff(
-                failures: fields.next(), budget: fields.next(), lastEnd: fields.next())
-        case 4: self = try .gaveUp(failures: fields.next(), lastEnd: fields.next())
+        case 3: self = try .backoff(fields.next(), lastEnd: fields.next())
+        case 4: self = try .gaveUp(fields.next(), lastEnd: fields.next())
         case 5: self = try .loading(fields.next())
         case 6: self = try .stalled(fields.next(), fields.next())
         case 7: self = try .rank(fields.next(), silentRank: fields.next())

@@ -9,7 +9,8 @@ public struct Candidate: Hashable, Sendable {
         case eligible
         /// The node keeps its ranks but gets no new one. It is cordoned, or it has just become unreachable.
         case ineligible
-        /// The node keeps or gets a rank only if no eligible node can take it. The launch gate has found errors on it.
+        /// The node keeps or gets a rank only if no eligible node can take it. The launch gate has found errors on it,
+        /// or starts have failed because of it.
         case avoided
         /// The node has just returned from a loss. It keeps or gets a rank only if a role would have no group otherwise.
         case recovering

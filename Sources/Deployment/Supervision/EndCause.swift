@@ -126,7 +126,7 @@ public struct EndCause: Hashable, Sendable {
         logTail.suffix(Self.quotedLines).map { $0.shortened(to: Self.quotedCharacters) }
     }
 
-    /// Only failures of the engine count for the backoff and the restart budget. If a node is lost, the group waits for
+    /// Only failures of the engine count for the backoff and the restart rules. If a node is lost, the group waits for
     /// it. An intended end is not a failure.
     public var isFailure: Bool { kind == .failure }
 

@@ -57,7 +57,7 @@ extension GroupMachine {
         let reason = EndReason.nodeLost(
             wait.rank.place, hostAnswers: wait.rank.hostAnswers(at: now),
             stalledFor: wait.isStuck ? policy.loadStall : nil)
-        return end(view, EndCause(reason))
+        return end(EndCause(reason))
     }
 
     /// Decides if a host is silent while rank 0 still counts as ready. Its last probe may be older than the loss, so the
@@ -73,7 +73,7 @@ extension GroupMachine {
         if isHealthy, hasAnsweredSinceDoubt || isReportNew { return nil }
         let limit = silent + policy.stableView
         guard isHealthy || now < limit || !hasProbeFailed else {
-            return end(view, EndCause(.nodeLost(lost.place)))
+            return end(EndCause(.nodeLost(lost.place)))
         }
         if now < limit { decideAgain(at: limit) }
         return waiting(

@@ -70,7 +70,7 @@ public struct GroupMachine: Hashable, Sendable {
         switch view.phase {
         case .running: return decideRunning(view, at: now)
         case .failed(let cause):
-            return GroupDecision(.failed, .gaveUp(failures: view.failures, lastEnd: cause.reason))
+            return GroupDecision(.failed, .gaveUp(view.restartRule, lastEnd: cause.reason))
         case .idle: return decideLaunch(view, after: nil, at: now, using: &generator)
         case .ended(let cause):
             return decideLaunch(view, after: cause.reason, at: now, using: &generator)
@@ -85,8 +85,8 @@ public struct GroupMachine: Hashable, Sendable {
 
     private mutating func decideRunning(_ view: GroupView, at now: Instant) -> GroupDecision {
         // This check comes first, because a lost dependency explains a changed plan.
-        if let lost = view.lostDependency { return end(view, EndCause(lost)) }
-        if let change = view.change, view.heldBack == nil { return end(view, EndCause(change)) }
+        if let lost = view.lostDependency { return end(EndCause(lost)) }
+        if let change = view.change, view.heldBack == nil { return end(EndCause(change)) }
 
         let absent = view.ranks.filter { $0.absentSince != nil }
         for rank in absent where rank.isHostSilent(at: now) { silentNodes.insert(rank.node) }
@@ -94,7 +94,7 @@ public struct GroupMachine: Hashable, Sendable {
             return decideFailed(view, absent: absent, at: now)
         }
         if let stuck = view.ranks.first(where: { $0.report?.state == .unresponsive }) {
-            return end(view, cause(ofHang: stuck, in: view, absent: absent, at: now))
+            return end(cause(ofHang: stuck, in: view, absent: absent, at: now))
         }
         if !absent.isEmpty { return decideAbsent(view, absent, at: now) }
         (suspectedSince, doubtedSince, hasProbeFailed) = (nil, nil, false)
@@ -127,7 +127,7 @@ public struct GroupMachine: Hashable, Sendable {
         let culprit = view.ranks.blocked ?? stuck
         let reason = EndReason.loadStalled(
             culprit.place, culprit.report?.progress, culprit.report?.blocked, for: policy.loadStall)
-        return end(view, EndCause(reason, logTail: culprit.logTail))
+        return end(EndCause(reason, logTail: culprit.logTail))
     }
 
     /// After half the limit without progress, reports this and asks for a check of all logs.
@@ -159,7 +159,7 @@ public struct GroupMachine: Hashable, Sendable {
         let since = servingSince ?? now
         servingSince = since
         if let finding = view.canary, finding.endsGeneration {
-            return end(view, EndCause(.canaryFailed(master.place, finding)))
+            return end(EndCause(.canaryFailed(master.place, finding)))
         }
         guard master.report?.isHealthy == true else {
             return GroupDecision(.degraded, reason(ofSilent: master, in: view))
@@ -191,17 +191,15 @@ public struct GroupMachine: Hashable, Sendable {
         // A node that returns without its processes has rebooted.
         for rank in ended where silentNodes.contains(rank.node) {
             if case .exited(.unknown, _) = rank.report?.reason {
-                return end(view, EndCause(.nodeLost(rank.place)))
+                return end(EndCause(.nodeLost(rank.place)))
             }
         }
         let first = ended.min { ($0.failedAt, $0.rank) < ($1.failedAt, $1.rank) }
-        return end(view, cause(of: first ?? view.ranks[0], absent: absent, at: now))
+        return end(cause(of: first ?? view.ranks[0], absent: absent, at: now))
     }
 
-    func end(_ view: GroupView, _ cause: EndCause) -> GroupDecision {
-        let isTerminal = cause.isFailure && view.failures + 1 >= policy.restartBudget
-        return GroupDecision(
-            .stopping, .ending(cause.reason), proposal: .end(cause, isTerminal: isTerminal))
+    func end(_ cause: EndCause) -> GroupDecision {
+        GroupDecision(.stopping, .ending(cause.reason), proposal: .end(cause))
     }
 
     private func startingReason(_ view: GroupView) -> GroupReason? {
@@ -225,6 +223,9 @@ public struct GroupMachine: Hashable, Sendable {
         // A predecessor on the same nodes is not gone yet.
         if case .leftovers = view.prerequisite { goneSince = nil } else { goneSince = gone }
         guard view.isWanted else { return GroupDecision(.stopped) }
+        if view.restartRule.givesUp, let lastEnd {
+            return GroupDecision(.stopping, .ending(lastEnd), proposal: .giveUp)
+        }
         if let unplaced = view.unplaced {
             return GroupDecision(.waiting, .waits(unplaced, lastEnd: lastEnd))
         }
@@ -244,7 +245,7 @@ public struct GroupMachine: Hashable, Sendable {
                 var decision = GroupDecision(
                     .backoff,
                     .backoff(
-                        failures: view.failures, budget: policy.restartBudget, lastEnd: lastEnd))
+                        view.restartRule, lastEnd: lastEnd))
                 decision.launchAt = due
                 let wait = due - now
                 decision.isLaunchNear = wait <= policy.gateLead

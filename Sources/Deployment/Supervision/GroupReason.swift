@@ -9,9 +9,8 @@ public indirect enum GroupReason: Hashable, Sendable {
     case waits(GroupWait, lastEnd: EndReason? = nil)
     /// A launch obstacle has lasted so long that only an operator can remove it.
     case obstructed(GroupWait, longerThan: Duration)
-    case backoff(failures: Int, budget: Int, lastEnd: EndReason?)
-    /// The restart budget is used up.
-    case gaveUp(failures: Int, lastEnd: EndReason)
+    case backoff(RestartRule, lastEnd: EndReason?)
+    case gaveUp(RestartRule, lastEnd: EndReason)
     /// What rank 0 reports while the group loads.
     case loading(ShardReason)
     /// Loading has made no progress for half its limit. The rank has the least progress.

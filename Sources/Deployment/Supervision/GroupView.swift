@@ -13,6 +13,8 @@ public struct GroupView: Hashable, Sendable {
     public var phase: Phase
     public var generation: Generation
     public var failures: Int
+    /// What follows from these failures.
+    public var restartRule = RestartRule.served
     public var isWanted = true
     /// Set if the plan requires another launch than the running one.
     public var change: EndReason?
@@ -136,7 +138,7 @@ public enum GroupCondition: String, Codable, Hashable, Sendable, CaseIterable {
     case stopping
     /// The group waits before the next launch after a failure.
     case backoff
-    /// There were too many failures. The operator must act.
+    /// Another start would fail too. The operator must act.
     case failed
     /// The operator stopped the group.
     case stopped
@@ -146,7 +148,8 @@ public enum GroupCondition: String, Codable, Hashable, Sendable, CaseIterable {
 public struct GroupDecision: Hashable, Sendable {
     public enum Proposal: Hashable, Sendable {
         case launch
-        case end(EndCause, isTerminal: Bool)
+        case end(EndCause)
+        case giveUp
         case settle
     }
 

@@ -45,11 +45,10 @@ extension ClusterSimulation {
         for lost in state.lostNodes where lost.losses > 1 {
             askAnyMember(.propose(.uncordon(lost.node)))
         }
-        // Broken transfers go on after the last fault, and may use up a small restart budget.
+        for node in state.avoidedNodes { askAnyMember(.propose(.uncordon(node))) }
+        // Two faults of the same kind may hit two starts of one group.
         for record in state.groups {
-            guard case .failed(let cause) = record.phase, case .canaryFailed = cause.reason else {
-                continue
-            }
+            guard case .failed = record.phase else { continue }
             askAnyMember(.propose(.start(record.name)))
         }
         if state.isFallback, let wanted = state.wantedRevision {

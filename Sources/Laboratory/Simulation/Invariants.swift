@@ -291,7 +291,7 @@ struct Invariants {
         case .launch(let group, let generation, _, _, _):
             let launch = Launch(group: group.name, generation: generation)
             if self[launch].launchedAt == nil { self[launch].launchedAt = entry.index }
-        case .end(let group, let generation, _, _, _):
+        case .end(let group, let generation, _, _):
             let launch = Launch(group: group, generation: generation)
             if self[launch].endedAt == nil { self[launch].endedAt = entry.index }
         default: rosters.agreed(entry.action, at: entry.index)

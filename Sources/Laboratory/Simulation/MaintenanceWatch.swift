@@ -24,7 +24,7 @@ struct MaintenanceWatch {
             running[GenerationID(group.name, generation)] = group
         case .adopt(let group, let generation, let launched, _):
             running[GenerationID(group, generation)] = launched
-        case .end(let group, let generation, _, _, _):
+        case .end(let group, let generation, _, _):
             running[GenerationID(group, generation)] = nil
 
         case .cordon(let node, _, _):

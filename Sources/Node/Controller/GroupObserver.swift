@@ -22,6 +22,7 @@ struct GroupObserver: ClusterReader {
         var view = groupView(of: record, group)
         let isRemoved = state.plan?.contains(name) != true
         view.isWanted = state.isWanted(name) || isRemoved
+        view.restartRule = state.restartRule(of: record)
         view.unplaced = needs.nodes.shortage(of: name)
         if let change = rollout.change(of: record), rollout.endsAtOnce(record, change) {
             view.change = change

@@ -132,9 +132,9 @@ struct GroupReconciler: Sendable {
             if decision.probesMaster, let launched = record.launched {
                 steps.act(.probeMaster(record.id, ProbeTarget(.liveness, of: launched)))
             }
-            if case .end(let cause, _) = decision.proposal {
+            if case .end(let cause) = decision.proposal {
                 steps.propose(
-                    .end(record.name, record.generation, cause, isTerminal: false),
+                    .end(record.name, record.generation, cause),
                     about: .group(record.name))
             }
         }
@@ -195,13 +195,17 @@ struct GroupReconciler: Sendable {
                 group, record.nextGeneration, sglang: gate?.sglang,
                 transfer: transferRule(of: group, gate, cluster),
                 stoppedAt: stoppedAt(record, cluster))
-        case .end(var cause, let isTerminal):
+        case .end(var cause):
             // The next plan may take the change back.
             guard isPlanCurrent || cause.kind != .planChanged else { return nil }
             if !cause.leavesEngineSound { cause = diagnoses.diagnosed(cause, record) }
             return .end(
-                name, record.generation, cause, isTerminal: isTerminal,
+                name, record.generation, cause,
                 failedAt: diagnoses.failedAt(cause, record))
+        case .giveUp:
+            // A better diagnosis may change the rule, and the next plan may move the rank.
+            return amendDiagnosis(of: record, cluster, steps: steps, isLastChance: true)
+                ?? (isPlanCurrent ? .giveUp(record.id) : nil)
         case .settle: return .settle(name, record.generation)
         case nil:
             guard decision.serves, record.servesSince == nil else {

@@ -61,7 +61,7 @@ struct SchedulerInput: ClusterReader {
         -> Candidate.Eligibility
     {
         let ordered = ordered ?? state.eligibility(of: node)
-        let isBlocked = isUnfit(node) || orphans.isOccupied(node)
+        let isBlocked = isUnfit(node) || state.isAvoided(node) || orphans.isOccupied(node)
         guard ordered != .unusable, isBlocked || absentSince(node) != nil else {
             return ordered == .eligible && isRecovering(node) ? .recovering : ordered
         }

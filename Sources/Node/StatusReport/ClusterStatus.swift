@@ -192,6 +192,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var logTail: [String]
         /// The diagnosis from the logs of all ranks.
         public var diagnosis: Diagnosis?
+        /// The restart rule that applies, as a sentence. Nil if the failure no longer counts.
+        public var restartRule: String?
     }
 
     public struct Rank: Codable, Hashable, Sendable {

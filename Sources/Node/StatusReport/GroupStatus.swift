@@ -47,7 +47,13 @@ extension StatusReport {
             master: shown?.distInit.flatMap { _ in shown?.ranks.first?.node.name },
             url: shown.map { "\(role == .store ? "tcp" : "http")://\($0.http)" },
             bootstrapPort: shown?.bootstrap?.port, restarts: record.restarts,
-            lastFailure: record.lastFailure.map { ClusterStatus.Failure($0) },
+            lastFailure: record.lastFailure.map { failure in
+                var shown = ClusterStatus.Failure(failure)
+                if record.failures > 0, failure.cause.isFailure {
+                    shown.restartRule = state.restartRule(of: record).sentence
+                }
+                return shown
+            },
             gate: leaderView[name]?.gate ?? [],
             repairs: restart.map { _ in RepairSummary(ledger.tally(of: name)) },
             lastRestart: restart.map(RestartSummary.init),

@@ -18,6 +18,7 @@ enum StatusNote: Hashable {
     case undone(ClusterStatus.UndoneChange)
     /// A fallback runs in place of the wanted revision.
     case fallback(profile: String, wanted: Revision)
+    case avoided(NodeID)
     case jointRestarts(FailedLoneRestart)
     case transferMismatch(TransferMismatch)
     /// Only the first groups have a MemFabric that shares a store.
@@ -50,7 +51,9 @@ extension StatusReport {
             unasked.isEmpty ? nil : .unasked(unasked),
             consensus.onProbation.isEmpty ? nil : .onProbation(consensus.onProbation),
         ]
-        return single.compactMap { $0 } + jointRestarts + transferNotes + nodeNotes + gateNotes
+        let avoided = state.avoidedNodes.filter(state.roster.contains).map(StatusNote.avoided)
+        return single.compactMap { $0 } + avoided + jointRestarts + transferNotes + nodeNotes
+            + gateNotes
             + routerNotes + addressNotes + clockNotes + connectionProblems.map { .connection($0) }
     }
 

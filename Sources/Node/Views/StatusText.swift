@@ -79,6 +79,9 @@ extension StatusNote {
         case .fallback(let profile, let wanted):
             "the fallback \(profile) runs, because \(wanted.deployment.profile.name) did not fit on the usable nodes. "
                 + "When the nodes are back, return with `glm-agent apply --revision \(wanted.number)`; this interrupts the service"
+        case .avoided(let node):
+            "\(node) gets a rank only if no other node can take it, because starts have failed there. "
+                + "After its repair: `glm-agent uncordon \(node)`"
         case .jointRestarts(let failed):
             "all groups restart when a \(failed.role.rawValue) group does, because a lone restart with MemFabric "
                 + "\(failed.memfabric) failed at \(failed.time.secondText). `glm-agent start` allows lone restarts again"

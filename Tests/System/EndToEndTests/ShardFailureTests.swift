@@ -97,9 +97,7 @@ extension EndToEnd {
             throws
         {
             var settings = ClusterSettings()
-            settings.timing = [
-                "backoff_initial": "400ms", "backoff_limit": "10s", "restart_budget": "4",
-            ]
+            settings.timing = ["backoff_initial": "1s"]
             let start = { (cluster: TestCluster) in
                 for node in cluster.nodes.dropLast() { try cluster.start(node) }
                 try cluster.start(
@@ -114,15 +112,13 @@ extension EndToEnd {
                     $0.group("decode-0")?.state == "failed"
                 }
                 let why = given.group("decode-0")?.why ?? ""
-                for part in ["failed 4 times", "rank 1 on node-4"] {
+                for part in ["the same failure at two starts", "rank 1 on node-4"] {
                     #expect(why.contains(part), "\(why)")
                 }
                 #expect(!why.contains("told to crash at start"), "a log is no reason: \(why)")
                 #expect("\(given.json)".contains("told to crash at start"), "its tail has it")
                 #expect(given.group("prefill-0")?.generation == 1)
-                let waits = try waitsBetweenLaunches(of: "decode-0", cluster)
-                #expect(waits.count == 3)
-                #expect(waits[2] > waits[0], "milliseconds: \(waits)")
+                #expect(given.group("decode-0")?.generation == 2)
 
                 try cluster.end(cluster.nodes[3], signal: 15)
                 try cluster.start(cluster.nodes[3])
@@ -133,7 +129,7 @@ extension EndToEnd {
                     try cluster.ask(cluster.nodes[0], ["restart", "decode-0"]).code == 0
                 }
                 let after = try cluster.waitUntilReady()
-                #expect(after.group("decode-0")?.generation == 5)
+                #expect(after.group("decode-0")?.generation == 3)
             }
         }
 
@@ -160,22 +156,6 @@ extension EndToEnd {
             }
         }
 
-        /// Milliseconds between the end of each generation and the launch of the next one.
-        private func waitsBetweenLaunches(
-            of group: String, _ cluster: TestCluster
-        ) throws -> [Int] {
-            let events = try cluster.events(cluster.nodes[0]).filter {
-                $0.text("group") == group
-            }
-            return zip(events, events.dropFirst()).compactMap { first, second in
-                guard first.text("kind") == "ended", second.text("kind") == "launched",
-                    let from = millisecondOfDay(first.text("time")),
-                    let to = millisecondOfDay(second.text("time"))
-                else { return nil }
-                return (to - from + 86_400_000) % 86_400_000
-            }
-        }
-
         @Test func `an engine that hangs is detected, and its group restarts`() throws {
             try TestCluster.run { cluster in
                 let before = try cluster.waitUntilReady()
@@ -197,11 +177,4 @@ extension EndToEnd {
             }
         }
     }
-}
-
-/// The millisecond of the day, from a time such as `2026-11-24T19:05:28.120Z`.
-private func millisecondOfDay(_ time: String) -> Int? {
-    let fields = time.dropFirst(11).dropLast().split { ":.".contains($0) }.compactMap { Int($0) }
-    guard fields.count == 4 else { return nil }
-    return ((fields[0] * 60 + fields[1]) * 60 + fields[2]) * 1000 + fields[3]
 }

@@ -162,7 +162,7 @@ extension Step {
                     )
                 )
                 return [
-                    agreed(.end(group.name, generation, cause, isTerminal: false)),
+                    agreed(.end(group.name, generation, cause)),
                     agreed(.launch(group, generation.next)),
                 ]
             }

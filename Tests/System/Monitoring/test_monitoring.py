@@ -175,6 +175,7 @@ class Prometheus(Lab):
             with self.raises("GlmSlow"):
                 stack.enter_context(self.load())
             self.check_metrics_and_dashboard()
+        self.break_starts("decode-0")
         with (self.raises("GlmNotServing"), self.raises("GlmGroupKeepsFailing", group="decode-0"),
               self.raises("GlmGroupNeedsOperator", group="decode-0")):
             self.glm("drill", "kill-shard", "decode-0/1", "--yes", check=False)
@@ -205,11 +206,14 @@ class Prometheus(Lab):
         self.wait_until_ready()
         self.start_prometheus()
         wait_for("the first start", lambda: self.received("all", kind="serving"))
+        node = self.break_starts("prefill-2")
         with self.raises("GlmReduced"):
             self.glm("drill", "kill-shard", "prefill-2/0", "--yes", check=False)
         wait_for("the message", lambda: self.received(
             "all", kind="reduced", text="the service is reduced, because of a failure: 2 of 3 prefill groups"))
         before = self.received("all", kind="restored")
+        self.end(node)
+        self.start(node)
         self.glm("restart", "prefill-2", "--yes")
         wait_for("the next message", lambda: self.received("all", kind="restored") != before)
 

@@ -106,7 +106,7 @@ import WireProtocol
         }
         #expect(!removes())
         let cause = EndCause(.nodeLost(RankPlace(.master, on: group.ranks[0].node)))
-        log.agree(.end(group.name, Generation(1), cause, isTerminal: false, failedAt: nil))
+        log.agree(.end(group.name, Generation(1), cause, failedAt: nil))
         #expect(removes())
     }
 

@@ -133,43 +133,6 @@ import WireProtocol
         #expect(!holders.contains(cluster.name(lost)))
     }
 
-    @Test func `after too many failed starts a group stays down, and its first failure is named`()
-        throws
-    {
-        var cluster = try Cluster(.onePrefill, nodes: 4, seed: 2) {
-            $0.restartBudget = 4
-            $0.hangChance = 0
-            $0.failsAtStart = { $0.group.name == "decode-0" && $0.rank == NodeRank(1) }
-        }
-        cluster.wait(.seconds(60)) { (try? $0.group("decode-0", by: 1).state) == .failed }
-        let state = try cluster.machine(1).state
-        let record = state.record(of: GroupName("decode-0"))
-        guard case .failed(let cause) = record.phase else {
-            Issue.record("decode-0 is \(record.phase)")
-            return
-        }
-        #expect(record.generation.value == 4)
-        #expect(cause.rank == NodeRank(1))
-        let node = try cluster.nodes(of: "decode-0")[1]
-        #expect(cause.node?.name == cluster.name(node))
-        #expect(cause.logTail.first?.contains("last words of decode-0.g4.r1") == true)
-
-        // Additional diagnosis events may come between an end and the next launch.
-        let events = state.ledger.filter {
-            $0.group?.name == "decode-0" && $0.kind != .diagnosed
-        }
-        let waits = zip(events, events.dropFirst())
-            .filter { $0.kind == .ended && $1.kind == .launched }
-            .map { $1.time - $0.time }
-        #expect(waits.count == 3)
-        // Half of each backoff is random, so it may be shorter than the previous one. The last backoff is always longer
-        // than the first.
-        let (first, last) = (try #require(waits.first), try #require(waits.last))
-        #expect(last > first, "\(waits)")
-        cluster.wait { (try? $0.group("prefill-0", by: 1).state) == .ready }
-        #expect(try cluster.group("prefill-0", by: 1).generation == 1)
-    }
-
     @Test func `three of four prefill groups continue without the fourth`() throws {
         var cluster = try Cluster(.fourPrefills, nodes: 6)
         cluster.settle()

@@ -151,7 +151,7 @@ import WireProtocol
         cluster.settle()
         let running = cluster.processes
         var new = try cluster.machine(0).configuration.deployment
-        new.policy.timing.restartBudget = 1
+        new.policy.timing.backoff = Backoff(initial: .seconds(600), limit: .seconds(600))
         new.policy.timing.unresponsiveAfter = .seconds(40)
         #expect(try apply(&cluster, new).isAccepted)
         cluster.wait { self.isDone($0, 2) }
@@ -161,8 +161,9 @@ import WireProtocol
         // With the old time, the worker would have given up the engine by now.
         cluster.pass(.seconds(30))
         #expect(cluster.processes == running)
-        // With the old budget, the leader would launch the group again.
-        cluster.wait(.seconds(60)) { (try? $0.group("decode-0", by: 0).state) == .failed }
+        // With the old backoff, the leader would launch the group again.
+        cluster.pass(.seconds(60))
+        #expect(try cluster.group("decode-0", by: 0).state == .backoff)
     }
 
     @Test func `a comparison shows every change and restarts nothing`() throws {

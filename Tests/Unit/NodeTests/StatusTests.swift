@@ -107,7 +107,7 @@ import WireProtocol
         #expect(try cluster.ask(1, .propose(.restart(GroupName("prefill-0")))).isAccepted)
         cluster.wait { (try? $0.group("prefill-0", by: 1).state) == .starting }
         let reasons = try cluster.status(1).reasons
-        #expect(reasons.first?.contains("times in a row") == true, "\(reasons)")
+        #expect(reasons.first?.contains("an operator must restart") == true, "\(reasons)")
         #expect(reasons.dropFirst().first?.hasPrefix("prefill-0 ") == true)
         #expect(!reasons.contains { $0.contains("its log ends") })
     }

@@ -66,7 +66,7 @@ import WireProtocol
     @Test mutating func `a shard that is stopped during its preparation is never started`() {
         launch()
         _ = step()
-        log.agree(.end(group.name, shard.generation, EndCause(.stopped), isTerminal: false))
+        log.agree(.end(group.name, shard.generation, EndCause(.stopped)))
         #expect(step() == ["forgets"])
         #expect(step(prepared()) == [])
     }
@@ -117,8 +117,7 @@ import WireProtocol
         _ = step(.shard(shard, .started(processID: 7)))
         log.agree(
             .end(
-                group.name, shard.generation, EndCause(.stopped),
-                isTerminal: false, failedAt: nil))
+                group.name, shard.generation, EndCause(.stopped), failedAt: nil))
         #expect(step() == ["stops"])
         #expect(step(.shard(shard, .stopped(.code(0)))) == ["forgets"])
     }

@@ -4,7 +4,7 @@ import Base
 public import CBOR
 import Planning
 public import Profiles
-import Supervision
+public import Supervision
 
 extension ReplicatedState: CBORRecord {
     public func write(to output: inout CBORWriter) {
@@ -12,7 +12,7 @@ extension ReplicatedState: CBORRecord {
             revisions, isWanted, plan, epoch, groups, ledger, nextSequence,
             electedTerm, present, unasked, restartLedger, cordons, strategy, provenRevision,
             predecessors, roster,
-            lostNodes, failedLoneRestarts, service)
+            lostNodes, avoidedNodes, failedLoneRestarts, service)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -23,7 +23,8 @@ extension ReplicatedState: CBORRecord {
             unasked: fields.next(), restartLedger: fields.next(), cordons: fields.next(),
             strategy: fields.next(), provenRevision: fields.next(), predecessors: fields.next(),
             roster: fields.next(),
-            lostNodes: fields.next(), failedLoneRestarts: fields.next(), service: fields.next())
+            lostNodes: fields.next(), avoidedNodes: fields.next(),
+            failedLoneRestarts: fields.next(), service: fields.next())
     }
 }
 
@@ -38,7 +39,7 @@ extension GroupRecord: CBORRecord {
             name, generation, phase, launched, revision, failures, restarts,
             isStoppedByOperator, launchedAt, servesSince, lastFailure, storeGeneration,
             formerCluster, sglang, workers, abandoned, traffic, retirement, isRestartOrdered,
-            pairing, lastLoad)
+            pairing, lastLoad, failedStarts)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -63,6 +64,7 @@ extension GroupRecord: CBORRecord {
         isRestartOrdered = try fields.next()
         pairing = try fields.next()
         lastLoad = try fields.next()
+        failedStarts = try fields.next()
     }
 }
 
@@ -84,6 +86,14 @@ extension GroupPhase: CBORRecord {
         case 4: self = try .failed(fields.next())
         default: throw fields.invalid(Self.self)
         }
+    }
+}
+
+extension FailedStarts: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(count, causes) }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(count: fields.next(), causes: fields.next())
     }
 }
 

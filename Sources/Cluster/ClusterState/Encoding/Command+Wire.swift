@@ -30,8 +30,9 @@ extension Command.Action: CBORRecord {
         case .plan(let plan): output.record(2, plan)
         case .launch(let group, let generation, let sglang, let transfer, let stoppedAt):
             output.record(3, group, generation, sglang, transfer, stoppedAt)
-        case .end(let group, let generation, let cause, let isTerminal, let failedAt):
-            output.record(4, group, generation, cause, isTerminal, failedAt)
+        case .end(let group, let generation, let cause, let failedAt):
+            output.record(4, group, generation, cause, failedAt)
+        case .giveUp(let id): output.record(33, id)
         case .settle(let group, let generation): output.record(5, group, generation)
         case .stop(let group, let strategy): output.record(6, group, strategy)
         case .start(let group): output.record(7, group)
@@ -77,8 +78,9 @@ extension Command.Action: CBORRecord {
                 stoppedAt: fields.next())
         case 4:
             self = try .end(
-                fields.next(), fields.next(), fields.next(), isTerminal: fields.next(),
+                fields.next(), fields.next(), fields.next(),
                 failedAt: fields.next())
+        case 33: self = try .giveUp(fields.next())
         case 5: self = try .settle(fields.next(), fields.next())
         case 6: self = try .stop(fields.next(), fields.next())
         case 7: self = try .start(fields.next())

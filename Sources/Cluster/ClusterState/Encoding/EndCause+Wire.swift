@@ -22,6 +22,33 @@ extension ShardState: CBORWrapper {}
 extension CanaryFinding.Excuse: CBORWrapper {}
 extension CanaryFinding.Evidence: CBORWrapper {}
 
+extension RestartRule: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        switch self {
+        case .served: output.record(1)
+        case .retry(let failedStarts, let budget): output.record(2, failedStarts, budget)
+        case .otherNode(let node, let isRepeated): output.record(3, node, isRepeated)
+        case .noOtherNode(let node, let isRepeated): output.record(4, node, isRepeated)
+        case .cannotHeal: output.record(5)
+        case .repeated: output.record(6)
+        case .budgetUsed(let failedStarts): output.record(7, failedStarts)
+        }
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        switch try fields.choice() {
+        case 1: self = .served
+        case 2: self = try .retry(failedStarts: fields.next(), budget: fields.next())
+        case 3: self = try .otherNode(than: fields.next(), isRepeated: fields.next())
+        case 4: self = try .noOtherNode(than: fields.next(), isRepeated: fields.next())
+        case 5: self = .cannotHeal
+        case 6: self = .repeated
+        case 7: self = try .budgetUsed(failedStarts: fields.next())
+        default: throw fields.invalid(Self.self)
+        }
+    }
+}
+
 extension EndCause: CBORRecord {
     public func write(to output: inout CBORWriter) { output.record(reason, logTail, diagnosis) }
 

@@ -37,8 +37,9 @@ extension LedgerEvent.Content: CBORRecord {
             output.record(4, group, generation, lastEnd)
         case .adopted(let group, let generation, let runs):
             output.record(5, group, generation, runs)
-        case .ended(let group, let generation, let cause, let isTerminal):
-            output.record(6, group, generation, cause, isTerminal)
+        case .ended(let group, let generation, let cause):
+            output.record(6, group, generation, cause)
+        case .gaveUp(let id, let cause, let rule): output.record(34, id, cause, rule)
         case .diagnosed(let group, let generation, let diagnosis):
             output.record(7, group, generation, diagnosis)
         case .ready(let group, let generation, let load, let restart):
@@ -77,7 +78,8 @@ extension LedgerEvent.Content: CBORRecord {
         case 5: self = try .adopted(fields.next(), fields.next(), runs: fields.next())
         case 6:
             self = try .ended(
-                fields.next(), fields.next(), fields.next(), isTerminal: fields.next())
+                fields.next(), fields.next(), fields.next())
+        case 34: self = try .gaveUp(fields.next(), fields.next(), fields.next())
         case 7: self = try .diagnosed(fields.next(), fields.next(), fields.next())
         case 8:
             self = try .ready(

@@ -181,6 +181,7 @@ extension ReplicatedState {
         record.phase = .ended(cause)
         record.traffic = .withdrawn
         record.isRestartOrdered = false
+        record.failedStarts = FailedStarts()
         groups.put(record, sortedBy: \.name)
         note(command, .retired(record.id, retirement.reason))
     }
@@ -195,7 +196,7 @@ extension ReplicatedState {
                 note(
                     command,
                     .ended(
-                        id.group, successor.generation, EndCause(.planChanged), isTerminal: false))
+                        id.group, successor.generation, EndCause(.planChanged)))
             }
             successor.phase = .ended(EndCause(.planChanged))
             predecessors.append(successor)
@@ -236,7 +237,7 @@ extension ReplicatedState {
         }
         var short = cause
         short.logTail = cause.quotedLog
-        note(command, .ended(record.name, record.generation, short, isTerminal: false))
+        note(command, .ended(record.name, record.generation, short))
         return nil
     }
 

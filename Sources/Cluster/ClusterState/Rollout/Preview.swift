@@ -118,7 +118,7 @@ public struct Preview: Codable, Hashable, Sendable {
                 if group.role?.isEngine == true { loadSeconds = seconds.max() }
             case .traffic(let id, let traffic):
                 add(traffic == .admitted ? .admit : .drain, run.state.record(of: id))
-            case .ended(let group, let generation, _, _):
+            case .ended(let group, let generation, _):
                 let record = before.record(of: GenerationID(group, generation))
                 if record?.traffic != .withdrawn { add(.end, record) }
             case .restarted(let group)
@@ -200,7 +200,7 @@ private struct DryRun {
                 state.lostDependency(of: record)
                 ?? change.flatMap { rollout.endsAtOnce(record, $0) ? $0 : nil }
             return reason.map {
-                .end(record.name, record.generation, EndCause($0), isTerminal: false)
+                .end(record.name, record.generation, EndCause($0))
             }
         }
         guard ends.isEmpty else { return ends }

@@ -71,7 +71,7 @@ public struct Rollout {
         var waits: [GroupName: GroupWait] = [:]
         if let ending = state.predecessors.first(where: mayEnd), let reason = ending.retirement {
             return (
-                .end(ending.name, ending.generation, EndCause(reason), isTerminal: false), waits
+                .end(ending.name, ending.generation, EndCause(reason)), waits
             )
         }
         var step = handOver() ?? admission() ?? removal(of: outdated, &waits)

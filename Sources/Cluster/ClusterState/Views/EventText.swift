@@ -30,7 +30,8 @@ extension LedgerEvent {
         case .adopted(_, _, let runs):
             (runs ? "runs already: taken over" : "it is ended")
                 + ", as its launch was lost when nodes lost their state"
-        case .ended(_, _, let cause, _): cause.summary
+        case .ended(_, _, let cause): cause.summary
+        case .gaveUp(_, let cause, let rule): "\(rule.text): \(cause.summary)"
         case .diagnosed(_, _, let diagnosis):
             diagnosis.summary.isEmpty ? "\(diagnosis.place) ended first" : diagnosis.summary
         case .ready(let group, _, let load, let restart):
@@ -82,7 +83,10 @@ extension LedgerEvent {
 
     /// The last lines in the log of the rank that failed. Empty for other events.
     public var logTail: [String] {
-        if case .ended(_, _, let cause, _) = content { cause.logTail } else { [] }
+        switch content {
+        case .ended(_, _, let cause), .gaveUp(_, let cause, _): cause.logTail
+        default: []
+        }
     }
 }
 

@@ -10,13 +10,13 @@ extension GroupReason {
         case .obstructed(let wait, let limit):
             "\(wait.text); this does not end by itself, an operator must act "
                 + "(it has lasted for more than \(limit.wholeSeconds))"
-        case .backoff(let failures, let budget, let lastEnd):
-            "failure \(failures) of \(budget)"
+        case .backoff(let rule, let lastEnd):
+            rule.text
                 + clause(
                     lastEnd?.kind == .failure ? ": " : ". The last end was not a failure: ",
                     lastEnd?.text)
-        case .gaveUp(let failures, let lastEnd):
-            "failed \(failures) times in a row: \(lastEnd.text); an operator must restart the group"
+        case .gaveUp(let rule, let lastEnd):
+            "\(rule.text): \(lastEnd.text); an operator must restart the group"
         case .loading(let reason): reason.text
         case .stalled(let place, let progress):
             "no rank has made progress for a while; the group waits for \(place.text) (\(progress.text))"
@@ -36,6 +36,40 @@ extension GroupReason {
     public func text(until limit: WallTime?, then takeover: Takeover?) -> String {
         guard let limit else { return text }
         return "\(text), until \(limit.secondText) at most" + clause("; then ", takeover?.text)
+    }
+}
+
+extension RestartRule {
+    /// The fact that makes the rule apply.
+    public var text: String {
+        switch self {
+        case .served: "a failure while it served"
+        case .retry(let failedStarts, let budget): "failed start \(failedStarts) of \(budget)"
+        case .otherNode(let node, let isRepeated): Self.fault(of: node, isRepeated)
+        case .noOtherNode(let node, let isRepeated):
+            "\(Self.fault(of: node, isRepeated)), and no other node can take its rank"
+        case .cannotHeal: "a failure that cannot heal"
+        case .repeated: "the same failure at two starts"
+        case .budgetUsed(1): "a failed start, and `restart_budget` allows no second one"
+        case .budgetUsed(let failedStarts): "\(failedStarts) failed starts in a row"
+        }
+    }
+
+    /// The fact, and what follows from it.
+    public var sentence: String {
+        let effect =
+            switch self {
+            case .served: "The group restarts, however often that happens"
+            case .retry: "The group starts again, because the failure may heal"
+            case .otherNode: "Another node is tried"
+            case .noOtherNode: "The group starts again by itself only on another node"
+            case .cannotHeal, .repeated, .budgetUsed: "The group does not start again by itself"
+            }
+        return "\(text). \(effect)."
+    }
+
+    private static func fault(of node: NodeID, _ isRepeated: Bool) -> String {
+        (isRepeated ? RestartRule.repeated : .cannotHeal).text + " on \(node)"
     }
 }
 

@@ -152,7 +152,7 @@ import WireProtocol
         let history: [(Command.Action, Int64)] = [
             (.launch(group, Generation(1)), 1),
             (.serves(group.name, Generation(1)), 5),
-            (.end(group.name, Generation(1), cause, isTerminal: false, failedAt: time(10)), 11),
+            (.end(group.name, Generation(1), cause, failedAt: time(10)), 11),
             (.launch(group, Generation(2), stoppedAt: time(13)), 20),
             (.serves(group.name, Generation(2)), 40),
         ]

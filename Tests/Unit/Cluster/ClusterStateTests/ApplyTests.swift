@@ -25,9 +25,16 @@ import Testing
         .launch(Fixture.group("prefill-0"), Generation(generation))
     }
 
-    private static func end(_ generation: UInt64, isTerminal: Bool = false) -> Command.Action {
-        .end(prefill, Generation(generation), failure, isTerminal: isTerminal)
+    private static func end(_ generation: UInt64) -> Command.Action {
+        .end(prefill, Generation(generation), failure)
     }
+
+    private static func giveUp(_ generation: UInt64) -> Command.Action {
+        .giveUp(GenerationID(prefill, Generation(generation)))
+    }
+
+    /// Two starts have failed in the same way.
+    private static let givenUp = state(launch(1), end(1), launch(2), end(2), giveUp(2))
 
     private static func newest(_ generation: UInt64) -> CommandRefusal {
         .wrongGeneration(prefill, Generation(generation))
@@ -112,8 +119,11 @@ import Testing
             name: "a launch of a group that runs", state: state(launch(1)), action: launch(2),
             reason: newest(1)),
         Refusal(
-            name: "a launch of a group given up", state: state(launch(1), end(1, isTerminal: true)),
-            action: launch(2), reason: newest(1)),
+            name: "a launch of a group given up", state: givenUp, action: launch(3),
+            reason: newest(2)),
+        Refusal(
+            name: "giving up a group that may heal", state: state(launch(1), end(1)),
+            action: giveUp(1), reason: newest(1)),
         Refusal(
             name: "the end of a group never launched", state: state(), action: end(0),
             reason: newest(0)),
@@ -198,7 +208,7 @@ import Testing
         kind: EndCause.Kind, counts: Bool
     ) {
         let end = Command.Action.end(
-            Self.prefill, Generation(1), Fixture.cause(kind), isTerminal: false)
+            Self.prefill, Generation(1), Fixture.cause(kind))
         let state = Self.state(Self.launch(1), end, Self.launch(2))
         #expect(state.record(of: Self.prefill).restarts == (counts ? 1 : 0))
         let ordered = Self.state(Self.launch(1), .restart(Self.prefill), Self.launch(2))
@@ -214,14 +224,14 @@ import Testing
         for action in [
             Self.launch(2), .settle(Self.prefill, Generation(2)),
             .end(
-                Self.prefill, Generation(2), EndCause(.planChanged), isTerminal: false),
+                Self.prefill, Generation(2), EndCause(.planChanged)),
             Self.launch(3), .restart(Self.prefill), Self.launch(4), .stop(Self.prefill),
         ] {
             state.take(action)
             #expect(state.record(of: Self.prefill).lastFailure == first, "after \(action)")
         }
         let loss = Fixture.cause(.nodeLost)
-        state.take(.end(Self.prefill, Generation(4), loss, isTerminal: false))
+        state.take(.end(Self.prefill, Generation(4), loss))
         #expect(state.record(of: Self.prefill).lastFailure?.cause == loss)
         #expect(state.record(of: Self.prefill).lastFailure?.generation == Generation(4))
     }
@@ -301,7 +311,7 @@ import Testing
     func `only failures of the engine are counted`(kind: EndCause.Kind, failures: Int) {
         let cause = Fixture.cause(kind)
         let state = Self.state(
-            Self.launch(1), .end(Self.prefill, Generation(1), cause, isTerminal: false))
+            Self.launch(1), .end(Self.prefill, Generation(1), cause))
         #expect(state.record(of: Self.prefill).failures == failures)
     }
 
@@ -309,7 +319,7 @@ import Testing
     func `a restart clears the failures, starts a stopped group and ends the running generation`() {
         let states = [
             Self.state(), Self.state(Self.launch(1)), Self.state(Self.launch(1), Self.end(1)),
-            Self.state(Self.launch(1), Self.end(1, isTerminal: true)),
+            Self.givenUp,
             Self.state(.stop(Self.prefill)),
         ]
         for before in states {
@@ -345,7 +355,7 @@ import Testing
 
     @Test(arguments: [nil, Self.prefill])
     func `a start launches a group again that had failed for good`(group: GroupName?) {
-        var state = Self.state(Self.launch(1), Self.end(1, isTerminal: true))
+        var state = Self.givenUp
         state.take(.start(group))
         let record = state.record(of: Self.prefill)
         guard case .ended = record.phase, record.failures == 0 else {
@@ -386,11 +396,11 @@ import Testing
     }
 
     @Test func `an event contains its node, group, generation and time`() {
-        let state = Self.state(Self.launch(1), Self.end(1, isTerminal: true))
+        let state = Self.state(Self.launch(1), Self.end(1))
         let event = state.ledger[3]
         #expect(
-            event.content == .ended(Self.prefill, Generation(1), Self.failure, isTerminal: true))
-        #expect(event.sequence == 4 && event.time == Fixture.time && event.kind == .failed)
+            event.content == .ended(Self.prefill, Generation(1), Self.failure))
+        #expect(event.sequence == 4 && event.time == Fixture.time && event.kind == .ended)
         #expect(event.node == NodeID("node-2") && event.group == Self.prefill)
         #expect(event.generation == Generation(1))
         #expect(

@@ -95,7 +95,7 @@ import Testing
         state.take(
             .end(
                 GroupName("prefill-0"), Generation(1),
-                EndCause(.planChanged), isTerminal: false))
+                EndCause(.planChanged)))
         #expect(state.restartLedger.records.last?.isOrdered == true)
     }
 }

@@ -103,7 +103,8 @@ import Testing
             return .launch(planned, generator.chance(0.7) ? current.next : near)
         case 8, 9, 10, 11:
             let generation = generator.chance(0.7) ? current : near
-            return .end(group, generation, cause, isTerminal: generator.chance(0.1))
+            return generator.chance(0.2)
+                ? .giveUp(GenerationID(group, generation)) : .end(group, generation, cause)
         case 12: return .settle(group, generator.chance(0.7) ? current : near)
         case 13: return .stop(generator.chance(0.3) ? nil : group)
         case 14: return .start(generator.chance(0.3) ? nil : group)

@@ -38,7 +38,7 @@ import Testing
     ) {
         take(
             .end(
-                Self.prefill, Generation(generation), cause, isTerminal: false,
+                Self.prefill, Generation(generation), cause,
                 failedAt: failed.map { WallTime(millisecondsSinceEpoch: $0) }), at: time)
     }
 

@@ -263,14 +263,24 @@ private let groupReasons: [(GroupReason, String)] = [
         "for its nodes to be examined; this does not end by itself, an operator must act "
             + "(it has lasted for more than 60 s)"
     ),
-    (.backoff(failures: 2, budget: 5, lastEnd: .rankFailed(crash)), "failure 2 of 5: \(crashText)"),
+    (.backoff(.served, lastEnd: .rankFailed(crash)), "a failure while it served: \(crashText)"),
     (
-        .backoff(failures: 1, budget: 5, lastEnd: .planChanged),
-        "failure 1 of 5. The last end was not a failure: the plan has changed"
+        .backoff(.retry(failedStarts: 1, budget: 5), lastEnd: .planChanged),
+        "failed start 1 of 5. The last end was not a failure: the plan has changed"
     ),
     (
-        .gaveUp(failures: 5, lastEnd: .rankFailed(crash)),
-        "failed 5 times in a row: \(crashText); an operator must restart the group"
+        .backoff(.otherNode(than: NodeID("node-2"), isRepeated: true), lastEnd: nil),
+        "the same failure at two starts on node-2"
+    ),
+    (
+        .backoff(.noOtherNode(than: NodeID("node-2"), isRepeated: false), lastEnd: nil),
+        "a failure that cannot heal on node-2, and no other node can take its rank"
+    ),
+    (.backoff(.cannotHeal, lastEnd: nil), "a failure that cannot heal"),
+    (.backoff(.repeated, lastEnd: nil), "the same failure at two starts"),
+    (
+        .gaveUp(.budgetUsed(failedStarts: 5), lastEnd: .rankFailed(crash)),
+        "5 failed starts in a row: \(crashText); an operator must restart the group"
     ),
     (
         .stalled(second, nil),

@@ -135,25 +135,23 @@ extension Sample {
         Sample("launch a group at the edges", .launch(mixed, Generation(largest))),
         Sample(
             "end after a failure",
-            .end(GroupName("prefill-0"), generation, failure, isTerminal: false)),
+            .end(GroupName("prefill-0"), generation, failure)),
         Sample(
-            "end for good",
-            .end(GroupName("prefill-0"), generation, failure, isTerminal: true)),
+            "give up",
+            .giveUp(GenerationID(GroupName("prefill-0"), generation))),
         Sample(
             "end with a lost node",
             .end(
                 GroupName("decode-0"), generation,
-                EndCause(.nodeLost(RankPlace(.master, on: NodeID("node-3")))), isTerminal: false)),
+                EndCause(.nodeLost(RankPlace(.master, on: NodeID("node-3")))))),
         Sample(
             "end with a changed plan",
             .end(
-                GroupName("decode-0"), generation, EndCause(.planChanged),
-                isTerminal: false)),
+                GroupName("decode-0"), generation, EndCause(.planChanged))),
         Sample(
             "end by the operator",
             .end(
-                GroupName("decode-0"), generation, EndCause(.stopped),
-                isTerminal: false)),
+                GroupName("decode-0"), generation, EndCause(.stopped))),
         Sample("settle", .settle(GroupName("prefill-0"), generation)),
         Sample("stop everything", .stop(nil)),
         Sample("stop a group", .stop(GroupName("decode-0"))),
@@ -176,12 +174,11 @@ extension Sample {
             "end with the owner of its store",
             .end(
                 GroupName("decode-0"), generation,
-                EndCause(.storeLost(owner: GroupName("prefill-0"), ended: nil)),
-                isTerminal: false)),
+                EndCause(.storeLost(owner: GroupName("prefill-0"), ended: nil)))),
         Sample("launch a store", .launch(store, generation)),
         Sample(
             "end with a diagnosis",
-            .end(GroupName("prefill-0"), generation, diagnosedFailure, isTerminal: false)),
+            .end(GroupName("prefill-0"), generation, diagnosedFailure)),
         Sample("amend", .amend(GroupName("prefill-0"), generation, diagnosis)),
         Sample(
             "amend with what a newer agent knows",
@@ -215,7 +212,7 @@ extension Sample {
         Sample(
             "end with the time of the failure",
             .end(
-                GroupName("prefill-0"), generation, failure, isTerminal: false,
+                GroupName("prefill-0"), generation, failure,
                 failedAt: WallTime(millisecondsSinceEpoch: .min))),
     ]
 
@@ -275,7 +272,8 @@ extension Sample {
             .traffic(decodeID, .pending), .traffic(decodeID, .admitted), .reinstated(decodeID),
             .planned(Epoch(4), [.init(group: group, nodes: [node])]),
             .launched(group, generation, after: .stopped), .adopted(group, generation, runs: true),
-            .ended(group, generation, failure, isTerminal: false),
+            .ended(group, generation, failure),
+            .gaveUp(GenerationID(group, generation), failure, .repeated),
             .diagnosed(group, generation, diagnosis),
             .ready(
                 group, generation, load: .seconds(61), restart: restarted.restartLedger.records[0]),

@@ -57,7 +57,8 @@ import WireProtocol
                     )),
                 logTail: ["one", "two"])
             return .end(
-                group.name, record.generation, cause, isTerminal: record.failures >= 4)
+                group.name, record.generation, cause)
+        case .ended where record.failures >= 4 && generator.chance(0.5): return .giveUp(record.id)
         case .idle, .ended: return .launch(group, record.generation.next)
         case .failed: return generator.chance(0.5) ? .restart(group.name) : .stop(group.name)
         }

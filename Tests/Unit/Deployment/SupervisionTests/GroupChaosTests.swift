@@ -40,9 +40,10 @@ import Testing
         case .launch:
             #expect(view.phase != .running && view.leftovers.isEmpty && view.isWanted, "\(place)")
             #expect(view.ranks.allSatisfy { $0.absentSince == nil && $0.hasReported }, "\(place)")
-        case .end(let cause, _):
+        case .end(let cause):
             #expect(view.phase == .running, "\(place)")
             #expect(decision.reason == .ending(cause.reason), "\(place)")
+        case .giveUp: #expect(view.restartRule.givesUp && view.leftovers.isEmpty, "\(place)")
         case .settle:
             #expect(view.phase == .running && view.ranks[0].report?.state == .ready, "\(place)")
         case nil: break

@@ -107,11 +107,7 @@ struct GroupDriver {
 extension GroupDecision {
     /// The cause, if the decision ends the generation.
     var end: EndCause? {
-        if case .end(let cause, _) = proposal { cause } else { nil }
-    }
-
-    var isTerminal: Bool {
-        if case .end(_, let isTerminal) = proposal { isTerminal } else { false }
+        if case .end(let cause) = proposal { cause } else { nil }
     }
 
     var isLaunch: Bool {

@@ -25,7 +25,7 @@ import Testing
             (.absentNode, .waiting, .waits(.absentRank(rankPlace(1), nil), lastEnd: lost.reason)),
             (.silentNode, .waiting, .waits(.firstReport(NodeID("node-2")), lastEnd: lost.reason)),
             (.prerequisite, .waiting, .waits(.role(.prefill))),
-            (.failed, .failed, .gaveUp(failures: 0, lastEnd: lost.reason)),
+            (.failed, .failed, .gaveUp(.served, lastEnd: lost.reason)),
         ] as [(Hindrance, GroupCondition, GroupReason?)])
     func `each launch obstacle delays the launch and is named`(
         hindrance: Hindrance, condition: GroupCondition, reason: GroupReason?
@@ -61,7 +61,7 @@ import Testing
             var group = GroupDriver(.ended(Self.failure), failures: failures, seed: seed)
             let decision = group.decide()
             #expect(decision.condition == .backoff && decision.proposal == nil)
-            #expect(decision.reason == .backoff(failures: failures, budget: 5, lastEnd: .crash))
+            #expect(decision.reason == .backoff(.served, lastEnd: .crash))
             let deadline = (group.nextDeadline ?? group.now) - group.now
             // During a long backoff the machine checks the nodes again before the launch is due.
             let wait = decision.isLaunchNear ? deadline : deadline + .seconds(10)
@@ -96,12 +96,22 @@ import Testing
         #expect(group.decide().isLaunch)
     }
 
+    @Test func `a group is given up after its last processes have ended`() {
+        var group = GroupDriver(.ended(Self.failure), failures: 1)
+        group.view.restartRule = .cannotHeal
+        group.view.leftovers = [.sample]
+        #expect(group.decide().proposal == nil)
+        group.view.leftovers = []
+        #expect(group.decide().proposal == .giveUp)
+    }
+
     @Test func `a group that has failed for good tells the operator to restart it`() {
         var group = GroupDriver(.failed(Self.failure), failures: 5)
+        group.view.restartRule = .repeated
         let decision = group.decide()
         #expect(decision.condition == .failed)
         #expect(
-            decision.reason == .gaveUp(failures: 5, lastEnd: .crash))
+            decision.reason == .gaveUp(.repeated, lastEnd: .crash))
         #expect(group.nextDeadline == nil)
     }
 }

@@ -57,7 +57,7 @@ import Testing
         var group = GroupDriver.serving(failures: 4)
         group.view.change = .stopped
         let decision = group.decide()
-        #expect(decision.end?.kind == .byOperator && !decision.isTerminal)
+        #expect(decision.end?.kind == .byOperator)
     }
 
     @Test(arguments: [true, false])
@@ -168,20 +168,11 @@ import Testing
         #expect(group.decide().end == EndCause(reason, logTail: ["last words"]))
     }
 
-    @Test(arguments: [(3, false), (4, true), (5, true)])
-    func `the restart budget decides whether a failure is final`(failures: Int, isTerminal: Bool) {
-        var group = GroupDriver(.running, ranks: 1, failures: failures)
-        group.set(0, .exited)
-        let decision = group.decide()
-        #expect(decision.end?.kind == .failure && decision.isTerminal == isTerminal)
-    }
-
     @Test func `a lost node does not use up the restart budget`() {
         var group = GroupDriver(.running, ranks: 2, failures: 4)
         group.set(0, .exited)
         group.lose(1)
         #expect(group.decide().end?.isFailure == false)
-        #expect(!group.decide().isTerminal)
     }
 }
 
