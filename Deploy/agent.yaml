@@ -102,6 +102,9 @@ model_path: /data/glm-5.1-w4a8
 # sets the values before an engine starts. This needs root. `glm-agent untune` restores the original values.
 # host_tuning: check
 
+# Whether this node, while it is a spare, keeps the weights in its page cache if they fit.
+# warm_weights: true
+
 # The port for the traffic between agents (TLS 1.3), and the address of the HTTP server for
 # the web page and monitoring. The value off turns this server off.
 # peer_port: 7600

@@ -210,7 +210,7 @@ paths:
           schema: {type: string}
           description: >-
             A group (`decode-0`, `router`), a rank of the newest generation (`prefill-0/1`), or a shard (`prefill-0.g3.r1`).
-            For a rank that was never started, the answer is 404.
+            For a rank that was never started, the answer is 404. `agent/NODE` gives the last 24 KiB that this agent has logged since its start.
         - name: lines
           in: query
           schema: {type: integer, minimum: 0, maximum: 100000, default: 50}
@@ -491,7 +491,7 @@ components:
         sentences: {type: array, items: {type: string}, description: "The most important sentence comes first."}
     Why:
       type: object
-      required: [group, state, generation, why, waits_for, serving, next_launch, restarts, last_failure, last_restart, ranks]
+      required: [group, state, generation, why, waits_for, serving, next_launch, restarts, last_failure, last_restart, ranks, starts]
       properties:
         group: {type: string}
         state: {$ref: "status.schema.json#/$defs/group_state"}
@@ -509,6 +509,36 @@ components:
           type: array
           items: {$ref: "#/components/schemas/RankProblem"}
           description: Only the ranks that report a problem.
+        starts: {$ref: "#/components/schemas/Starts"}
+    Starts:
+      type: object
+      required: [nodes, slow]
+      properties:
+        nodes:
+          type: array
+          description: The last two generations and the last earlier one that served, on each node that reports. The newest comes first.
+          items:
+            type: object
+            required: [generation, rank, node, outcome, seconds, total_seconds]
+            properties:
+              generation: {type: integer}
+              rank: {type: integer}
+              node: {type: string}
+              outcome: {enum: [served, failed, stopped, null]}
+              seconds: {type: object, additionalProperties: {type: number}, description: "By phase: imports, meeting, weights, memory, graphs, warmup."}
+              total_seconds: {type: number}
+        slow:
+          type: array
+          description: The nodes of the newest generation whose imports or weights took 50 % and 10 s longer than the median of the others.
+          items:
+            type: object
+            required: [node, generation, phase, seconds, usual_seconds]
+            properties:
+              node: {type: string}
+              generation: {type: integer}
+              phase: {enum: [imports, weights]}
+              seconds: {type: number}
+              usual_seconds: {type: number}
     RankProblem:
       type: object
       required: [rank, node, state, why]

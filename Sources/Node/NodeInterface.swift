@@ -41,6 +41,8 @@ public enum NodeInput: Sendable {
     case noted([NodeNote])
     /// The metrics of all serving shards on this node. They replace the previous ones.
     case measured([ShardMetrics])
+    /// The last starts on this node, and the weights in its page cache.
+    case loadsChanged(LoadReport)
     /// An operator's request. The `answer` has the same number. `by` is the user or token that gave an order.
     case operate(RequestID, OperatorRequest, by: String? = nil)
     /// The result of `readLog` or `examine`.

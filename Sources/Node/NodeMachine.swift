@@ -217,7 +217,7 @@ public struct NodeMachine: Sendable {
         case .found(let recipient, let answer):
             actions.append(requests.found(answer, for: recipient))
         case .shard, .logFound, .prepared, .routerAnswered, .inherited, .noted,
-            .measured, .masterProbed, .canaryAnswered:
+            .measured, .loadsChanged, .masterProbed, .canaryAnswered:
             break
         }
         return .other(forDirectory: nil)

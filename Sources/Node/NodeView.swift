@@ -132,10 +132,10 @@ extension NodeView {
         reportTimes == nil ? leaderView.reports.first { $0.node == node } : reports[node]
     }
 
-    /// A report without its metrics. The applied index is left out too, unless the leader may wait for it.
+    /// A report without its metrics and loads. The applied index is left out too, unless the leader may wait for it.
     func relevantPart(of report: NodeReport) -> NodeReport {
         var report = report
-        report.metrics = []
+        (report.metrics, report.loads) = ([], LoadReport())
         if !isAwaited(report.node) { report.applied = .zero }
         return report
     }

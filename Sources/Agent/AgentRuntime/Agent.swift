@@ -35,6 +35,7 @@ public final class Agent {
     private let control: ControlListeners
     private let preparer: LaunchPreparer
     private let shards: ShardRunner
+    private let loads: LoadKeeper
     private let questions: QuestionHandler
     private let inventory: InventoryPublisher
     private let doctor: ClusterDoctor
@@ -73,6 +74,8 @@ public final class Agent {
             loop, of: own.node, stateDirectory: directory, store: store, notes: notes)
         control = ControlListeners(loop, configuration, notes: notes)
         shards = ShardRunner(driver, configuration, notes: notes)
+        loads = LoadKeeper(driver, configuration)
+        shards.logs.onPhases = loads.logged
         let examiner = NodeExaminer(
             loop, root: configuration.root, environment: environment,
             sourcesScripts: configuration.ascendEnvironment == .source)
@@ -100,6 +103,7 @@ public final class Agent {
     public func start(launcher: [String], endsWithInput: Bool) throws(AgentError) {
         for warning in configuration.warnings { log(.warning, "\(warning)") }
         disk.start()
+        loads.start(launcher: launcher)
         try control.open(for: self)
         let adopted: Int
         do {
@@ -139,6 +143,7 @@ public final class Agent {
         notifier.take()?.close()
         engines.close()
         shards.close()
+        loads.close()
         // Wait until the leave message is sent. It needs no reply.
         stopTimer = driver.loop.after(.milliseconds(100)) { [self] in
             stopTimer = nil
@@ -183,7 +188,8 @@ public final class Agent {
             preparer.prepare(shard, request) { [driver] in driver.give(.prepared(shard, $0)) }
         case .launch(let shard, let spec, let engine):
             shards.launch(
-                shard, preparer.withKey(spec), engine, base: preparer.handOver(spec, engine))
+                shard, preparer.withKey(spec), engine, base: preparer.handOver(spec, engine),
+                compileCache: loads.launches(shard, engine))
         case .stop(let shard, let grace): shards.stop(shard, grace: grace)
         case .forget(let shard):
             preparer.cancel(shard)
@@ -219,6 +225,7 @@ public final class Agent {
     private func publish(_ event: LedgerEvent, isNew: Bool, isOwn: Bool) {
         if isOwn { notifier?.post(Notice(EventDocument(event))) }
         control.ledgerGrew()
+        loads.update()
         guard isNew else { return }
         log(.info, EventDocument(event).logLine(at: driver.loop.wallTime))
         if case .skipped(let error, _) = event.content {
@@ -238,6 +245,7 @@ public final class Agent {
         fileCheckDue = driver.loop.now + Self.fileCheckInterval
         disk.check { [weak self] in self?.fail($0) }
         control.restoreSocket(for: self)
+        loads.update()
     }
 }
 
@@ -261,6 +269,10 @@ extension Agent: ControlSource {
     public var webhooks: [WebhookStatus] { notifier?.statuses ?? [] }
 
     public func clockAhead(of node: NodeID) -> Duration? { driver.clockAhead(of: node) }
+
+    public func starts(of group: GroupName) -> StartComparison {
+        driver.machine.starts(of: group, at: driver.loop.wallTime)
+    }
 
     public func testWebhooks(completion: @escaping ([WebhookStatus]) -> Void) {
         guard let notifier else { return completion([]) }

@@ -45,6 +45,8 @@ public struct AgentConfiguration: Sendable {
     /// The environment in which engines start, before the profile's variables are set.
     public var ascendEnvironment: AscendEnvironmentMode
     public var hostTuning: HostTuningMode
+    /// Whether this node keeps the weights in its page cache while it is a spare.
+    var warmsWeights: Bool
     /// The root of the node's file system: `/`, except in tests.
     public var hostRoot: String
     public var root: HostRoot { HostRoot(hostRoot) }

@@ -21,7 +21,7 @@ struct ConfigurationReader: SettingsReader {
         [
             "cluster", "nodes", "join", "node", "interface", "secret_file", "state_directory",
             "control_socket", "peer_port", "http_listen", "allow", "ascend_environment",
-            "host_tuning", "notify", "access", "host_root",
+            "host_tuning", "warm_weights", "notify", "access", "host_root",
         ] + DeploymentReader.fields
 
     /// The configuration; nil if an error was reported. A wrong field gets its default, so one pass finds all errors.
@@ -42,6 +42,7 @@ struct ConfigurationReader: SettingsReader {
         let allowed = allowed(fields["allow"])
         let secretPath = fields["secret_file"].flatMap(path) ?? ""
         let access = AccessPolicy(fields["access"])
+        let warmsWeights = fields["warm_weights"]?.boolean() ?? true
         let joins = fields["join"]?.boolean() ?? false
         let interface = fields["interface"].flatMap(self.interface)
         guard let cluster, let nodes, let secret, let deployment,
@@ -62,6 +63,7 @@ struct ConfigurationReader: SettingsReader {
                 ?? "/run/glm-agent/agent.sock",
             peerPort: peerPort, httpListen: listener, deployment: deployment,
             ascendEnvironment: ascendEnvironment, hostTuning: hostTuning,
+            warmsWeights: warmsWeights,
             hostRoot: fields["host_root"].flatMap(absolutePath) ?? "/",
             webhooks: webhooks, accessPolicy: access, places: places(fields))
     }

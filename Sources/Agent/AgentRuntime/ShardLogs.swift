@@ -17,9 +17,11 @@ final class ShardLogs {
     private let queue: FileQueue
     /// Why the logs of a shard cannot be read. Supervision continues without them but knows less.
     private var errors: [ShardID: String] = [:]
+    var onPhases: ([PhaseStart], ShardID) -> Void = { _, _ in }
     private(set) lazy var watch = LogWatch(
         driver.loop, stateDirectory: stateDirectory,
-        onChange: { [driver] shard, account in
+        onChange: { [driver, weak self] shard, account in
+            self?.onPhases(account.phases, shard)
             driver.give(.logFound(shard, account.findings))
             if let progress = account.progress { driver.give(.shard(shard, .progressed(progress))) }
         }, onTrouble: { [weak self] in self?.note(of: $0, error: $1) })

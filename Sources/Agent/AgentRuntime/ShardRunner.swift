@@ -68,11 +68,14 @@ final class ShardRunner {
     }
 
     /// `base` is the whole environment, or nil if the shard inherits the agent's.
-    func launch(_ shard: ShardID, _ spec: LaunchSpec, _ engine: EngineKind, base: [NamedValue]?) {
+    func launch(
+        _ shard: ShardID, _ spec: LaunchSpec, _ engine: EngineKind, base: [NamedValue]?,
+        compileCache: String?
+    ) {
         host?.grace = driver.machine.policy.timing.stopGrace
         host?.launch(
             shard, spec, engine, of: driver.machine.consensus.participants.cluster, base: base,
-            root: configuration.root)
+            root: configuration.root, compileCache: compileCache)
     }
 
     func stop(_ shard: ShardID, grace: Duration) { host?.stop(shard, grace: grace) }

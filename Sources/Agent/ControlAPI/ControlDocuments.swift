@@ -54,6 +54,7 @@ public struct WhyAnswer: Codable, Sendable {
     public let lastRestart: RestartSummary?
     /// The ranks that report a problem. It may explain a group that seems to be healthy.
     public let ranks: [Rank]
+    public var starts = StartComparison()
 
     public struct Rank: Codable, Sendable {
         public let rank: Int

@@ -218,7 +218,9 @@ public final class ControlServer {
                 .notFound, unknown("group", group, known: known), Advice.groups, isUnknownName: true
             )
         }
-        exchange.answer(WhyAnswer(found, status))
+        var answer = WhyAnswer(found, status)
+        answer.starts = source.starts(of: GroupName(group))
+        exchange.answer(answer)
     }
 
     private func state(_ exchange: Exchange) { exchange.answer(StateAnswer(source.state)) }

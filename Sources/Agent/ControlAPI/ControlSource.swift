@@ -33,6 +33,8 @@ public protocol ControlSource: AnyObject {
     var httpPort: UInt16? { get }
     /// The webhooks in this node's configuration file.
     var webhooks: [WebhookStatus] { get }
+    /// The phases of the last starts of a group.
+    func starts(of group: GroupName) -> StartComparison
     /// Sends a test message to every webhook. `completion` is called when all have answered or failed.
     func testWebhooks(completion: @escaping ([WebhookStatus]) -> Void)
     /// How far the clock of a node is ahead of this node's clock. Nil if it is unknown.

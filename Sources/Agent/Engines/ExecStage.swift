@@ -88,6 +88,9 @@ public enum ExecStage {
 
     private static func apply(_ launch: ShardLaunch) -> String {
         set(launch.environment)
+        if let cache = launch.compileCache, cache.allowsLibraries {
+            set(cache.variables { getenv($0) != nil || launch.spec.removed.contains($0) })
+        }
         set(launch.stamp)
         _ = fcntl(reportDescriptor, F_SETFD, FD_CLOEXEC)
         let searchPath = getenv("PATH").map { String(cString: $0) } ?? ""

@@ -12,6 +12,7 @@ import Supervision
 /// The relevant content of a shard's logs.
 public struct LogAccount: Hashable, Sendable {
     public var progress: LoadingProgress?
+    public var phases: [PhaseStart] = []
     /// The findings in the order of the log, then those of CANN's own logs.
     public var findings: [LogFinding] = []
 
@@ -48,7 +49,9 @@ struct LogReading: Sendable {
     }
 
     var account: LogAccount {
-        LogAccount(progress: reader.progress, findings: reader.findings + plogAccount.findings)
+        LogAccount(
+            progress: reader.progress, phases: reader.phases,
+            findings: reader.findings + plogAccount.findings)
     }
 
     /// The number of consecutive failures after which an error is reported. A read may fail once during a rotation.

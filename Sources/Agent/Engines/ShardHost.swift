@@ -68,7 +68,7 @@ public final class ShardHost {
     public func launch(
         _ shard: ShardID, _ spec: LaunchSpec, _ engine: EngineKind,
         of cluster: ClusterNumber? = nil,
-        base: [NamedValue]? = nil, root: HostRoot = HostRoot()
+        base: [NamedValue]? = nil, root: HostRoot = HostRoot(), compileCache: String? = nil
     ) {
         // The shard may have been adopted while the caller prepared its launch. The adoption reports it.
         guard links[shard]?.hasEnded ?? true else { return }
@@ -77,7 +77,7 @@ public final class ShardHost {
             base: base.map(VariableMembers.init(wrappedValue:)),
             stateDirectory: stateDirectory, launcher: launcher,
             graceMilliseconds: grace.millisecondsRoundedUp, logLimits: logLimits,
-            endsWithInput: endsWithInput && engine.image == nil)
+            endsWithInput: endsWithInput && engine.image == nil, compileCacheName: compileCache)
         let directory = launch.directory
         guard directory.isShortEnough else {
             let reason =

@@ -35,6 +35,12 @@ public struct ShardLaunch: JSONInlined, Hashable, Sendable {
     public let logLimits: LogLimits
     /// Whether the shim ends its engine when the standard input from the agent ends.
     var endsWithInput = false
+    /// Nil if the engine keeps its compile caches where it likes.
+    var compileCacheName: String?
+
+    var compileCache: CompileCache? {
+        compileCacheName.map { CompileCache(state: stateDirectory, name: $0) }
+    }
 
     /// The command line of the engine.
     var argv: [String] {
@@ -101,6 +107,7 @@ extension ShardLaunch {
         var container = Container(image, root: root)
         container.options = ["--name=\(containerName)"]
         container.share(directory.path)
+        if let compileCache { container.share(compileCache.path) }
         container.shareExisting(spec.argv.dropFirst())
         let pathVariables = [PlogDirectory.variable, "RANK_TABLE_FILE"]
         container.shareExisting(

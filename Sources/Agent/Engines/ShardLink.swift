@@ -87,6 +87,9 @@ final class ShardLink {
                     throw UVError(
                         errno: EEXIST, operation: "launch into", subject: directory.path)
                 }
+                if let cache = launch.compileCache {
+                    try Files.makeDirectories(cache.path, permissions: 0o700)
+                }
                 try Record(launch).write(to: directory.launchFile)
             },
             completion: { [weak self] in self?.written($0, command) })

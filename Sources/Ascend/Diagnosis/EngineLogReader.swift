@@ -16,6 +16,9 @@ public struct EngineLogReader: Hashable, Sendable {
     /// The loading progress. Nil if the log does not contain any yet.
     public var progress: LoadingProgress? { loading.progress }
 
+    /// When each phase of loading began.
+    public var phases: [PhaseStart] { loading.phases }
+
     /// The findings in the order of the log. Their number is limited.
     public var findings: [LogFinding] { recogniser.findings }
 
@@ -29,7 +32,7 @@ public struct EngineLogReader: Hashable, Sendable {
         var loading = self.loading
         var recogniser = self.recogniser
         lines.append(bytes) {
-            loading.read($0)
+            loading.read($0, within: seen, zone: zone)
             recogniser.read($0, within: seen, zone: zone)
         }
         self.loading = loading

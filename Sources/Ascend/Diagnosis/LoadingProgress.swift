@@ -2,6 +2,7 @@
 // slow loading from a hang, but progress can. SGLang logs every step: the ranks connect, the weight files are read, the
 // memory is allocated, the graphs are captured for each batch size, and the warm-up runs.
 
+public import Base
 import YAML
 
 /// The progress at one moment.
@@ -61,17 +62,31 @@ public struct LoadingProgress: Hashable, Sendable {
     }
 }
 
+/// When the first rank of a node reached a phase.
+public struct PhaseStart: Codable, Hashable, Sendable {
+    public let phase: LoadingProgress.Phase
+    public let time: WallTime
+
+    public init(_ phase: LoadingProgress.Phase, at time: WallTime) {
+        self.phase = phase
+        self.time = time
+    }
+}
+
 /// Finds the loading progress in the log lines of one engine.
 public struct LoadingReader: Hashable, Sendable {
     /// The number of processes whose steps are counted separately. No node has more.
     private static let sourceLimit = 64
 
     public private(set) var progress: LoadingProgress?
+    public private(set) var phases: [PhaseStart] = []
     private var last: [String: Step] = [:]
 
     public init() {}
 
-    public mutating func read(_ line: LogLine) {
+    /// A line without a time of its own counts as written at the end of `seen`. `zone` is the offset of local time from
+    /// UTC, in seconds.
+    public mutating func read(_ line: LogLine, within seen: TimeSpan, zone: Int) {
         guard let step = Step(line) else { return }
         let source = last.count < Self.sourceLimit ? line.prefix?.speaker ?? "" : ""
         guard last.updateValue(step, forKey: source) != step else { return }
@@ -81,6 +96,12 @@ public struct LoadingReader: Hashable, Sendable {
         } else {
             progress = LoadingProgress(phase: step.phase, steps: step.steps, moves: moves)
         }
+        guard phases.last?.phase != progress?.phase else { return }
+        let written = line.prefix?.time.map {
+            $0.microseconds - ($0.isUTC ? 0 : Int64(zone) * 1_000_000)
+        }
+        let time = WallTime(millisecondsSinceEpoch: min(written ?? .max, seen.latest) / 1000)
+        phases.append(PhaseStart(step.phase, at: time))
     }
 
     /// The step that one line reports.

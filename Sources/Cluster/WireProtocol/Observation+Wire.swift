@@ -22,7 +22,7 @@ extension EndTime: CBORWrapper {
 
 extension NodeReport: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(node, applied, shards, notes, metrics)
+        output.record(node, applied, shards, notes, metrics, loads)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -30,6 +30,7 @@ extension NodeReport: CBORRecord {
             node: fields.next(), applied: fields.next(),
             shards: fields.nextShortened(), notes: fields.nextShortened(),
             metrics: fields.nextShortened())
+        loads = try fields.next()
     }
 }
 

@@ -61,6 +61,7 @@ public struct NodeReport: Hashable, Sendable {
     public var notes: [NodeNote]
     /// The metrics of the shards that serve, sorted by shard. They are only for people.
     public var metrics: [ShardMetrics]
+    public var loads = LoadReport()
 
     public init(
         node: NodeID, applied: LogIndex, shards: [ShardReport],

@@ -127,6 +127,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var cordon: Cordon?
         /// The last inventory digest of the node. It arrives by gossip, without a leader. Nil if none has arrived yet.
         public var inventory: InventoryDigest?
+        /// Nil unless the node is a spare that keeps the weights in its page cache.
+        public var cachedWeights: CachedWeights?
     }
 
     public struct Group: Codable, Hashable, Sendable {

@@ -1,6 +1,7 @@
 // The answer to `status`, from any node. It combines the agreed state as this node knows it, the leader's last view,
 // and this node's own shards.
 
+import Supervision
 import Ascend
 import Base
 import ClusterState
@@ -80,7 +81,9 @@ struct StatusReport: NodePart {
                 state: member?.state ?? .dead, since: since,
                 role: role(of: node.node), fileDifferences: fileDifferences(of: node.node),
                 cordon: cordonState(of: node.node),
-                inventory: member.flatMap { InventoryDigest($0.metadata) })
+                inventory: member.flatMap { InventoryDigest($0.metadata) },
+                cachedWeights: hasCurrentReport(of: node.node)
+                    ? report(of: node.node)?.loads.weights : nil)
         }
     }
 

@@ -63,10 +63,12 @@ extension Worker {
 
     /// The current state of the shards on this node.
     var currentReport: NodeReport {
-        NodeReport(
+        var current = NodeReport(
             node: local, applied: view.agreed.index,
             shards: shards.keys.sorted().compactMap { report(of: $0) }, notes: notes,
             metrics: metrics)
+        current.loads = loads
+        return current
     }
 
     /// When to send the next message to the leader even if nothing changes.

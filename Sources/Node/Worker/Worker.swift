@@ -34,6 +34,8 @@ struct Worker: NodePart, Sendable {
     var agentNotes: [NodeNote] = []
     /// The metrics of the shards. A change causes no message, because the next periodic report contains it.
     var metrics: [ShardMetrics] = []
+    /// The periodic report contains this too.
+    var loads = LoadReport()
     /// The digest and the document of this node's inventory.
     var inventoryDigest: InventoryDigest?
     var inventory: SentInventory?
@@ -101,6 +103,7 @@ struct Worker: NodePart, Sendable {
         case .routerAnswered(let shard, let answer): routerAnswered(shard, answer)
         case .inventoried(let digest, let document): inventoried(digest, document)
         case .measured(let measured): metrics = measured
+        case .loadsChanged(let report): loads = report
         case .noted(let notes): agentNotes = Array(notes.prefix(Self.notesLimit))
         case .inherited(let shard, let cluster): launchers[shard] = cluster
         default: break

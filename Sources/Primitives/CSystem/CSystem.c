@@ -9,6 +9,7 @@
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
 #include <linux/rtnetlink.h>
+#include <sched.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -53,6 +54,34 @@ int csystem_pidfd_open(pid_t pid) {
 
 int csystem_pidfd_send_signal(int pidfd, int signal_number) {
     return (int)syscall(SYS_pidfd_send_signal, pidfd, signal_number, (void *)0, 0U);
+}
+
+int csystem_become_idle(void) {
+    // A container may hide this file. The process needs little memory, so that does no harm.
+    const int score = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
+    if (score >= 0) {
+        (void)!write(score, "1000", 4);
+        close(score);
+    }
+    enum { who_process = 1, class_idle = 3, class_shift = 13 };
+    const struct sched_param none = {0};
+    if (sched_setscheduler(0, SCHED_IDLE, &none) != 0) return -1;
+    return (int)syscall(SYS_ioprio_set, who_process, 0, class_idle << class_shift);
+}
+
+ssize_t csystem_cached_pages(int descriptor, off_t offset, size_t size) {
+    const size_t page = (size_t)sysconf(_SC_PAGESIZE);
+    const size_t pages = (size + page - 1) / page;
+    void *mapped = mmap(NULL, size, PROT_READ, MAP_SHARED, descriptor, offset);
+    if (mapped == MAP_FAILED) return -1;
+    unsigned char *states = malloc(pages);
+    ssize_t count = states != NULL && mincore(mapped, size, states) == 0 ? 0 : -1;
+    for (size_t index = 0; count >= 0 && index < pages; index++) count += states[index] & 1;
+    const int error = errno;
+    free(states);
+    munmap(mapped, size);
+    errno = error;
+    return count;
 }
 
 void csystem_close_from(int first) {

@@ -103,7 +103,8 @@ extension EndToEnd {
         ) throws {
             let node = cluster.nodes[0]
             let short = try cluster.ask(node, ["why", group]).output
-            #expect(short.count { $0 == "\n" } == 3 && short.contains("(npu-memory)"), "\(short)")
+                .split(separator: "\n\n")[0]
+            #expect(short.count { $0 == "\n" } == 2 && short.contains("(npu-memory)"), "\(short)")
             let path = "\(cluster.directory)/bundle"
             #expect(try cluster.ask(node, ["why", group, "--bundle", "--output", path]).code == 0)
             let bundle = String(decoding: try Files.read(path), as: UTF8.self)

@@ -135,6 +135,9 @@ private final class SimulatedAgent: ControlSource {
     var status: ClusterStatus { machine.status(at: cluster.simulation.now, wall: machine.wall) }
     var state: ReplicatedState { machine.state }
     var planNotes: [String] { machine.planNotes }
+    func starts(of group: GroupName) -> StartComparison {
+        machine.starts(of: group, at: Loop.wallTime)
+    }
     var planExplanation: PlanExplanation? { machine.planExplanation }
     let httpPort: UInt16? = 7601
     let distrust: [String] = []

@@ -23,7 +23,9 @@ extension ArgumentParser {
             "Test": [.rehearse, .drill, .bench, .notify],
             "About this program": [.help, .version, .manual, .completions],
         ],
-        hidden: [.names, .record, .shim, .shimStage, .imageInventory, .rehearsalEngine],
+        hidden: [
+            .names, .record, .shim, .shimStage, .imageInventory, .warmWeights, .rehearsalEngine,
+        ],
         defaultCommand: "help")
 }
 
@@ -102,7 +104,8 @@ extension CommandSpec {
         discussion: """
             This command answers in three lines: what failed first and where, why, and what to do. It uses
             the logs of all ranks. A group that has not failed shows what it waits for. The file of --bundle
-            has the evidence, the status, the events, the profile, and the end of the log of each rank.
+            has the evidence, the versions, the doctor's result, the status, the events, the profile, and the
+            end of the log of each rank and its agent. A table shows the phases of the last starts on each node.
             Without GROUP, the command lists all problems of the cluster, as the web page does.
             """,
         options: [.socket, .json, .slow, .evidence, .bundle, .bundleFile],
@@ -374,6 +377,10 @@ extension CommandSpec {
     static let imageInventory = CommandSpec(
         name: "image-inventory", run: showImageInventory,
         summary: "the inventory inside a container", takesAnything: true)
+
+    static let warmWeights = CommandSpec(
+        name: "warm-weights", run: runWarmingPass,
+        summary: "read the weights into the page cache", takesAnything: true)
 
     static let rehearsalEngine = CommandSpec(
         name: "rehearsal-engine", run: runRehearsalEngine,

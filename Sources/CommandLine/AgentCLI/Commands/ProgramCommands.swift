@@ -33,6 +33,15 @@ func showImageInventory(_ invocation: Invocation) throws -> ExitCode {
     return .success
 }
 
+/// `warm-weights DIRECTORY`
+func runWarmingPass(_ invocation: Invocation) throws -> ExitCode {
+    guard let directory = invocation.arguments.positional(0) else {
+        throw invocation.misuse("expected DIRECTORY")
+    }
+    WarmingPass.run(in: directory) { invocation.console.outRaw($0.json.compact + "\n") }
+    return .success
+}
+
 func runRehearsalEngine(_ invocation: Invocation) -> ExitCode {
     exit(
         RehearsalProgram.run(

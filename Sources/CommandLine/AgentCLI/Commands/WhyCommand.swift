@@ -31,6 +31,7 @@ func showWhy(_ invocation: Invocation) throws -> ExitCode {
     guard wantsBundle else {
         return invocation.show(answer) {
             WhyView(answer: answer, screen: $0, showsEvidence: arguments.has(.evidence)).text
+                + answer.starts.text(on: $0)
         }
     }
     let path = arguments[.bundleFile] ?? "why-\(answer.group).txt"

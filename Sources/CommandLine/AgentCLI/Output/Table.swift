@@ -30,13 +30,17 @@ struct Table {
     }
 
     /// - Parameter titles: one per column. A `#` at the end, which is not shown, marks a column of numbers.
-    init(_ titles: String...) {
+    init(_ titles: String...) { self.init(titles: titles) }
+
+    init(titles: [String]) {
         self.titles = titles.map { $0.hasSuffix("#") ? String($0.dropLast()) : $0 }
         numeric = Set(titles.indices.filter { titles[$0].hasSuffix("#") })
     }
 
     /// Adds a row. A value is plain text unless it is a `Cell`. Nil and missing cells are empty.
-    mutating func add(_ cells: (any CustomStringConvertible)?...) {
+    mutating func add(_ cells: (any CustomStringConvertible)?...) { add(row: cells) }
+
+    mutating func add(row cells: [(any CustomStringConvertible)?]) {
         invariant(cells.count <= titles.count, "a row of \(cells.count) cells is too wide")
         rows.append(.cells(cells.map { $0 as? Cell ?? Cell($0?.description ?? "") }))
     }

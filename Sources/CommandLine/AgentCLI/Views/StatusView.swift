@@ -83,6 +83,7 @@ struct StatusView {
             table.add(
                 member.node, member.address, Table.Cell.member(member), screen.age(of: member.since)
             )
+            if let weights = member.cachedWeights { table.addNote(weights.text) }
         }
         return [screen.styled("MEMBERS", .heading)] + screen.lines(table)
     }

@@ -31,6 +31,13 @@ int csystem_pidfd_send_signal(int pidfd, int signal_number);
 /// A program that this process starts is not affected.
 void csystem_keep_memory_private(void);
 
+/// Gives this thread the processor and the disks only when nobody else wants them, and makes its process the first
+/// that the kernel kills for lack of memory. 0, or -1 and errno.
+int csystem_become_idle(void);
+
+/// How many pages of that part of a file are in the page cache. It reads none of them. -1 and errno.
+ssize_t csystem_cached_pages(int descriptor, off_t offset, size_t size);
+
 /// Closes every descriptor from `first` on.
 void csystem_close_from(int first);
 

@@ -64,6 +64,7 @@ final class RememberingAgent: ControlSource {
     var state = ReplicatedState()
     let distrust: [String] = []
     var planNotes: [String] = []
+    func starts(of group: GroupName) -> StartComparison { StartComparison() }
     var planExplanation: PlanExplanation?
     var asked: [OperatorRequest] = []
     var askers: [String] = []

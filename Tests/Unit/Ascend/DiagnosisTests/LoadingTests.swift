@@ -1,5 +1,6 @@
 // The progress of loading, read from log lines in SGLang's format.
 
+import Base
 import Diagnosis
 import Testing
 
@@ -8,6 +9,21 @@ import Testing
         var reader = EngineLogReader()
         reader.read(Array(text.utf8))
         return reader.progress
+    }
+
+    @Test func `a phase begins with its first line, by the time in the line if it has one`() {
+        var reader = EngineLogReader()
+        let log = """
+            [1970-01-01 01:00:10 TP0] Init parallel begin.
+            [1970-01-01 01:00:20 TP0] Load weight begin.
+            [1970-01-01 01:00:25 TP1] Load weight begin.
+            Capturing batches (bs=8):  33%|###   | 4/12
+            [1970-01-01 01:00:50 TP0] Load weight begin.
+
+            """
+        reader.read(Array(log.utf8), within: TimeSpan(earliest: 0, latest: 60_000_000), zone: 3600)
+        #expect(reader.phases.map(\.phase) == [.meeting, .weights, .graphs])
+        #expect(reader.phases.map(\.time.millisecondsSinceEpoch) == [10_000, 20_000, 60_000])
     }
 
     /// A log line with its phase and fraction.

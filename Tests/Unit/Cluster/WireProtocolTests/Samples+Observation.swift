@@ -48,7 +48,22 @@ extension Sample {
         return report
     }
 
+    private static var reportWithLoads: NodeReport {
+        let time = WallTime(millisecondsSinceEpoch: 1_700_000_000_000)
+        var report = nodeReport([])
+        report.loads.starts = [.served, .failed, .stopped, nil].map {
+            (outcome: StartRecord.Outcome?) in
+            StartRecord(
+                shard(.ready).shard, launchedAt: time, phases: [PhaseStart(.weights, at: time)],
+                end: outcome.map { .init($0, at: time) })
+        }
+        report.loads.weights = CachedWeights(
+            totalBytes: 420 << 30, cachedBytes: 1 << 30, roomBytes: 1 << 40, error: "no progress")
+        return report
+    }
+
     static let report: [Sample] = [
+        Sample("report with loads", .report(reportWithLoads)),
         Sample("report with metrics", .report(reportWithMetrics)),
         Sample(
             "report of an idle node",

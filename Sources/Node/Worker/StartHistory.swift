@@ -1,0 +1,71 @@
+// The last starts of engines on one node, and the compile cache that the next one gets. The agent keeps this value in a
+// file, so it survives a restart of the agent and of the host.
+
+public import Base
+public import ClusterState
+public import Diagnosis
+import Profiles
+public import Supervision
+
+/// The starts of one node.
+public struct StartHistory: JSONInlined, Hashable, Sendable {
+    /// The last two starts, and the last one that served. Oldest first.
+    public private(set) var starts: [StartRecord] = []
+    /// The name of the directory with the compile caches of the last start.
+    public private(set) var cache = ""
+    /// What that start ran. torchair does not notice that its cache belongs to another model or other arguments.
+    private var cacheKey = ""
+
+    public init() {}
+
+    /// Records a launch. It keeps the compile cache unless the start before it may have damaged that.
+    public mutating func launched(_ shard: ShardID, in state: ReplicatedState, at time: WallTime) {
+        settle(in: state, at: time)
+        if let last = starts.last, last.shard == shard, last.end == nil { return }
+        let record = state.record(of: shard.id)
+        let key = [
+            record?.revision.description, shard.group.role?.rawValue, record?.sglang?.description,
+        ].compactMap { $0 }.joined(separator: " ")
+        if key != cacheKey || starts.last?.end?.outcome ?? .failed == .failed {
+            (cache, cacheKey) = ("\(time.millisecondsSinceEpoch)", key)
+        }
+        let served = starts.last { $0.end?.outcome == .served }
+        starts = [served, starts.last].compactMap { $0 }.uniqued.filter { $0.shard != shard }
+        starts.append(StartRecord(shard, launchedAt: time))
+    }
+
+    /// Records the phases that a log shows. A restarted agent reads the log again, and perhaps only its end. So a known
+    /// phase keeps its time.
+    public mutating func logged(_ phases: [PhaseStart], by shard: ShardID) {
+        guard let index = starts.firstIndex(where: { $0.shard == shard }) else { return }
+        let known = starts[index].phases.last?.phase
+        starts[index].phases += phases.filter { new in known.map { $0 < new.phase } ?? true }
+    }
+
+    /// Records the end of the last start, if the agreed state has it.
+    public mutating func settle(in state: ReplicatedState, at now: WallTime) {
+        guard let last = starts.last, last.end == nil else { return }
+        starts[starts.count - 1].end = state.endOfStart(last.shard.id, at: now)
+    }
+}
+
+extension ReplicatedState {
+    /// Nil while the generation loads, and while this state is older than its launch.
+    fileprivate func endOfStart(_ id: GenerationID, at now: WallTime) -> StartRecord.End? {
+        for event in ledger where event.generation == id.generation && event.group == id.group {
+            switch event.content {
+            case .ready: return .init(.served, at: event.time)
+            case .retired: return .init(.stopped, at: event.time)
+            case .ended(_, _, let cause):
+                return .init(cause.leavesEngineSound ? .stopped : .failed, at: event.time)
+            default: break
+            }
+        }
+        // The ledger has dropped the event.
+        if let time = record(of: id)?.servesSince { return .init(.served, at: time) }
+        let isOver =
+            record(of: id.group).lastGeneration >= id.generation
+            && record(of: id)?.phase != .running
+        return isOver ? .init(.failed, at: now) : nil
+    }
+}
