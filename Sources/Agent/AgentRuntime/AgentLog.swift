@@ -7,13 +7,18 @@ import ControlAPI
 import EventLoop
 import Glibc
 import Node
+import Synchronization
 
 /// Writes log lines.
 struct AgentLog {
+    /// The agent cannot read its standard error again, and other nodes ask for these lines.
+    static let recent = Mutex(RecentLines())
+
     func callAsFunction(_ level: LogLevel, _ text: String) {
         let padded = level.rawValue + String(repeating: " ", count: 7 - level.rawValue.count)
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
         var line = Array("\(Loop.wallTime) \(padded) \(lines.joined(separator: "\n    "))\n".utf8)
+        Self.recent.withLock { $0.append(line) }
         // A log that cannot be written must not end the agent.
         while !line.isEmpty {
             let count = write(STDERR_FILENO, line, line.count)
@@ -21,6 +26,33 @@ struct AgentLog {
             guard count > 0 else { return }
             line.removeFirst(count)
         }
+    }
+}
+
+/// The end of a log, in memory.
+struct RecentLines {
+    static let limitBytes = 24 << 10
+
+    private var bytes: [UInt8] = []
+    /// The offset of the first byte that is kept.
+    private var start: UInt64 = 0
+
+    /// Drops the oldest lines if the limit requires it.
+    mutating func append(_ lines: [UInt8]) {
+        bytes += lines
+        guard bytes.count > Self.limitBytes,
+            let end = bytes.suffix(Self.limitBytes).firstIndex(of: UInt8(ascii: "\n"))
+        else { return }
+        bytes.removeSubrange(...end)
+        start += UInt64(end + 1)
+    }
+
+    /// The last lines, or the text from an offset on. An offset beyond the end is one of an earlier run of the agent.
+    func piece(lastLines: Int, from offset: UInt64?) -> (text: String, next: UInt64) {
+        let next = start + UInt64(bytes.count)
+        let skipped = offset.map { (start...next).contains($0) ? Int($0 - start) : 0 } ?? 0
+        let lines = String(decoding: bytes[skipped...], as: UTF8.self).split(separator: "\n")
+        return (lines.suffix(offset == nil ? lastLines : .max).map { "\($0)\n" }.joined(), next)
     }
 }
 

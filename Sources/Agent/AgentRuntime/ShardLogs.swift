@@ -7,6 +7,7 @@ import EventLoop
 import Glibc
 import Node
 import Supervision
+import Synchronization
 import WireProtocol
 
 /// Follows the logs of running shards, and reads logs for operators.
@@ -43,6 +44,10 @@ final class ShardLogs {
     func read(
         _ name: String, lastLines: Int, from: UInt64?, completion: @escaping (PeerAnswer) -> Void
     ) {
+        if name == driver.machine.configuration.local.agentLogName {
+            let piece = AgentLog.recent.withLock { $0.piece(lastLines: lastLines, from: from) }
+            return completion(.log(text: piece.text, next: piece.next))
+        }
         guard let shard = ShardID(directoryName: name) else {
             return completion(.refused(.neverStarted(shard: name)))
         }

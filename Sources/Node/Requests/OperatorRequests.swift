@@ -1,7 +1,7 @@
 // Any agent accepts any request of an operator. This file finds the node that executes it: the leader for an order,
 // and the node with the shard for a log.
 
-import Base
+public import Base
 import ClusterState
 import Membership
 import Planning
@@ -70,11 +70,13 @@ extension Requests {
     }
 
     /// The name is `prefill-0/1`, `router` or `prefill-0.g3.r1`. The last form can name any generation with a log.
+    /// `agent/node-1` is the log of that agent.
     private mutating func readLog(
         _ id: RequestID, _ name: String, lastLines: Int, from: UInt64?, seeing view: NodeView
     ) -> [Output] {
         let state = view.agreed.state
-        guard let node = state.nodeOfShard(name) else {
+        let agent = view.contacts.everyone.first { $0.node.agentLogName == name }
+        guard let node = agent?.node ?? state.nodeOfShard(name) else {
             return [
                 .act(.answer(id, .refused(.unknownName(.shard, name, known: state.shardNames))))
             ]
@@ -84,6 +86,11 @@ extension Requests {
             ? [.act(.readLog(.local(id), shard: shard, lastLines: lastLines, from: from))]
             : ask(node, .log(shard: shard, lastLines: lastLines, from: from), id, seeing: view)
     }
+}
+
+extension NodeID {
+    /// The name by which an operator asks for the log of this node's agent.
+    public var agentLogName: String { "agent/\(name)" }
 }
 
 extension Recipient {

@@ -27,7 +27,7 @@ extension CommandSpec {
             PositionalSpec(
                 "SHARD", completion: .shard,
                 "a group: decode-0; a rank: prefill-0/0; or a rank of generation 3: "
-                    + "prefill-0.g3.r0")
+                    + "prefill-0.g3.r0; or the last lines of an agent: agent/node-1")
         ],
         examples: [
             "glm-agent logs decode-0 --since 10m": "the last ten minutes of decode-0",

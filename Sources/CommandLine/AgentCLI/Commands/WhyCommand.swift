@@ -35,7 +35,8 @@ func showWhy(_ invocation: Invocation) throws -> ExitCode {
         }
     }
     let path = arguments[.bundleFile] ?? "why-\(answer.group).txt"
-    let text = try bundle(answer, from: invocation.control)
+    let text = try Bundle(answer, from: invocation.control, onProgress: invocation.console.complain)
+        .text
     do throws(UVError) {
         try Files.replace(path, with: Array(text.utf8), permissions: 0o600)
     } catch {
@@ -48,34 +49,4 @@ func showWhy(_ invocation: Invocation) throws -> ExitCode {
         "Wrote \(path). Addresses and secrets are replaced.\n"
             + "Read it before you publish it: it has node names and paths, and logs may have prompts.\n"
     }
-}
-
-private func bundle(_ answer: WhyAnswer, from control: ControlClient) throws -> String {
-    let status = try control.status()
-    var text = "glm-agent \(programVersion)\n"
-    // A lost node must not prevent the report about its loss.
-    func add(_ title: String, _ content: () throws -> String) {
-        text += "\n===== \(title)\n"
-        do { text += try content() } catch { text += "not available: \(error)\n" }
-    }
-    let screen = Screen(colour: false, now: currentWallTime())
-    add("why") { WhyView(answer: answer, screen: screen, showsEvidence: true).text }
-    add("status") { status.json.pretty }
-    add("events") { try control.events().suffix(100).map { EventView().text(of: $0) }.text }
-    add("profile") { try control.deployment().profile.yaml }
-    let ranks = status.allGroups.first { $0.name == answer.group }?.ranks ?? []
-    for generation in [answer.lastFailure?.generation ?? answer.generation, answer.generation]
-        .uniqued
-    {
-        for shard in ranks.map({ "\(answer.group).g\(generation).r\($0.rank)" }) {
-            add("log of \(shard)") {
-                var log = ""
-                try control.stream(
-                    controlPath("/v1/logs", ["shard": shard, "lines": "300"]), onText: { log += $0 }
-                )
-                return log
-            }
-        }
-    }
-    return redacted(text, hosts: status.members.map(\.address))
 }

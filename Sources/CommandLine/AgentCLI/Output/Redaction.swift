@@ -4,8 +4,10 @@
 import Base
 import YAML
 
-/// `hosts` are the addresses of the nodes, which may be host names, with or without a port.
-func redacted(_ text: String, hosts: [String]) -> String {
+/// `hosts` are the addresses of the nodes, which may be host names, with or without a port. `versions` are kept,
+/// although a part of them may look like an address.
+func redacted(_ text: String, hosts: [String], versions: [String] = []) -> String {
+    let names = Set(hosts.map { $0.prefix { $0 != ":" } })
     var numbers: [Substring: Int] = [:]
     func replacement(_ address: Substring) -> String {
         // These are the same on every host, and are often the cause of a failure.
@@ -22,9 +24,12 @@ func redacted(_ text: String, hosts: [String]) -> String {
           | [0-9a-f]{1,4} (?: : [0-9a-f]{1,4} ){5,7}                       # IPv6 and MAC
         ) \b
         /#
-    let names = Set(hosts.map { $0.prefix { $0 != ":" } })
     return withoutSecrets(text)
-        .replacing(address.ignoresCase().wordBoundaryKind(.simple)) { replacement($0.output) }
+        .replacing(address.ignoresCase().wordBoundaryKind(.simple)) { match -> String in
+            let isVersion = versions.contains { $0.contains(match.output) }
+            return isVersion && !names.contains(match.output)
+                ? String(match.output) : replacement(match.output)
+        }
         .replacing(#/(://(?:<secret>@)?)([\w.\-]+)/#) { "\($0.1)\(replacement($0.2))" }
         .replacing(#/[\w\-]+(?:\.[\w\-]+)*/#) {
             names.contains($0.output) ? replacement($0.output) : String($0.output)

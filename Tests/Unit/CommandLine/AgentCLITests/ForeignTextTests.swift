@@ -93,6 +93,14 @@ import Testing
         }
     }
 
+    @Test func `a bundle keeps versions that look like addresses`() {
+        let versions = ["7.8.0.2.212", "5.10.0-216.0.0.115.oe2203sp4", "110.0.0.1.5"]
+        let text = "\(versions[0]) \(versions[1]) 10.0.0.1 10.0.0.2"
+        #expect(
+            redacted(text, hosts: ["10.0.0.1"], versions: versions)
+                == "\(versions[0]) \(versions[1]) <address-1> <address-2>")
+    }
+
     @Test func `why shows the complete lines of the other ranks`() {
         let line = String(repeating: "x", count: 200) + " the reason"
         var failure = StatusSamples.failure
