@@ -32,7 +32,7 @@ public struct Argument: Hashable, Sendable {
 
 /// All names of a flag.
 public enum Flag {
-    static let model = ["--model-path", "--model"]
+    public static let model = ["--model-path", "--model"]
     static let distInit = ["--dist-init-addr", "--nccl-init-addr"]
     public static let tensor = ["--tp-size", "--tp", "--tensor-parallel-size"]
     public static let pipeline = ["--pp-size", "--pp", "--pipeline-parallel-size"]
@@ -44,7 +44,7 @@ public enum Flag {
 extension [Argument] {
     func named(_ names: [String]) -> Argument? { first { names.contains($0.flag) } }
 
-    func value(_ names: [String]) -> String? { named(names)?.values.first }
+    public func value(_ names: [String]) -> String? { named(names)?.values.first }
 
     /// Nil if the flag is missing or its value is a placeholder.
     public func number(_ names: [String]) -> Int? { value(names).flatMap { Int($0) } }

@@ -8,6 +8,8 @@ public struct CommandGrammar: Sendable {
     struct Argument: Hashable, Sendable {
         /// All names of the argument.
         let names: [String]
+        /// The type of its values: `int`, `float` or `text`.
+        let type: String
         /// The allowed values. Empty if any value is allowed.
         let values: [String]
     }
@@ -32,13 +34,22 @@ public struct CommandGrammar: Sendable {
             let names = Array(words.prefix { $0 != "=" })
             // The words after `=` are the number of values, their type and the allowed values.
             let values = words.dropFirst(names.count + 3).first ?? ""
-            return Argument(names: names, values: values.split(separator: ",").map(String.init))
+            return Argument(
+                names: names, type: words.dropFirst(names.count + 2).first ?? "text",
+                values: values.split(separator: ",").map(String.init))
         }
     }
 
     /// The parsers of SGLang, the oldest first.
     public static let engines = sections(PackageResources.sglang_txt)
     public static let routers = sections(PackageResources.router_txt)
+
+    /// The argument that the parser takes a name for.
+    func argument(named name: String) -> Argument? {
+        if let exact = arguments.first(where: { $0.names.contains(name) }) { return exact }
+        let meant = arguments.filter { $0.names.contains { $0.hasPrefix(name) } }
+        return meant.count == 1 ? meant[0] : nil
+    }
 
     /// The error message of the parser for a name. Nil if the parser accepts the name. Like Python's argparse, the
     /// parser also accepts the beginning of a name if it is unique.

@@ -21,6 +21,7 @@ struct RoleValidation {
         checkMode()
         checkStore()
         checkEnvironment()
+        checkSettings()
         if let port = arguments.number(["--port"]), port != role.ports.http {
             whole.report(
                 path("--port"),
@@ -152,7 +153,7 @@ struct RoleValidation {
         return nil
     }
 
-    private func path(_ flag: String) -> [String] { field("arguments", flag) }
+    func path(_ flag: String) -> [String] { field("arguments", flag) }
 
     /// The path of a flag, with the name that the profile uses.
     private func path(of names: [String]) -> [String] {
