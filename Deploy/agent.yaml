@@ -132,10 +132,10 @@ model_path: /data/glm-5.1-w4a8
 # runs SGLang on the dies of these nodes.
 # launch_gate: check
 
-# With check, the installed SGLang parses the command of each engine before the group starts. The group waits
-# if SGLang rejects it. This takes as long as the import of SGLang, once for each version and command.
-# `glm-agent doctor --preflight` makes the same check when you want it.
-# preflight: off
+# With check, the Python of each engine imports SGLang, parses the command, and loads the configuration and the
+# tokenizer before the group starts. The group waits if that fails. This takes as long as the import of SGLang, once
+# for each installation, model and command. With off, only `glm-agent doctor --preflight` makes this check.
+# preflight: check
 
 # Webhooks that get the events of the cluster. The format is json, slack, feishu or dingtalk. By default, the host
 # of the URL selects it. If Feishu or DingTalk requires a signature, add the field `secret`. The list `events`

@@ -644,7 +644,7 @@ components:
         progress: {type: string, description: "Names the nodes that have not answered. It comes once per second."}
     Examination:
       type: object
-      required: [worst, checks, findings, failed_groups, unexamined]
+      required: [worst, checks, findings, failed_groups, unexamined, reused]
       properties:
         worst: {$ref: "#/components/schemas/Severity"}
         checks: {type: array, items: {$ref: "#/components/schemas/Check"}}
@@ -657,6 +657,16 @@ components:
           type: array
           items: {type: string}
           description: Nodes with /dev/davinci* for which check 1 or 8 has an unknown result.
+        reused:
+          type: array
+          description: The results that a node had from an earlier examination.
+          items:
+            type: object
+            required: [node, subject, age_seconds]
+            properties:
+              node: {type: string}
+              subject: {enum: [inventory, preflight]}
+              age_seconds: {type: integer}
     Check:
       type: object
       required: [number, name, state]

@@ -85,11 +85,12 @@ public final class Agent {
         preparer = LaunchPreparer(
             software: software, tuner: tuner, ports: PortCheck(loop), listeners: examiner.listeners,
             files: FileQueue(loop))
+        let preflights = Preflights(software, examiner)
         questions = QuestionHandler(
             own: own, interface: interface, stateDirectory: directory, examiner: examiner,
-            software: software, tuner: tuner,
+            software: software, preflights: preflights, tuner: tuner,
             faults: FaultInjector(loop, on: own.node, shards: shards), notes: notes)
-        inventory = InventoryPublisher(driver, examiner)
+        inventory = InventoryPublisher(driver, examiner, preflights)
         doctor = ClusterDoctor(driver)
         driver.onAction = { [weak self] in self?.perform($0) }
         driver.onIdle = { [weak self] in self?.afterSteps() }

@@ -16,6 +16,13 @@ extension DoctorReport {
         unexamined = checker.answered.filter { node, found in
             !found.inventory.deviceFiles.isEmpty && unknown.contains { $0.node == node }
         }.map(\.node)
+        reused = checker.values(\.ageSeconds).map {
+            ReusedResult(node: $0.node, subject: .inventory, ageSeconds: $0.value)
+        }
+        for preflight in cluster.preflights {
+            guard let age = preflight.fact.value?.map(\.ageSeconds).max(), age > 0 else { continue }
+            reused.append(ReusedResult(node: preflight.node, subject: .preflight, ageSeconds: age))
+        }
     }
 }
 

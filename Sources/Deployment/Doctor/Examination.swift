@@ -142,6 +142,10 @@ public struct NodeExamination: Codable, Hashable, Sendable {
     public var idle = IdleMemory()
     /// Nil without an agent.
     public var engine: ExaminedEngine?
+    /// What the engine that the node runs, or may run, needs of the model. Nil without a plan.
+    public var model: ModelOptions?
+    /// Nil unless an earlier inventory was used again.
+    public var ageSeconds: Int?
     /// Nil if no address floats, and before a launch: engines can load while the address is corrected.
     public var floating: AddressSurvey?
 

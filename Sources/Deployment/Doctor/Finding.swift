@@ -80,6 +80,15 @@ public struct Finding: Codable, Hashable, Sendable {
     public let remedy: String
 }
 
+/// A result that a node had from an earlier examination.
+public struct ReusedResult: Codable, Hashable, Sendable {
+    public enum Subject: String, Codable, Hashable, Sendable { case inventory, preflight }
+
+    public let node: NodeID
+    public let subject: Subject
+    public let ageSeconds: Int
+}
+
 /// All findings of the doctor.
 public struct DoctorReport: Codable, Hashable, Sendable {
     /// Sorted by check. Each check has at least one finding.
@@ -89,6 +98,9 @@ public struct DoctorReport: Codable, Hashable, Sendable {
 
     /// Nodes with dies whose users or health could not be determined.
     public internal(set) var unexamined: [NodeID] = []
+
+    /// The results that are not fresh.
+    public internal(set) var reused: [ReusedResult] = []
 
     /// A diagnosis without findings.
     public init() {}
@@ -154,6 +166,7 @@ extension DoctorReport {
         let findings: [Finding]
         let failedGroups: [GroupName]
         let unexamined: [NodeID]
+        let reused: [ReusedResult]
     }
 
     /// The JSON form, which Protocols/control.md specifies. It also contains the state of each check.
@@ -163,7 +176,7 @@ extension DoctorReport {
         }
         try Document(
             worst: worst, checks: checks, findings: findings, failedGroups: failedGroups,
-            unexamined: unexamined
+            unexamined: unexamined, reused: reused
         ).encode(to: encoder)
     }
 }

@@ -74,6 +74,24 @@ extension ClusterExamination {
     }
 }
 
+extension [GateFinding] {
+    /// The finding because of which another node should replace this one of a group. Weights and software count only
+    /// if they are not wrong on all nodes of the group.
+    public func obstacle(of node: NodeID, among nodes: [NodeID]) -> GateFinding? {
+        let blocking = filter { $0.effect == .blocks }
+        return blocking.first { finding in
+            guard finding.node == node else { return false }
+            let isExceptional =
+                nodes == [node]
+                || nodes.contains { other in
+                    !blocking.contains { $0.check == finding.check && $0.node ?? other == other }
+                }
+            return finding.check.isOfOneNode
+                || [.weights, .versions].contains(finding.check) && isExceptional
+        }
+    }
+}
+
 extension DoctorReport {
     /// The findings that matter for a launch. Those that prevent it come first.
     public func gate(accepting accepted: [AcceptedFinding] = []) -> [GateFinding] {

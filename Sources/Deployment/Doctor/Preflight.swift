@@ -1,4 +1,4 @@
-// Asks the SGLang that is installed on a node whether it accepts the commands that the plan has for this node.
+// What the Python of a node says about the commands that the plan has for this node.
 
 public import Ascend
 import Base
@@ -7,29 +7,82 @@ import Base
 public struct ReadCommand: Codable, Hashable, Sendable {
     /// For example `prefill-0/1`.
     public let shard: String
-    /// The error message of SGLang. Nil if SGLang accepts the command.
-    public let refusal: Fact<String?>
+    /// Empty if every step has succeeded.
+    public let faults: Fact<[SoftwareFault]>
+    /// Zero unless an earlier result was used again.
+    public let ageSeconds: Int
 
-    public init(_ shard: String, _ refusal: Fact<String?>) {
+    public init(_ shard: String, _ faults: Fact<[SoftwareFault]>, ageSeconds: Int = 0) {
         self.shard = shard
-        self.refusal = refusal
+        self.faults = faults
+        self.ageSeconds = ageSeconds
     }
 }
 
 extension Checker {
-    /// Part of check 7. An engine ends at once if it does not understand an argument.
+    /// Part of check 7. A broken file explains better why the model does not load, and check 12 names it.
     mutating func checkCommands() {
         for preflight in cluster.preflights {
-            guard let commands = known(preflight.fact, on: preflight.node) else { continue }
-            for command in commands {
-                guard let text = known(command.refusal, on: preflight.node) ?? nil else { continue }
-                report(
-                    .error, preflight.node,
-                    "SGLang rejects the command of \(command.shard): \(text)",
-                    remedy:
-                        "compare with `glm-agent render … --sglang VERSION`. Correct the arguments of "
-                        + "the profile, or install an SGLang version that the profile supports")
+            let node = preflight.node
+            let hasDefects = answered.contains { $0.node == node && !$0.found.defects.isEmpty }
+            for command in known(preflight.fact, on: node) ?? [] {
+                for fault in known(command.faults, on: node) ?? []
+                where !hasDefects || ![.configuration, .tokenizer].contains(fault.step) {
+                    let (severity, what, remedy) = fault.step.meaning(for: command.shard)
+                    report(severity, node, "\(what): \(fault.text)", remedy: remedy)
+                }
             }
+        }
+    }
+}
+
+extension SoftwareFault.Step {
+    /// Not every model needs ATB, and not every route of SGLang is affected by FastAPI. So these are warnings.
+    fileprivate func meaning(for shard: String) -> (Severity, what: String, remedy: String) {
+        let install = "repair the installation, or use another image"
+        let upgrade =
+            "install a newer transformers that knows this model; a model with its own code needs --trust-remote-code"
+        return switch self {
+        case .python: (.error, "Python ends before SGLang starts", install)
+        case .torch:
+            (
+                .error, "torch_npu cannot be imported",
+                "install versions of torch, torch_npu and CANN that fit together"
+            )
+        case .sglang: (.error, "SGLang cannot be imported", install)
+        case .command:
+            (
+                .error, "SGLang rejects the command of \(shard)",
+                "compare with `glm-agent render … --sglang VERSION`. Correct the arguments of "
+                    + "the profile, or install an SGLang version that the profile supports"
+            )
+        case .configuration: (.error, "the installed transformers cannot load config.json", upgrade)
+        case .tokenizer:
+            (
+                .error, "the installed transformers cannot load the tokenizer",
+                "copy the files of the tokenizer again, or " + upgrade
+            )
+        case .triton:
+            (
+                .error, "Triton has no backend for Ascend",
+                "uninstall triton and triton-ascend, and then install only triton-ascend"
+            )
+        case .atb:
+            (
+                .warning, "kernels of ATB will fail",
+                "install NNAL, and name its atb/set_env.sh in `source` of the profile"
+            )
+        case .metrics:
+            (
+                .warning, "with --enable-metrics, this FastAPI makes some routes of SGLang fail",
+                "install fastapi below 0.137, or a newer SGLang"
+            )
+        case .proxy:
+            (
+                .error, "the warm-up request of SGLang to itself fails at the proxy",
+                "add http_proxy and HTTP_PROXY to `unset` of the profile, or the nodes to no_proxy"
+            )
+        case .skipped: (.unknown, "the preflight left out a step", "")
         }
     }
 }

@@ -12,8 +12,8 @@ import Profiles
 public struct Policy: Hashable, Sendable {
     public var timing = Timing()
     public var launchGate = LaunchGateMode.check(accepting: [])
-    /// Whether the installed SGLang parses the command of each engine before its group starts.
-    public var hasPreflight = false
+    /// Whether the Python of each engine tries the first steps of the start before its group starts.
+    public var hasPreflight = true
 
     public init() {}
 }
@@ -37,7 +37,7 @@ extension Policy {
     public init(_ fields: YAMLFields, nodes: [NodeID]? = nil) {
         if let reader = fields["timing"] { timing = reader.timing() }
         if let reader = fields["launch_gate"] { launchGate = reader.launchGate(nodes) }
-        hasPreflight = fields["preflight"]?.choice(of: ["off", "check"]) == "check"
+        hasPreflight = fields["preflight"]?.choice(of: ["off", "check"]) != "off"
     }
 }
 

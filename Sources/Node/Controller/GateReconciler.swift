@@ -167,22 +167,19 @@ struct GateReconciler: Sendable {
         gate.foundAt = cluster.now
         gate.examinations += 1
         noteUnfitness(
-            of: group.name, group.nodes.filter { !rules.runsEngine($0) }, findings, cluster,
+            of: group, group.nodes.filter { !rules.runsEngine($0) }, findings, cluster,
             steps: &steps)
     }
 
     /// Only findings about a single node count. A finding between nodes does not show that another node would do
     /// better.
     private mutating func noteUnfitness(
-        of group: GroupName, _ nodes: [NodeID], _ findings: [GateFinding],
+        of group: Assignment, _ nodes: [NodeID], _ findings: [GateFinding],
         _ cluster: ClusterKnowledge, steps: inout StepQueue
     ) {
         for node in nodes {
-            let key = Unfitness.Key(group: group, node: node)
-            let finding = findings.first {
-                $0.node == node && $0.effect == .blocks && $0.check.isOfOneNode
-            }
-            guard let finding else {
+            let key = Unfitness.Key(group: group.name, node: node)
+            guard let finding = findings.obstacle(of: node, among: group.nodes) else {
                 unfit[key] = nil
                 continue
             }
@@ -195,7 +192,7 @@ struct GateReconciler: Sendable {
             if !wasUnfit, input.isUnfit(node), input.eligibility(of: node) == .avoided {
                 steps.log(
                     .warning,
-                    "\(node) cannot run a rank of \(group), and is passed over where another "
+                    "\(node) cannot run a rank of \(group.name), and is passed over where another "
                         + "can: \(finding.text)")
             }
         }

@@ -23,6 +23,10 @@ public struct HostPlan: Sendable {
     /// Why this node may not launch the agreed deployment. Nil if it may.
     public var objection: Objection?
     public var floatingAddress: Endpoint?
+    /// The commands of the engines of this node. A spare has one of each role, because it may get any of them.
+    public var engines: [LaunchSpec] = []
+    /// Whether the launch gate makes a preflight.
+    public var hasPreflight = false
 }
 
 /// A shard that the plan assigns to this node.
@@ -56,18 +60,28 @@ extension Worker {
     func hostPlan(of group: GroupName? = nil, sglang: Version? = nil) -> HostPlan {
         let wanted = deployment ?? configuration.deployment
         let groups = (state.plan?.groups ?? []).filter { group == nil || $0.name == group }
+        let shards = plannedShards(of: groups, sglang: sglang)
+        let own = shards.map(\.spec).filter(\.role.isEngine)
+        let examples = groups.filter(\.role.isEngine).grouped(by: \.role).map { $0.members[0] }
         return HostPlan(
             engine: wanted.engine, modelPath: wanted.modelPath,
             python: wanted.profile.command.first ?? "python3", sources: wanted.profile.source,
-            shards: plannedShards(of: groups, sglang: sglang),
-            objection: checked?.objection, floatingAddress: wanted.endpoint?.address)
+            shards: shards, objection: checked?.objection,
+            floatingAddress: wanted.endpoint?.address,
+            engines: own.isEmpty
+                ? plannedShards(of: examples, as: .master, sglang: sglang).map(\.spec) : own,
+            hasPreflight: wanted.engine.isSGLang && wanted.policy.hasPreflight
+                && wanted.policy.launchGate != .off)
     }
 
-    private func plannedShards(of groups: [Assignment], sglang: Version?) -> [ShardOfPlan] {
+    private func plannedShards(of groups: [Assignment], as rank: NodeRank? = nil, sglang: Version?)
+        -> [ShardOfPlan]
+    {
         guard let deployment else { return [] }
         let profile = deployment.profile
         return groups.compactMap { planned in
-            guard let rank = planned.rank(of: local), profile.hasCommand(for: planned) else {
+            guard let rank = rank ?? planned.rank(of: local), profile.hasCommand(for: planned)
+            else {
                 return nil
             }
             let shard = nextShard(of: planned, rank)

@@ -200,7 +200,7 @@ class Node:
         self.settings = {
             "cluster": "containers", "node": f"127.0.0.{number}", "secret_file": "secret", "state_directory": "state",
             "control_socket": "agent.sock", "http_listen": "off", "host_root": str(self.root),
-            "model_path": "/data/glm-5.1", "engine": {"image": IMAGE},
+            "model_path": "/data/glm-5.1", "engine": {"image": IMAGE}, "preflight": "off",
             "overrides": {"environment": {"GLM_REHEARSAL_LOAD_SECONDS": 0.25, "GLM_REHEARSAL_PEER_LOSS": "hang"}},
             "timing": {"backoff_initial": "1s", "backoff_limit": "1s", "restart_budget": 50, "stop_grace": "5s"}}
         self.configure(**settings)

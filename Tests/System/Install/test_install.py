@@ -264,9 +264,9 @@ class ServingCluster(NodesTest):
 
     def make_weights(self, source):
         self.everywhere("rm -rf /data/*")
-        source.sh("""mkdir -p /data/model/sub; cd /data/model; echo {} >config.json; touch -- -empty
-            echo x >"sub/it's a \\$name"; head -c 8M /dev/urandom >a.safetensors
-            head -c 1M /dev/urandom >../blob; ln -s ../blob b.safetensors""")
+        source.sh("""mkdir -p /data/model/sub; cd /data/model; echo {} | tee config.json >tokenizer.json; touch -- -empty
+            echo x >"sub/it's a \\$name"; head -c 8M /dev/urandom >a.bin
+            head -c 1M /dev/urandom >../blob; ln -s ../blob b.bin""")
 
     def assert_same_weights(self):
         sums = self.everywhere("find -L /data/model -type f -exec sha256sum {} + | sort")
@@ -276,23 +276,23 @@ class ServingCluster(NodesTest):
         copy = ["weights", "copy", "--from", "node-1"]
         self.make_weights(self.nodes[0])
         self.glm(*copy, says=["through this machine"])
-        damage = "echo damage | dd of=/data/model/a.safetensors bs=1M conv=notrunc seek="
+        damage = "echo damage | dd of=/data/model/a.bin bs=1M conv=notrunc seek="
         self.nodes[1].sh(damage + "4")
-        self.nodes[2].sh("truncate -s 5 /data/model/b.safetensors")
+        self.nodes[2].sh("truncate -s 5 /data/model/b.bin")
         self.nodes[3].sh(damage + "1")  # The fingerprint does not cover this place.
         report = self.nodes[0].sh("glm-agent doctor", check=False)
-        self.assertRegex(report, r"node-2.*\s+a.safetensors: fingerprint")
-        self.assertRegex(report, r"node-3.*\s+b.safetensors: 5 bytes")
+        self.assertRegex(report, r"node-2.*\s+a.bin: fingerprint")
+        self.assertRegex(report, r"node-3.*\s+b.bin: 5 bytes")
         self.glm(*copy, code=1, says=["this replaces 2 files"])
         self.glm(*copy, "-y", says=["node-4 needs 0 files"])
-        wait_until("the doctor agrees", lambda: "safetensors" not in self.nodes[0].sh("glm-agent doctor", check=False))
+        wait_until("the doctor agrees", lambda: ".bin" not in self.nodes[0].sh("glm-agent doctor", check=False))
         self.glm(*copy, "-y", "--checksum", says=["node-4 needs 1 file"])
         self.assert_same_weights()
 
     def interrupt_copy(self, source, target, entry):
         """Presses Ctrl-C during a copy over a slow link."""
         def arrived():
-            return int(target.sh(f"stat -c %s {PARTIAL}/a.safetensors", check=False) or 0)
+            return int(target.sh(f"stat -c %s {PARTIAL}/a.bin", check=False) or 0)
 
         source.sh("tc qdisc add dev lo root tbf rate 6mbit burst 256k latency 200ms")
         try:
@@ -317,13 +317,13 @@ class ServingCluster(NodesTest):
             self.interrupt_copy(source, node, entry)
         # A wrong first byte is noticed only if the copy continues and verifies.
         for node in targets:
-            node.sh(f"test ! -e /data/model/a.safetensors; echo damage | dd of={PARTIAL}/a.safetensors conv=notrunc")
+            node.sh(f"test ! -e /data/model/a.bin; echo damage | dd of={PARTIAL}/a.bin conv=notrunc")
         ways = ["node-1: copying directly with rsync", "node-3: copying directly with ssh", "node-4: copying through"]
-        self.glm(*command, nodes=nodes, says=ways + [f"{node.name}: a.safetensors has a wrong" for node in targets])
+        self.glm(*command, nodes=nodes, says=ways + [f"{node.name}: a.bin has a wrong" for node in targets])
         self.assert_same_weights()
 
         for node in targets:
-            node.sh(f"mkdir {PARTIAL}; mv /data/model/a.safetensors {PARTIAL}; truncate -s 3145729 {PARTIAL}/*")
+            node.sh(f"mkdir {PARTIAL}; mv /data/model/a.bin {PARTIAL}; truncate -s 3145729 {PARTIAL}/*")
         output = self.glm(*command, nodes=nodes, says=["3.0 MiB have already arrived", "100%, 24.0 MiB of 24.0 MiB"])
         self.assertNotIn("wrong checksum", output)
         self.assert_same_weights()

@@ -37,7 +37,9 @@ import WireProtocol
             .document(of: InstalledSoftware(sglang: .known("0.5.20"))),
         ]
         for answer in answers { #expect(round.next(after: [one: answer]).map(\.node) == [one]) }
-        #expect(round.next(after: [one: .document(of: [ReadCommand("s", .known("no"))])]).isEmpty)
+        let refused = ReadCommand("s", .known([SoftwareFault(.command, "no")]), ageSeconds: 9)
+        #expect(round.next(after: [one: .document(of: [refused])]).isEmpty)
+        #expect(DoctorReport(of: round.examination).reused.map(\.ageSeconds) == [9])
         let evidence = Set(DoctorReport(of: round.examination).findings.map(\.evidence))
         #expect(
             evidence.isSuperset(of: [

@@ -255,6 +255,17 @@ import WireProtocol
         cluster.wait(.seconds(60)) { (try? $0.group("prefill-0", by: 0).state) == .ready }
     }
 
+    @Test func `a rank moves from the only node that lacks the weights to a spare`() throws {
+        var cluster = try Cluster(.onePrefill, nodes: 5) { $0.deployment.engine = .sglang }
+        cluster.settle()
+        let (lacking, spare) = (try cluster.nodes(of: "decode-0")[1], cluster.spare)
+        let path = try #require(try cluster.machine(0).state.deployment?.modelPath)
+        cluster.simulation.hosts[lacking].missingWeights = [path]
+        #expect(try cluster.ask(0, .propose(.restart(GroupName("decode-0")))).isAccepted)
+        cluster.wait(.seconds(120)) { (try? $0.nodes(of: "decode-0")[1]) == spare }
+        cluster.wait { (try? $0.group("decode-0", by: spare).state) == .ready }
+    }
+
     @Test func `a spare with a launch obstacle is replaced by another spare`() throws {
         var cluster = try cluster(obstructed: nil, nodes: 6)
         cluster.settle()

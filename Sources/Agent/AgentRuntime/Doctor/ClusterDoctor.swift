@@ -35,7 +35,9 @@ final class ClusterDoctor {
             $0[$1] = driver.clockAhead(of: $1)
         }
         let round = DoctorRound(
-            survey.nodes, hasPreflight: options.hasPreflight, clocksAhead: clocks)
+            survey.nodes,
+            hasPreflight: options.hasPreflight || driver.machine.hostPlan().hasPreflight,
+            clocksAhead: clocks)
         run(round, after: [:], survey) { [self] examination in
             var diagnosis = DoctorReport(of: examination)
             diagnosis.failedGroups = driver.machine.failedGroups

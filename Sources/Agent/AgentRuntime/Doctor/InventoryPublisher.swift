@@ -15,11 +15,13 @@ final class InventoryPublisher {
 
     private let driver: NodeDriver
     private let examiner: NodeExaminer
+    private let preflights: Preflights
     private var timer: LoopTimer?
     /// What the last whole inventory was asked for, and when.
     private var last: (request: InventoryRequest, at: Instant)?
 
-    init(_ driver: NodeDriver, _ examiner: NodeExaminer) {
+    init(_ driver: NodeDriver, _ examiner: NodeExaminer, _ preflights: Preflights) {
+        self.preflights = preflights
         self.driver = driver
         self.examiner = examiner
     }
@@ -36,6 +38,9 @@ final class InventoryPublisher {
     private func poll() {
         guard let last, last.request == request, driver.loop.now - last.at < Self.inventoryInterval
         else { return publish() }
+        preflights.prepare { [driver] in
+            driver.machine.hostPlan(for: .preflight(launchOf: nil, sglang: $0))
+        }
         // A change of the dies is sent to all nodes at once. The leader gets the whole inventory when it is complete.
         examiner.updateDigest { [weak self] digest, isNew in
             guard isNew else { return }

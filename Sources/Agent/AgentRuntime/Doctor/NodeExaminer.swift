@@ -1,6 +1,7 @@
 // Examines one node for the doctor: its facts, its planned shards, and its connections to other nodes. It changes
 // nothing. It listens on planned ports for a while, but closes them before a launch.
 
+import Profiles
 import Ascend
 import Base
 import ClusterState
@@ -61,7 +62,7 @@ public final class NodeExaminer {
         _ plan: HostPlan, at address: String, stateDirectory: String, isBeforeLaunch: Bool = false,
         completion: @escaping (NodeExamination) -> Void
     ) {
-        let shards = plan.shards
+        let (shards, askedAt) = (plan.shards, loop.now)
         takeInventory(request(for: plan, isBeforeLaunch ? .launch : .whole)) { [self] inventory in
             idle.learn(from: inventory)
             // A container inherits nothing from the agent.
@@ -72,6 +73,12 @@ public final class NodeExaminer {
             found.address = address
             found.shards = shards.map { PlannedShard($0) }
             found.idle = idle
+            found.model = plan.engines.first.map {
+                ModelOptions(argv: $0.argv, diesOnNode: $0.schedulers?.count ?? 1)
+            }
+            if !isBeforeLaunch, let cached, cached.at < askedAt {
+                found.ageSeconds = Int((loop.now - cached.at).inSeconds.rounded(.up))
+            }
             findOwnProcesses(stateDirectory) { [self] own in
                 found.ownProcesses = own.processes
                 found.abandoned = own.abandoned
@@ -136,6 +143,12 @@ public final class NodeExaminer {
 
     /// The environment in which engines start.
     var engines: AscendEnvironment { collector.engines }
+
+    /// Changes if the software or the files of the model change, according to the last inventory.
+    var installation: [AnyHashable] {
+        let found = collector.latest
+        return [found?.software, found?.image?.value?.id, found?.weights.value?.files]
+    }
 
     /// Collects an inventory and updates the published summary.
     func takeDigest(_ request: InventoryRequest, completion: @escaping (NodeInventory) -> Void) {

@@ -13,6 +13,7 @@ struct QuestionHandler {
     let stateDirectory: String
     let examiner: NodeExaminer
     let software: EngineSoftware
+    let preflights: Preflights
     let tuner: HostTuner
     let faults: FaultInjector
     let notes: AgentNotes
@@ -34,8 +35,8 @@ struct QuestionHandler {
         case .reach(let dials, let pings):
             examiner.reach(dials, pings, from: own) { completion(.document(of: $0)) }
         case .software: software.find(for: plan) { completion(.document(of: $0)) }
-        case .preflight(_, let version):
-            software.preflight(plan, for: version) { completion(.document(of: $0)) }
+        case .preflight:
+            preflights.run(plan) { completion(.document(of: $0)) }
         case .inject(let fault): faults.inject(fault, completion: completion)
         }
     }

@@ -26,8 +26,6 @@ final class EngineSoftware {
     private let environment: [String: String]
     private let scripts: AscendEnvironment
     private let notes: AgentNotes
-    /// The commands that SGLang has accepted, each with its version and environment.
-    private var accepted: Set<[String]> = []
 
     init(
         _ loop: Loop, _ configuration: AgentConfiguration, environment: [String: String],
@@ -159,39 +157,18 @@ final class EngineSoftware {
 
     // MARK: - The preflight
 
-    /// Lets SGLang parse the commands of the planned engines, which are translated for `version`. This takes as long as
-    /// the import of SGLang. An accepted command is not checked again for the same version and environment.
+    /// Tries the command of an engine in the environment of its launch.
     func preflight(
-        _ plan: HostPlan, for version: Version?, completion: @escaping ([ReadCommand]) -> Void
+        _ spec: LaunchSpec, _ engine: EngineKind,
+        completion: @escaping (Fact<[SoftwareFault]>) -> Void
     ) {
-        let shards = plan.shards.filter { plan.engine.isSGLang && $0.spec.role.isEngine }
-        shards.gatherInTurn(
-            { [self] shard, done in
-                parse(shard, plan.engine, version) { done(ReadCommand(shard.name, $0)) }
-            }, then: completion)
-    }
-
-    private func parse(
-        _ shard: ShardOfPlan, _ engine: EngineKind, _ version: Version?,
-        completion: @escaping (Fact<String?>) -> Void
-    ) {
-        if let refusal = shard.refusal { return completion(.known(refusal)) }
-        var (environment, source) = beginning(of: shard.spec, engine)
-        for name in shard.spec.removed { environment[name] = nil }
-        for variable in shard.spec.environment { environment[variable.name] = variable.value }
-        let words = environment.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-        let key =
-            [version?.description ?? "", engine.image?.name ?? ""] + source + words
-            + shard.spec.argv
-        if version != nil, accepted.contains(key) { return completion(.known(nil)) }
+        var (environment, source) = beginning(of: spec, engine)
+        for name in spec.removed { environment[name] = nil }
+        for variable in spec.environment { environment[variable.name] = variable.value }
         var container = engine.image.map { Container($0, root: root) }
-        container?.options += shard.spec.environment.map { "--env=\($0.name)" }
-        container?.shareExisting(shard.spec.argv.dropFirst())
+        container?.options += spec.environment.map { "--env=\($0.name)" }
+        container?.shareExisting(spec.argv.dropFirst())
         SGLangFinder(loop, environment: environment, in: container).preflight(
-            shard.spec.words.open, source: source, within: Self.preflightLimit
-        ) { [weak self] refusal in
-            if refusal == .known(nil) { self?.accepted.insert(key) }
-            completion(refusal)
-        }
+            spec.words.open, source: source, within: Self.preflightLimit, completion: completion)
     }
 }

@@ -9,6 +9,8 @@ struct HostReader: Sendable {
     let files: NodeFiles
     let environment: [String: String]
     let request: InventoryRequest
+    /// The weights of the last inventory.
+    var earlier: WeightsDigest?
 
     /// An inventory without the facts that tools provide.
     func read() -> NodeInventory {
@@ -26,6 +28,7 @@ struct HostReader: Sendable {
         found.interfaces = interfaces()
         found.ownAddressesInHosts = HostFiles.addresses(
             of: found.hostName, hosts: files.text("/etc/hosts").value ?? "")
+        found.memoryBytes = files.text("/proc/meminfo").value.flatMap(HostFiles.memoryBytes)
         found.sharedMemoryBytes = sharedMemoryBytes()
         found.openFiles = limit("Max open files")
         found.lockedMemory = limit("Max locked memory")
@@ -144,7 +147,16 @@ struct HostReader: Sendable {
         do throws(UVError) {
             let listed = try weightFiles(in: files.root.path(path))
             let hash = files.text("\(path)/config.json").map { sha256($0) }
-            return .known(WeightsDigest(path: path, files: listed, configurationHash: hash))
+            var digest = WeightsDigest(path: path, files: listed, configurationHash: hash)
+            // The gate repeats its examination every few seconds, and the headers of a large model take as long.
+            if request.scope == .launch, let earlier, earlier.path == path, earlier.files == listed,
+                earlier.contents?.defects.isEmpty == true
+            {
+                digest.contents = earlier.contents
+            } else if request.scope != .image {
+                digest.contents = ModelReader.read(files.root.path(path), listed)
+            }
+            return .known(digest)
         } catch {
             return .unknown(files.gap(path, error))
         }

@@ -55,6 +55,8 @@ public final class InventoryCollector {
     /// The path of this program. It is read early, because an upgrade replaces the file.
     let program = resolvedPath("/proc/self/exe") ?? CommandLine.arguments[0]
     private let queue: FileQueue
+    /// The last inventory that has more than the dies.
+    public private(set) var latest: NodeInventory?
 
     /// The tools run in `environment` and are found on its `PATH`. `toolLimit` is the timeout of one call of npu-smi.
     public init(
@@ -82,7 +84,7 @@ public final class InventoryCollector {
         let readFiles = { [self] (variables: [String: String]?) in
             let reader = HostReader(
                 files: NodeFiles(root: runner.root), environment: variables ?? runner.environment,
-                request: request)
+                request: request, earlier: latest?.weights.value)
             queue.compute({ reader.read() }, then: join.awaiting { found = $0 })
         }
         var inside: Fact<ImageInventory>?
@@ -111,6 +113,7 @@ public final class InventoryCollector {
             found.software.python = python
             found.firewall.rules = rules
             if let inside { found.merge(inside) }
+            if request.scope != .dies { latest = found }
             request.scope == .dies ? addHolders(to: found, completion) : completion(found)
         }
     }

@@ -122,6 +122,8 @@ public struct WeightsDigest: Codable, Hashable, Sendable {
     public let files: [File]
     /// The SHA-256 of `config.json`.
     public let configurationHash: Fact<String>
+    /// Nil if the files were only listed.
+    public var contents: ModelContents?
 
     public init(path: String, files: [File], configurationHash: Fact<String>) {
         self.path = path
@@ -130,7 +132,7 @@ public struct WeightsDigest: Codable, Hashable, Sendable {
     }
 
     enum CodingKeys: String, CodingKey {
-        case path, files
+        case path, files, contents
         case configurationHash = "config_sha256"
     }
 

@@ -26,6 +26,8 @@ public struct NodeInventory: Codable, Hashable, Sendable {
     /// The addresses that `/etc/hosts` gives for the host's own name.
     public var ownAddressesInHosts: [String] = []
     public var firewall = Firewall()
+    /// The memory of the host. Nil if it is unknown.
+    public var memoryBytes: Int?
     /// The size of `/dev/shm`.
     public var sharedMemoryBytes: Fact<Int> = .notAsked("host")
     /// The limits of this process. Child processes inherit them.
@@ -48,7 +50,7 @@ public struct NodeInventory: Codable, Hashable, Sendable {
         case cardCount = "cards"
         case pciFunctions, deviceFiles, holders, roceAddresses, software, interfaces
         case ownAddressesInHosts, firewall, sharedMemoryBytes, openFiles, lockedMemory, kernel
-        case weights, environment, image
+        case weights, environment, image, memoryBytes
     }
 }
 

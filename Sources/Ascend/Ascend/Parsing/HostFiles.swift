@@ -51,6 +51,12 @@ public enum HostFiles {
         return unit == 0 || overflow ? nil : bytes
     }
 
+    /// The memory of the host, from `/proc/meminfo`.
+    public static func memoryBytes(in text: String) -> Int? {
+        let line = lines(of: text).first { $0.hasPrefix("MemTotal:") }
+        return line.flatMap { words(of: $0).dropFirst().first }.flatMap { Int($0) }.map { $0 << 10 }
+    }
+
     /// The selected word of a kernel setting, which is in brackets: `always [madvise] never`.
     public static func chosen(in text: String) throws(ParseError) -> String {
         guard let word = words(of: text).first(where: { $0.hasPrefix("[") && $0.hasSuffix("]") }),

@@ -47,10 +47,10 @@ public struct VersionFile: Hashable, Sendable {
 /// Parses the versions of installed Python packages. The engine's Python prints lines `glm-package NAME VERSION`, with
 /// `-` for a missing package. Other lines are ignored.
 public enum PythonPackages {
-    /// The packages that must have equal versions in a group, by their names on PyPI.
+    /// The packages on which an engine depends most, by their names on PyPI.
     public static let names = [
         "torch", "torch_npu", "sglang", "sglang-router", "sgl-kernel-npu", "memfabric-hybrid",
-        "triton-ascend", "transformers",
+        "triton-ascend", "transformers", "deep-ep", "triton", "fastapi",
     ]
 
     /// The Python program that prints the versions. It does not import the packages.

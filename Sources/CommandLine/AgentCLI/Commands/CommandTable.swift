@@ -272,8 +272,8 @@ extension CommandSpec {
         discussion: """
             The doctor makes sixteen checks on all nodes and between them. It checks who holds the dies,
             addresses, ports, the fabric, TLS switches, versions, health, the environment, the transfer store,
-            limits, weights, settings, clocks and names. With --preflight, it also checks whether the
-            installed SGLang accepts the planned commands.
+            limits, weights, settings, clocks and names. The preflight checks whether the installed
+            SGLang accepts the planned commands and the model.
             It changes nothing. If it cannot find something out, it reports this as unknown.
             The exit code is 3 if there is an error. With --strict, it is also 3 if there is a warning or an
             unknown fact.
@@ -282,7 +282,7 @@ extension CommandSpec {
         ownExitCodes: [.notReady],
         examples: [
             "glm-agent doctor": "check the cluster before a launch or after a failure",
-            "glm-agent doctor --preflight": "also check whether SGLang accepts its commands",
+            "glm-agent doctor --preflight": "also ask SGLang if the deployment turns that off",
             "glm-agent doctor --local --model /data/glm-5.1": "check a host without an agent",
         ])
 

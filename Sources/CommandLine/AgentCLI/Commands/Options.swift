@@ -63,7 +63,7 @@ extension OptionSpec {
     static let local = OptionSpec(
         "local", "examine only this host, without an agent; --root and --model do this too")
     static let preflight = OptionSpec(
-        "preflight", "let the installed SGLang parse every planned command; up to a minute")
+        "preflight", "make the preflight even if the deployment turns it off")
     static let once = OptionSpec(
         "once", "end after the first answer; exit code 0 if the answer was correct")
     static let directory = OptionSpec(

@@ -18,7 +18,19 @@ struct DoctorView {
             return found
         }
         let bad = findings.filter { $0.severity > .ok }
-        return paragraphs(details(bad), failedGroups, [summary(findings)], checks(findings))
+        return paragraphs(details(bad), failedGroups, [summary(findings)] + ages, checks(findings))
+    }
+
+    private var ages: [String] {
+        doctorReport.reused.grouped(by: \.subject).map { subject, results in
+            let nodes = results.map(\.node.name).joined(separator: ", ")
+            let age = results.map(\.ageSeconds).max() ?? 0
+            let renewal =
+                subject == .inventory
+                ? "it is read again after 10 s" : "it is repeated after a fault or a change"
+            return
+                "not fresh: the \(subject.rawValue) of \(nodes) is up to \(age) s old; \(renewal)"
+        }
     }
 
     private func checks(_ findings: [Found]) -> [String] {

@@ -6,6 +6,7 @@ import Base
 extension Checker {
     mutating func checkLimits() -> String {
         for (node, found) in answered {
+            checkHostCache(node, found)
             if let bytes = known(found.inventory.sharedMemoryBytes, on: node), bytes < 64 << 30 {
                 report(
                     bytes < 8 << 30 ? .error : .warning, node, "/dev/shm has \(bytes >> 30) GiB",

@@ -51,6 +51,7 @@ extension Checker {
                     + "there (command: in a profile_file)")
         }
         reportMissing(missing, place)
+        compareKernelPackages()
         for (node, found) in answered { checkDriver(node, found) }
         checkInstalledSoftware()
         checkCommands()
@@ -58,6 +59,17 @@ extension Checker {
     }
 
     private static let notInstalled = "not installed"
+
+    /// Not every deployment needs these packages, so all nodes may lack them.
+    private mutating func compareKernelPackages() {
+        for name in ["sgl-kernel-npu", "deep-ep", "triton-ascend", "transformers"] {
+            let versions = values(\.inventory.software).filter { $0.value.python.gap == nil }
+            compare(
+                name == "transformers" ? .warning : .error, name,
+                versions.map { ($0.node, $0.value.package(name) ?? Self.notInstalled) },
+                remedy: "install the version of the other nodes")
+        }
+    }
 
     /// The oldest driver with which memfabric can transfer KV cache between dies.
     private static let oldestForTransfer = HDKVersion("24.1.RC2")
@@ -105,10 +117,17 @@ extension Checker {
 
     mutating func checkWeights() -> String {
         checkWeightsOfContainers()
+        checkContents()
         var digests: [(node: NodeID, value: WeightsDigest)] = []
         for (node, found) in answered {
             switch found.inventory.weights {
-            case .known(let digest): digests.append((node, digest))
+            case .known(let digest):
+                // A broken copy is reported already. In a comparison it would make the sound ones suspect.
+                if found.defects.allSatisfy({ $0.kind == .unreadable }) {
+                    digests.append((node, digest))
+                }
+            case .unknown where found.model?.isDirectory == false:
+                report(.unknown, node, "the model is no directory, so its files were not examined")
             case .unknown(let gap) where gap.kind == .notInstalled:
                 reportMissingWeights(node, gap.subject, isNeeded: found.engine != .rehearsal)
             case .unknown(let gap) where gap.kind == .notAsked:

@@ -21,7 +21,7 @@ struct StandInPython {
     func setRefusal(_ text: String?) throws {
         let file = "\(directory)/refusal"
         if let text {
-            try Files.replace(file, with: Array(text.utf8))
+            try Files.replace(file, with: Array(#"{"step": "command", "text": "\#(text)"}"#.utf8))
         } else {
             try Files.remove(file)
         }
@@ -91,7 +91,7 @@ struct StandInPython {
         "-c "*sglang_router*) if [ -e "$here/sglang_router" ]; then exec echo sglang_router.launch_router; fi
             PATH=$here exec /usr/bin/python3 "$@" ;;
         "-c "*glm-preflight*)
-            echo "glm-preflight $(cat "$here/refusal" 2>/dev/null)"
+            echo "glm-preflight [$(cat "$here/refusal" 2>/dev/null)]"
             printf '%s\\n' "$@" "HCCL_BUFFSIZE=${HCCL_BUFFSIZE:-}" > "$here/preflight"
             exit 0 ;;
         "-c "*) echo 0.5.12 ; cat "$here/wheels" 2>/dev/null ; exit 0 ;;

@@ -71,7 +71,7 @@ import YAML
         #expect(configuration.hostTuning == .check)
         #expect(configuration.ascendEnvironment == .source)
         #expect(configuration.deployment.policy.launchGate == .check(accepting: []))
-        #expect(!configuration.deployment.policy.hasPreflight)
+        #expect(configuration.deployment.policy.hasPreflight)
         #expect(configuration.hostRoot == "/")
         #expect(configuration.deployment.policy == Policy())
         #expect(configuration.ownNode == nil)
@@ -126,7 +126,7 @@ import YAML
                     ascend_environment: inherit
                     host_tuning: "off"
                     launch_gate: "off"
-                    preflight: check
+                    preflight: off
                     host_root: /srv/pretend
                     timing: {load_limit: 2h, backoff_initial: 500ms, backoff_limit: 1m,
                       restart_budget: 3, stable_view: 2s, plan_grace: 7s, canary_interval: off}
@@ -142,7 +142,7 @@ import YAML
         #expect(configuration.engine == .command(["/bin/wrap", "-x"]))
         #expect(configuration.hostTuning == .off)
         #expect(configuration.ascendEnvironment == .inherit)
-        #expect(configuration.deployment.policy.hasPreflight)
+        #expect(!configuration.deployment.policy.hasPreflight)
         #expect(
             configuration.deployment.policy.launchGate == .off
                 && configuration.hostRoot == "/srv/pretend")

@@ -46,7 +46,7 @@ import YAML
         "engine: {image: 'a:1', docker_options: [], mounts: [/b]}", secrets,
         "overrides: {source: [], arguments: {--served-model-name: mine}}",
         "timing: {load_limit: 2h, stop_grace: 1500ms, canary_interval: off, restart_budget: 9}",
-        "launch_gate: {accept: [{check: 8, node: a, die: 5}, {check: 13}]}\npreflight: check",
+        "launch_gate: {accept: [{check: 8, node: a, die: 5}, {check: 13}]}\npreflight: off",
         "launch_gate: off", "endpoint: 10.0.0.100:8000", "endpoint: balancer\ngroups: {router: 1}",
         "api_key_file: /k", "fallback: [\(mixed)]\n" + secrets,
         "fallback: [{profile: ours, extends: [\(mixed)]}]\noverrides: {source: []}",

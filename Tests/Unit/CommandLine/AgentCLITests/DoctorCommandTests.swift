@@ -10,6 +10,15 @@ import Testing
 
 @Suite(.serialized, .timeLimit(.minutes(1)))
 struct DoctorCommandTests {
+    @Test func `a result that is not fresh is shown with its age`() throws {
+        let report = try DoctorReport(json: [
+            "findings": [], "failed_groups": [], "unexamined": [],
+            "reused": [["node": "a", "subject": "inventory", "age_seconds": 7]],
+        ])
+        let text = DoctorView(doctorReport: report).text
+        #expect(text.contains("not fresh: the inventory of a is up to 7 s old"))
+    }
+
     @Test func `the output shows every check, and a remedy for each finding`() throws {
         let node = try PretendNode(["alarm": "5 6", "processes": "4711:4:58953:python3"])
         let (code, printed) = runLine("doctor --root \(node.directory) --model /data/glm-5.1")
@@ -41,7 +50,7 @@ struct DoctorCommandTests {
                 finding("node-3", "vm.swappiness is 60", dies: [4]),
                 finding(nil, "governor"),
             ],
-            "failed_groups": ["decode-0"], "unexamined": [],
+            "failed_groups": ["decode-0"], "unexamined": [], "reused": [],
         ]
         let text = DoctorView(doctorReport: try DoctorReport(json: doctorReport)).text
         #expect(
@@ -73,7 +82,7 @@ struct DoctorCommandTests {
             ]
         }
         let doctorReport: JSONValue = [
-            "failed_groups": [], "unexamined": [],
+            "failed_groups": [], "unexamined": [], "reused": [],
             "findings": [
                 finding(1, "node-1"), finding(1, "node-2"), finding(5, "node-1"),
                 finding(8, "node-1"), finding(8, "node-2"),

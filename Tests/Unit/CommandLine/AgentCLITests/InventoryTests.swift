@@ -22,7 +22,7 @@ struct InventoryTests {
         #expect(lines.contains { $0.contains("Alarm 81078603 80E18402") })
         #expect(lines.filter { $0.contains("DOWN") }.count == 1)
         #expect(lines.contains { $0.contains("4711  sglang") && $0.contains("davinci4") })
-        #expect(lines.contains { $0.hasPrefix("/data/glm-5.1: 3 files") })
+        #expect(lines.contains { $0.hasPrefix("/data/glm-5.1: 5 files") })
         #expect(printed.out.contains("NOT KNOWN\n  /etc/hccn.conf is not installed"))
     }
 

@@ -113,9 +113,13 @@ import Testing
             return DoctorReport(of: cluster).gate().filter { $0.check == .versions }
         }
         let gap = Gap(.timedOut, "python3", "gave no answer")
-        #expect(try gate(.known([ReadCommand("decode-0/0", .known(nil))])).isEmpty)
+        #expect(try gate(.known([ReadCommand("decode-0/0", .known([]))])).isEmpty)
         let refused = try gate(
-            .known([ReadCommand("decode-0/0", .known("error: unrecognized arguments: --x"))]))
+            .known([
+                ReadCommand(
+                    "decode-0/0",
+                    .known([SoftwareFault(.command, "error: unrecognized arguments: --x")]))
+            ]))
         #expect(refused.map(\.effect) == [.blocks] && refused[0].check == .versions)
         #expect(refused[0].node == NodeID("node-2") && !refused[0].remedy.isEmpty)
         #expect(
@@ -124,7 +128,7 @@ import Testing
         let silent = try gate(.known([ReadCommand("decode-0/0", .unknown(gap))]))
         #expect(try silent.map(\.effect) == [.unknown] && gate(.unknown(gap)).count == 1)
         for command in [
-            ReadCommand("a", .known("no")), ReadCommand("a", .known(nil)),
+            ReadCommand("a", .known([SoftwareFault(.command, "no")])), ReadCommand("a", .known([])),
             ReadCommand("a", .unknown(gap)),
         ] {
             #expect(try ReadCommand(json: JSONValue(parsing: command.json.compact)) == command)

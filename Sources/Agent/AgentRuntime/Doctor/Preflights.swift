@@ -1,0 +1,92 @@
+// Keeps the results of the preflight. It takes as long as the import of SGLang, and the restart of a group must not wait
+// for that. So it runs once for each installation and command, and a spare runs it before it is needed.
+
+import Ascend
+import Base
+import Doctor
+import EventLoop
+import Host
+import Node
+import Planning
+import Profiles
+
+/// Runs the preflights of this node.
+final class Preflights {
+    private typealias Outcome = (faults: Fact<[SoftwareFault]>, at: Instant, took: Duration)
+
+    private let software: EngineSoftware
+    private let examiner: NodeExaminer
+    private var outcomes: [[AnyHashable]: Outcome] = [:]
+    private var waiting: [[AnyHashable]: [(Fact<[SoftwareFault]>) -> Void]] = [:]
+    /// What `prepare` has last seen.
+    private var prepared: [[AnyHashable]] = []
+
+    init(_ software: EngineSoftware, _ examiner: NodeExaminer) {
+        self.software = software
+        self.examiner = examiner
+    }
+
+    /// The results for the planned engines of this node.
+    func run(_ plan: HostPlan, completion: @escaping ([ReadCommand]) -> Void) {
+        let shards = plan.shards.filter { plan.engine.isSGLang && $0.spec.role.isEngine }
+        shards.gatherInTurn(
+            { [self] shard, done in
+                if let refusal = shard.refusal {
+                    return done(ReadCommand(shard.name, .known([SoftwareFault(.command, refusal)])))
+                }
+                run(shard.spec, plan.engine) { done(ReadCommand(shard.name, $0, ageSeconds: $1)) }
+            }, then: completion)
+    }
+
+    /// Gets the results that a later launch may need. `plan` translates the commands for a version of SGLang.
+    func prepare(_ plan: @escaping (Version?) -> HostPlan) {
+        let wanted = plan(nil)
+        let keys = wanted.engines.map { key($0, wanted.engine) }
+        guard wanted.hasPreflight, wanted.objection == nil, keys != prepared,
+            let first = wanted.engines.first
+        else { return }
+        prepared = keys
+        software.sourceScripts(of: first, wanted.engine) { [self] in
+            software.find(for: first, wanted.engine) { [self] found in
+                let translated = plan(found.version)
+                guard found.version != nil, translated.objection == nil else { return }
+                translated.engines.gatherInTurn(
+                    { [self] (spec, done: @escaping (Int) -> Void) in
+                        run(spec, translated.engine) { done($1) }
+                    }, then: { _ in })
+            }
+        }
+    }
+
+    /// An earlier result is returned at once, with its age. If it is not clean, the preflight is repeated for the next
+    /// question, because a repair need not change a version. That takes at most a third of the time.
+    private func run(
+        _ spec: LaunchSpec, _ engine: EngineKind,
+        completion: @escaping (Fact<[SoftwareFault]>, _ ageSeconds: Int) -> Void
+    ) {
+        let (key, loop) = (key(spec, engine), examiner.loop)
+        let (began, isRunning) = (loop.now, waiting[key] != nil)
+        if let last = outcomes[key] {
+            let age = began - last.at
+            loop.soon { completion(last.faults, max(1, Int(age.inSeconds))) }
+            guard last.faults != .known([]), age >= last.took * 2, !isRunning else { return }
+            waiting[key] = []
+        } else {
+            waiting[key, default: []].append { completion($0, 0) }
+        }
+        guard !isRunning else { return }
+        software.preflight(spec, engine) { [self] faults in
+            if outcomes.count >= 64 { outcomes = [:] }
+            outcomes[key] = (faults, loop.now, loop.now - began)
+            for completion in waiting.removeValue(forKey: key) ?? [] { completion(faults) }
+        }
+    }
+
+    /// Numbers and addresses are left out, because they differ between ranks and generations.
+    private func key(_ spec: LaunchSpec, _ engine: EngineKind) -> [AnyHashable] {
+        let words = (spec.argv + spec.environment.flatMap { [$0.name, $0.value] }).filter {
+            !$0.trimmingPrefix("tcp://").allSatisfy { $0.isNumber || ".:,-".contains($0) }
+        }
+        return examiner.installation + [engine, spec.source, spec.removed, words]
+    }
+}

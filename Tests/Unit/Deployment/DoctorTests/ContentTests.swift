@@ -1,0 +1,79 @@
+// What the contents of a model mean for a command, and which node they make unfit.
+
+import Ascend
+import Base
+import Testing
+
+@testable import Doctor
+
+@Suite struct ContentTests {
+    private let nodes = [NodeID("node-1"), NodeID("node-2")]
+
+    /// Both nodes have 64 GiB on each die and 1000 GB of memory. The defects are on the last `broken` nodes.
+    private func cluster(
+        _ words: String, _ defects: [FileDefect] = [], broken: Int = 2, gigabytes: Int = 1
+    ) throws -> ClusterExamination {
+        let argv = "--model-path /data/glm-5.1 \(words)".split(separator: " ").map(String.init)
+        return ClusterExamination(
+            nodes: try [1, 2].map { number in
+                var node = try Healthy.node(number)
+                var inventory = node.inventory
+                var digest = try #require(inventory.weights.value)
+                digest.contents = ModelContents()
+                digest.contents?.tensorBytes = gigabytes * 1_000_000_000
+                if number > 2 - broken { digest.contents?.defects = defects }
+                (inventory.weights, inventory.memoryBytes) = (.known(digest), 1_000_000_000_000)
+                node.model = ModelOptions(argv: argv, diesOnNode: 16)
+                let json = node.json.setting(["inventory"], to: inventory.json)
+                return ExaminedNode(nodes[number - 1], .examined(try NodeExamination(json: json)))
+            })
+    }
+
+    @Test(
+        arguments: [
+            ("", .weights, true), ("--load-format dummy", .weights, false),
+            ("--load-format dummy", .configuration, true), ("", .tokenizer, true),
+            ("--tokenizer-path /other", .tokenizer, false),
+            ("--tokenizer-path /data/glm-5.1", .tokenizer, true),
+            ("--skip-tokenizer-init", .tokenizer, false),
+        ] as [(String, FileDefect.Part, Bool)])
+    func `a defect that all nodes share prevents a launch that needs the file`(
+        words: String, part: FileDefect.Part, blocks: Bool
+    ) throws {
+        let gate = try cluster(words, [FileDefect(part, "f", .pointer)]).gate(accepting: [])
+        #expect(gate.contains { $0.effect == .blocks && $0.check == .weights } == blocks)
+        #expect(nodes.allSatisfy { gate.obstacle(of: $0, among: nodes) == nil })
+    }
+
+    @Test func `a defect on one node makes only that node unfit`() throws {
+        let gate = try cluster("", [FileDefect(.weights, "f", .missing)], broken: 1)
+            .gate(accepting: [])
+        #expect(
+            nodes.map { gate.obstacle(of: $0, among: nodes)?.evidence } == [
+                nil, "the weights file f is missing",
+            ])
+    }
+
+    @Test(
+        arguments: [
+            ("--tp-size 4", .weights, .error), ("--tp-size 4 --pp-size 2", .weights, .ok),
+            ("--tp-size 8 --mem-fraction-static 0.5", .weights, .warning),
+            ("--tp-size 4 --cpu-offload-gb 90", .weights, .ok),
+            ("--tp-size 4 --quantization fp8", .weights, .ok),
+            ("--tp-size 32 --quantization modelslim", .weights, .error),
+            ("--enable-hierarchical-cache --hicache-size 100", .limits, .error),
+            ("--enable-hierarchical-cache --hicache-size 50", .limits, .ok),
+        ] as [(String, Check, Severity)])
+    func `unquantised weights of 420 GB and the host cache must fit`(
+        words: String, check: Check, severity: Severity
+    ) throws {
+        #expect(DoctorReport(of: try cluster(words, gigabytes: 420)).worst(of: check) == severity)
+    }
+
+    @Test func `nodes must have the same kernel packages`() throws {
+        let other: JSONValue = ["name": "sgl-kernel-npu", "version": "2"]
+        let gate = try Healthy.cluster("inventory.software.python.4", other).gate(accepting: [])
+        #expect(
+            gate.contains { $0.effect == .blocks && $0.evidence.hasPrefix("sgl-kernel-npu: 2") })
+    }
+}
