@@ -67,11 +67,9 @@ extension NodeMachine {
 
     /// All data for a status report.
     func report(at now: Instant, wall: WallTime, agent: AgentFacts = AgentFacts()) -> StatusReport {
-        var findings = controller?.cluster.findings ?? [:]
-        findings[configuration.local] = worker.currentFindings
-        return StatusReport(
+        StatusReport(
             view: view(at: now, wall: wall), consensus: consensus, membership: membership,
-            ownReport: ownReport, findings: findings,
+            ownReport: ownReport,
             outside: directory.outside, agent: agent, clocks: directory.clocks,
             logSurvey: directory.logSurvey, unasked: directory.unasked)
     }

@@ -2,7 +2,7 @@
 
 import Base
 import ClusterState
-import Diagnosis
+public import Diagnosis
 public import Node
 import Supervision
 
@@ -93,19 +93,61 @@ extension ClusterStatus.Failure {
                 "What to do: run `glm-agent doctor`, and read the logs (`glm-agent logs`)."
             )
         }
-        // If the table has no cause for a line, the line itself is the best information.
-        let needsLine =
-            [.unknown, .wrapper].contains(diagnosis.role)
-            || FailureKind.seenByAgents.contains(diagnosis.kind)
-            || diagnosis.kind == FailureKind.notStarted.id
         var place = "rank \(diagnosis.rank) on \(diagnosis.node)"
         if let die = diagnosis.die { place += ", die \(die)" }
         if let rank = diagnosis.worldRank { place += " (rank \(rank) of the world)" }
         for tiedRank in diagnosis.tiedRanks { place += " or rank \(tiedRank)" }
+        place += diagnosis.phase.map { ", \($0.text)" } ?? ""
         return (
             "What failed first: \(place): \(emphasized(diagnosis.title)) (\(diagnosis.kind))",
-            "Why: \(diagnosis.meaning)." + (needsLine ? " Seen: \(diagnosis.line.printable)" : ""),
-            "What to do: \(diagnosis.remedy)."
+            diagnosis.whySentence, "What to do: \(diagnosis.remedy)."
         )
+    }
+
+    /// The lines between what failed and why. If no error explains the end, the last line of the log may.
+    public var evidence: [String] {
+        guard let diagnosis else { return [] }
+        let isUnexplained =
+            FailureKind.ends.contains(diagnosis.kind)
+            || [.consequence, .hint].contains(diagnosis.role)
+        let last = isUnexplained && diagnosis.rank.value == rank ? logTail.last : nil
+        guard let last, !([diagnosis.line] + diagnosis.nearby).contains(last) else {
+            return diagnosis.evidence
+        }
+        return diagnosis.evidence + ["Its log ends: \(last.printable)"]
+    }
+}
+
+extension ClusterStatus.Diagnosis {
+    public var whySentence: String { "Why\(isGuess ? " (a guess)" : ""): \(meaning)." }
+
+    /// The deciding line and its context. `why` and `explain` both show them.
+    public var evidence: [String] {
+        let source = reportedByRank.map { " by rank \($0), which waited for it" } ?? ""
+        var lines = line.isEmpty ? [] : ["Seen\(source): \(line)"]
+        lines += message.map { "  | \($0)" }
+        if !frames.isEmpty { lines.append("At: " + frames.joined(separator: ", called from ")) }
+        if let origin { lines.append("It began with: \(origin)") }
+        lines += nearby.map { "Also logged: \($0)" }
+        if !host.isEmpty { lines.append("The host says: " + host.joined(separator: " ")) }
+        if role == .witness, reportedByRank == nil {
+            lines.append(
+                "This rank may only have noticed the fault. No log names the rank that has it.")
+        }
+        return lines.map(\.printable)
+    }
+}
+
+extension LoadingProgress.Phase {
+    /// When something happened in this phase.
+    public var text: String {
+        switch self {
+        case .meeting: "while the ranks connected"
+        case .weights: "while the weights were loaded"
+        case .memory: "after the weights were loaded"
+        case .graphs: "in or after the capture of graphs"
+        case .warmup: "in the warm-up"
+        case .ready: "while it served"
+        }
     }
 }

@@ -4,6 +4,7 @@
 import Base
 public import Diagnosis
 import EventLoop
+import Glibc
 import Host
 import Planning
 import Profiles
@@ -15,13 +16,17 @@ public struct LogAccount: Hashable, Sendable {
     public var phases: [PhaseStart] = []
     /// The findings in the order of the log, then those of CANN's own logs.
     public var findings: [LogFinding] = []
-
+    /// What the host knew when the shard failed.
+    public var hostFacts: [LogFinding] = []
 }
 
 /// How far a log was read, and what was found.
 struct LogReading: Sendable {
     private var cursor: LogCursor
     private var reader: EngineLogReader
+    private let directory: ShardDirectory
+    private var host: HostFacts
+    private var hostFacts: [LogFinding] = []
     private var plog: PlogDirectory?
     private var plogAccount = PlogDirectory.Account()
     /// The number of consecutive failed reads, and the last error.
@@ -39,6 +44,13 @@ struct LogReading: Sendable {
         let layout = launch?.spec.schedulers
         let shape = launch.flatMap { EngineShape(argv: $0.spec.argv, dies: layout?.dies ?? []) }
         reader = EngineLogReader(shape: shape)
+        self.directory = directory
+        let arguments = Argument.list(launch?.spec.argv ?? [])
+        host = HostFacts(
+            modelPath: arguments.last { Flag.model.contains($0.flag) }?.values.first,
+            directories: ["/dev/shm", "/tmp", directory.logDirectory]
+                + [getenv("HOME").map { String(cString: $0) }].compactMap { $0 },
+            isRunning: processID != nil)
         // An operator's own command may start SGLang too.
         if let launch, launch.engine != .rehearsal {
             plog = PlogDirectory(
@@ -51,7 +63,7 @@ struct LogReading: Sendable {
     var account: LogAccount {
         LogAccount(
             progress: reader.progress, phases: reader.phases,
-            findings: reader.findings + plogAccount.findings)
+            findings: reader.findings + plogAccount.findings, hostFacts: hostFacts)
     }
 
     /// The number of consecutive failures after which an error is reported. A read may fail once during a rotation.
@@ -66,6 +78,7 @@ struct LogReading: Sendable {
     func continued() -> LogReading {
         var next = self
         next.checkedAt = Self.now
+        next.host.countKills(at: Self.now)
         let zone = Loop.zoneSeconds
         do throws(UVError) {
             try next.cursor.readOn { bytes in
@@ -87,6 +100,14 @@ struct LogReading: Sendable {
         var next = self
         if isRunning { next.plog?.noteProcesses() } else { next.plog?.noteSchedulers() }
         next.plogAccount = next.plog?.read(until: Self.now, zone: Loop.zoneSeconds) ?? plogAccount
+        return next
+    }
+
+    /// The reading with what the host knows now.
+    func withHostFacts() -> LogReading {
+        var next = self
+        let hasRebooted = ShimClaim.read(from: directory)?.isOfEarlierBoot ?? false
+        next.hostFacts = host.findings(at: Self.now, hasRebooted: hasRebooted)
         return next
     }
 

@@ -71,7 +71,8 @@ public final class LogWatch {
         log.wantsPlog = false
         queue.compute(
             { [directory = log.directory, processID = log.processID, reading = log.reading] in
-                let next = (reading ?? LogReading(directory, processID: processID)).continued()
+                var next = (reading ?? LogReading(directory, processID: processID)).continued()
+                if wantsPlog || waiting > 0 { next = next.withHostFacts() }
                 return wantsPlog ? next.withPlog(isRunning: true) : next
             },
             then: { [weak self, weak log] reading in

@@ -16,27 +16,69 @@ public enum Diagnoser {
     static let together: Int64 = 10 * 1_000_000
 
     /// - Parameters:
-    ///   - findings: the log findings of all ranks in any order, including the ends of processes.
+    ///   - findings: the log findings of all ranks in any order, including facts and the ends of processes.
     ///   - nodes: the node of each rank.
     ///   - addresses: the node rank of each host address.
-    /// - Returns: the diagnosis, or nil if there are no findings.
+    ///   - hasServed: whether the group has served, even if no log says so.
+    /// - Returns: the diagnosis, or nil if no finding can explain a failure.
     public static func diagnose(
-        _ findings: [RankFinding], nodes: [NodeID], addresses: AddressBook = [:]
+        _ findings: [RankFinding], nodes: [NodeID], addresses: AddressBook = [:],
+        hasServed: Bool = false
     ) -> FailureDiagnosis? {
-        let relevant = relevant(findings).sorted { key($0) < key($1) }
+        let sorted = findings.sorted { key($0) < key($1) }
+        let errors = sorted.filter { $0.role != .noise }
+        var phases: [NodeRank: LoadingProgress.Phase] = hasServed ? [.master: .ready] : [:]
+        for fact in sorted where fact.finding.kind == FailureKind.Fact.phase.rawValue {
+            phases[fact.rank] = phases[fact.rank] ?? fact.finding.context.phase
+        }
+        let relevant = relevant(errors.filter { $0.role != .hint })
         let candidates = relevant.filter { $0.role != .consequence }
-        guard let first = first(of: candidates.isEmpty ? relevant : candidates) else { return nil }
-        let tiedRanks = tiedRanks(of: first, among: candidates)
-        let blamed = blamed(by: first, relevant, nodes: nodes, addresses: addresses)
+        let strongest = first(of: candidates.isEmpty ? relevant : candidates)
+        guard let first = hint(instead: strongest, among: errors) ?? strongest else { return nil }
+        let blamed =
+            blamed(by: first, relevant, nodes: nodes, addresses: addresses)
+            ?? late(for: first, relevant, nodes: nodes, phases: phases)
         let rank = blamed?.rank ?? first.rank
         let accused = blamed?.accused
+        var context = first.finding.context
+        // Only the log of rank 0 shows that the engine serves.
+        context.phase =
+            phases.values.contains(.ready)
+            ? .ready : blamed == nil ? context.phase ?? phases[rank] : phases[rank]
+        context.nearby = nearby(first, among: errors)
+        let asked = FailureKind.named(first.finding.kind).hostFacts
+        context.host = sorted.filter { $0.rank == rank && asked.contains($0.finding.kind) }
+            .map(\.finding.line)
         return FailureDiagnosis(
             kind: first.finding.kind, rank: rank, node: blamed?.node ?? first.node,
             worldRank: accused.map { $0.worldRanks.first } ?? first.finding.worldRank,
             die: accused.map(\.die) ?? first.finding.die, line: first.finding.line,
             time: first.time, accuser: blamed == nil ? nil : first.rank,
-            tiedRanks: tiedRanks.filter { $0 != rank },
-            otherFindings: otherFindings(of: first, among: relevant))
+            tiedRanks: tiedRanks(of: first, among: candidates).filter { $0 != rank },
+            otherFindings: otherFindings(of: first, among: relevant), context: context)
+    }
+
+    /// The last hint of a process that has ended by itself without another error, or of an engine that hangs.
+    private static func hint(instead first: RankFinding?, among errors: [RankFinding]) -> RankFinding? {
+        let hints = errors.filter { $0.role == .hint }
+        guard let first else { return hints.last { FailureKind.named($0.finding.kind).isSeenAlive } }
+        guard first.finding.kind == FailureKind.exited.id else { return nil }
+        return hints.last { $0.rank == first.rank && isShortlyBefore($0, first) }
+    }
+
+    /// The first and the last other error of the same rank, if the finding itself gives no reason.
+    private static func nearby(_ first: RankFinding, among errors: [RankFinding]) -> [String] {
+        guard first.role != .cause, first.finding.kind != FailureKind.exception.id else { return [] }
+        let lines = errors.filter {
+            $0.rank == first.rank && [.hint, .wrapper].contains($0.role)
+                && $0.finding.line != first.finding.line && isShortlyBefore($0, first)
+        }.map { $0.finding.line.shortened(to: 300) }
+        return Array(lines.prefix(1) + lines.suffix(1)).uniqued
+    }
+
+    private static func isShortlyBefore(_ one: RankFinding, _ other: RankFinding) -> Bool {
+        one.time.earliest <= other.time.latest
+            && one.time.latest >= other.time.earliest.subtractingClamped(fatalWithin)
     }
 
     /// Removes findings that are much older than the end of the first process.
@@ -59,11 +101,14 @@ public enum Diagnoser {
     }
 
     private static func explains(_ logged: RankFinding, _ end: RankFinding) -> Bool {
-        guard !logged.isEnd || logged.finding.kind == FailureKind.schedulerLost.id,
-            logged.finding.kind != end.finding.kind
-        else { return false }
-        return logged.time.earliest <= end.time.latest
-            && logged.time.latest >= end.time.earliest.subtractingClamped(fatalWithin)
+        guard logged.finding.kind != end.finding.kind, isShortlyBefore(logged, end) else { return false }
+        let isEndInLog = end.finding.position > 0
+        guard isEndInLog else { return !logged.isEnd || logged.isEndOfChild }
+        // The other processes of a node notice that one was killed before SGLang logs it.
+        let followsEnd =
+            end.finding.kind == "child-killed"
+            ? logged.role == .consequence : logged.finding.kind == "child-failed"
+        return !logged.isEnd && !followsEnd && logged.finding.position < end.finding.position
     }
 
     /// The earliest finding. If other findings may be equally early, the one with the most informative role wins. An
@@ -87,7 +132,7 @@ public enum Diagnoser {
         case .wrapper: role == .cause || role == .witness
         case .witness: role == .cause
         case .unknown: role == .cause && !earlier.isEnd
-        case .cause, .consequence, .noise: false
+        case .cause, .consequence, .hint, .noise: false
         }
     }
 
@@ -122,8 +167,8 @@ public enum Diagnoser {
     }
 
     /// A sort key that is different for different findings, so the order is always the same.
-    private static func key(_ seen: RankFinding) -> (Int64, Int, String, String) {
-        (seen.time.earliest, seen.rank.value, seen.finding.kind, seen.finding.line)
+    private static func key(_ seen: RankFinding) -> (Int64, Int, Int, String, String) {
+        (seen.time.earliest, seen.rank.value, seen.finding.position, seen.finding.kind, seen.finding.line)
     }
 
     // MARK: - Blamed ranks
@@ -149,6 +194,26 @@ public enum Diagnoser {
             nodes.indices.contains(rank.value)
         else { return nil }
         return Blamed(rank: rank, node: nodes[rank.value], accused: accused)
+    }
+
+    /// The rank for which a witness has waited during the load: the one that is furthest behind and did not wait itself.
+    private static func late(
+        for first: RankFinding, _ relevant: [RankFinding], nodes: [NodeID],
+        phases: [NodeRank: LoadingProgress.Phase]
+    ) -> Blamed? {
+        guard FailureKind.named(first.finding.kind).isWait, !phases.values.contains(.ready),
+            let own = first.finding.context.phase ?? phases[first.rank]
+        else { return nil }
+        let silent = nodes.indices.map { NodeRank($0) }.filter { rank in
+            !relevant.contains { $0.rank == rank && $0.role == .witness }
+        }
+        // Only the log of rank 0 shows the warm-up. A rank without a phase has not begun to connect.
+        let behind = silent.filter { rank in
+            phases[rank].map { $0 < min(own, .graphs) } ?? (own == .meeting)
+        }
+        return behind.min { phases[$0] ?? .meeting < phases[$1] ?? .meeting }.map {
+            Blamed(rank: $0, node: nodes[$0.value], accused: Accused(worldRanks: [], nodeRank: $0.value))
+        }
     }
 
     // MARK: - Findings of other ranks

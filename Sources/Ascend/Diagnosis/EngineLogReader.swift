@@ -33,7 +33,7 @@ public struct EngineLogReader: Hashable, Sendable {
         var recogniser = self.recogniser
         lines.append(bytes) {
             loading.read($0, within: seen, zone: zone)
-            recogniser.read($0, within: seen, zone: zone)
+            recogniser.read($0, within: seen, zone: zone, phase: loading.progress?.phase)
         }
         self.loading = loading
         self.recogniser = recogniser

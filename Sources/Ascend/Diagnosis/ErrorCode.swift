@@ -1,5 +1,5 @@
 // Finds the error codes of CANN in a log line, including codes that are in no table. A code has one of two forms: a
-// letter code such as EI0006, or a number of six digits. Lines contain other numbers too, so a number counts only after
+// letter code such as EI0006 or E39999, or a number of six digits. Lines contain other numbers too, so a number counts only after
 // a text such as `error code is`.
 
 enum ErrorCode {
@@ -31,9 +31,10 @@ enum ErrorCode {
             guard isClass, !(next?.isLetter ?? false), isCalledCode(line[..<digits.lowerBound])
             else { return nil }
             return String(decoding: line[digits], as: UTF8.self)
-        case 4:
-            let start = digits.lowerBound - 2
-            guard start >= 0, line[start] == UInt8(ascii: "E"), line[start + 1].isUppercase,
+        case 4, 5:
+            let start = digits.upperBound - 6
+            guard start >= 0, line[start] == UInt8(ascii: "E"),
+                line[start + 1].isUppercase || digits.count == 5,
                 start == 0 || !(line[start - 1].isLetter || line[start - 1].isDigit),
                 let next, ":)[".utf8.contains(next)
             else { return nil }

@@ -21,9 +21,10 @@ public struct RankFinding: Hashable, Sendable {
     var role: FailureKind.Role { finding.role }
 
     /// Whether the finding only says that a process ended, without a reason.
-    var isEnd: Bool {
-        FailureKind.ends.contains(finding.kind) || finding.kind == FailureKind.schedulerLost.id
-    }
+    var isEnd: Bool { FailureKind.ends.contains(finding.kind) || isEndOfChild }
+
+    /// Whether the process that ended may be one of the engine's children.
+    var isEndOfChild: Bool { ["scheduler-lost", "child-killed", "crashed"].contains(finding.kind) }
 }
 
 /// Why a generation ended, according to its logs.
@@ -46,6 +47,7 @@ public struct FailureDiagnosis: Hashable, Sendable {
     public let tiedRanks: [NodeRank]
     /// The findings of the other ranks, sorted by time.
     public let otherFindings: [OtherFinding]
+    public let context: LogContext
 
     /// A finding of another rank.
     public struct OtherFinding: Hashable, Sendable {
@@ -73,7 +75,8 @@ public struct FailureDiagnosis: Hashable, Sendable {
 
     public init(
         kind: String, rank: NodeRank, node: NodeID, worldRank: Int?, die: Int?, line: String,
-        time: TimeSpan, accuser: NodeRank?, tiedRanks: [NodeRank], otherFindings: [OtherFinding]
+        time: TimeSpan, accuser: NodeRank?, tiedRanks: [NodeRank], otherFindings: [OtherFinding],
+        context: LogContext = LogContext()
     ) {
         self.kind = kind
         self.rank = rank
@@ -85,7 +88,11 @@ public struct FailureDiagnosis: Hashable, Sendable {
         self.accuser = accuser
         self.tiedRanks = tiedRanks
         self.otherFindings = otherFindings
+        self.context = context
     }
+
+    /// The kind, with the meaning that the line and its context select.
+    public var known: FailureKind { .named(kind, saying: line, in: context) }
 
     /// The uncertainty of the time in milliseconds, in each direction.
     public var marginMilliseconds: Int64 {
@@ -97,16 +104,21 @@ public struct FailureDiagnosis: Hashable, Sendable {
         guard let other else { return true }
         return kind != other.kind || rank != other.rank || die != other.die || line != other.line
             || tiedRanks != other.tiedRanks || otherFindings.count > other.otherFindings.count
+            || context.host.count > other.context.host.count || known.title != other.known.title
     }
 
-    /// Whether another start can succeed.
-    public var outlook: FailureKind.Outlook { FailureKind.named(kind, saying: line).outlook }
+    /// Whether another start can succeed. An engine that has served has shown that it can.
+    public var outlook: FailureKind.Outlook {
+        let known = known
+        return known.isGuess || context.phase == .ready ? .mayHeal : known.outlook
+    }
 
     /// Whether two generations show the same failure. Times, pids, addresses, ranks and nodes do not count.
     public func isSameFailure(as other: FailureDiagnosis) -> Bool {
         guard kind == other.kind else { return false }
-        guard [.unknown, .wrapper].contains(FailureKind.named(kind).role) else { return true }
-        return line.filter(\.isLetter) == other.line.filter(\.isLetter)
+        guard FailureKind.named(kind).isGeneral else { return true }
+        guard let frame = context.frames.first else { return line.wording == other.line.wording }
+        return frame == other.context.frames.first && line.wording.first == other.line.wording.first
     }
 
     /// For example `rank 3 on node-2, die 5`.
@@ -115,11 +127,11 @@ public struct FailureDiagnosis: Hashable, Sendable {
     /// One line for the list of events. It is empty if the failure is only known from an agent's observation, because
     /// the event's cause already contains that.
     public var summary: String {
-        let known = FailureKind.named(kind, saying: line)
+        let known = known
         guard !FailureKind.seenByAgents.contains(kind) else { return "" }
         let source = accuser.map { "rank \($0) says: " } ?? ""
         let code = known.id == known.id.uppercased() ? " (\(known.id))" : ""
-        return "\(place): \(known.title)\(code): \(source)\(line)\(caveat)"
+        return "\(place): \(known.title)\(code): \(source)\(line.shortened(to: 300))\(caveat)"
     }
 
     /// A note about the other ranks that may have failed first. It is empty if there are none.

@@ -1,6 +1,8 @@
 // One kind of failure: what a log line means, and what to do about it. All kinds are in faults.yaml. Most errors are
 // reported by a healthy rank that waits for another one, so each kind has a role.
 
+import Base
+
 public struct FailureKind: Hashable, Sendable {
     /// What a finding says about the rank that reported it. The most informative role comes first.
     public enum Role: String, Codable, Hashable, Sendable, CaseIterable {
@@ -14,6 +16,8 @@ public struct FailureKind: Hashable, Sendable {
         case wrapper
         /// The error only follows from the end of another rank or process. It explains nothing.
         case consequence
+        /// Engines usually continue after this error. It explains a failure only if nothing else does.
+        case hint
         /// The line looks like an error, and healthy engines log it too. It is never a finding.
         case noise
     }
@@ -35,6 +39,8 @@ public struct FailureKind: Hashable, Sendable {
     public internal(set) var meaning: String
     public internal(set) var remedy: String
     public internal(set) var outlook = Outlook.mayHeal
+    /// Whether the text has other meanings too, and nothing in the log decides.
+    public internal(set) var isGuess = false
     /// The error codes of this kind: `EI0006`, `507015`.
     public internal(set) var codes: [String] = []
     /// Who documents this kind or has seen it.
@@ -50,14 +56,49 @@ public struct FailureKind: Hashable, Sendable {
     /// The log texts that identify this kind.
     var patterns: [String] = []
     var variants: [Variant] = []
+    /// Whether the text counts only in an exception or an abort. Engines also log it as a warning.
+    var needsException = false
+    /// Whether the rank has waited in vain for another one, which may still be loading.
+    var isWait = false
+    /// Whether the line stands above a traceback that the engine survives.
+    var announces = false
+    /// The kinds of facts about the host that bear on this failure.
+    var hostFacts: [String] = []
 
-    /// Another title, meaning and remedy for the same kind, if a number in the log line is in one of the ranges.
+    /// Whether different errors have this kind, so that only their lines tell them apart.
+    var isGeneral: Bool { [.unknown, .wrapper, .hint].contains(role) }
+
+    /// The numbers that select a variant.
+    var numbers: [LogNumber] {
+        variants.flatMap(\.conditions).compactMap {
+            if case .number(let number, _) = $0 { number } else { nil }
+        }.uniqued
+    }
+
+    /// Another meaning of the same kind. It applies if all its conditions hold.
     struct Variant: Hashable, Sendable {
-        let number: LogNumber
-        let ranges: [ClosedRange<Double>]
-        let title: String
+        let conditions: [Condition]
+        let title: String?
         let meaning: String
         let remedy: String
+        let outlook: Outlook
+        let isGuess: Bool
+    }
+
+    /// Each case holds if one of its values fits.
+    enum Condition: Hashable, Sendable {
+        case number(LogNumber, [ClosedRange<Double>])
+        case phase([LoadingProgress.Phase])
+        case text([String])
+
+        func holds(for text: String, phase: LoadingProgress.Phase?) -> Bool {
+            switch self {
+            case .number(let number, let ranges):
+                number.value(in: text).map { value in ranges.contains { $0.contains(value) } } ?? false
+            case .phase(let phases): phases.contains { $0 == phase }
+            case .text(let parts): PatternSet(parts.map { ($0, true) }).first(in: Array(text.utf8)) != nil
+            }
+        }
     }
 
     /// The kind with that ID. A newer agent may send an ID that this agent does not know. The result then only contains
@@ -70,16 +111,19 @@ public struct FailureKind: Hashable, Sendable {
                 remedy: "ask an agent of the newest version")
     }
 
-    /// The kind with that ID, refined by the numbers in the log line. For example, the line says who uses the memory of
-    /// the die.
-    public static func named(_ id: String, saying line: String) -> FailureKind {
+    /// The kind with that ID, with the meaning that the line and its context select.
+    public static func named(
+        _ id: String, saying line: String, in context: LogContext = LogContext()
+    ) -> FailureKind {
         var kind = named(id)
+        let text = ([line] + context.texts).joined(separator: "\n")
         let variant = kind.variants.first { variant in
-            guard let value = variant.number.value(in: line) else { return false }
-            return variant.ranges.contains { $0.contains(value) }
+            variant.conditions.allSatisfy { $0.holds(for: text, phase: context.phase) }
         }
         guard let variant else { return kind }
-        (kind.title, kind.meaning, kind.remedy) = (variant.title, variant.meaning, variant.remedy)
+        kind.title = variant.title ?? kind.title
+        (kind.meaning, kind.remedy) = (variant.meaning, variant.remedy)
+        (kind.outlook, kind.isGuess) = (variant.outlook, variant.isGuess)
         return kind
     }
 
@@ -115,6 +159,18 @@ public struct FailureKind: Hashable, Sendable {
     public static let bootstrapUnreachable = FailureKind.named("bootstrap-unreachable")
     /// The last line of a traceback that matches no other kind.
     public static let exception = FailureKind.named("exception")
+    /// A line that looks like an error and matches no other kind.
+    public static let errorLine = FailureKind.named("error-line")
+    static let cutOff = FailureKind.named("traceback-cut-off")
+
+    /// What an agent knows about its host and its shard. A finding of such a kind is no error.
+    public enum Fact: String, CaseIterable, Sendable {
+        case phase
+        case kills = "host-kills"
+        case boot = "host-boot"
+        case space = "host-space"
+        case mount = "host-mount"
+    }
 
     /// The kind for a process that this signal has ended.
     public static func ended(bySignal signal: Int32) -> FailureKind {

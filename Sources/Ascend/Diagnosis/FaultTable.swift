@@ -22,7 +22,9 @@ public struct FaultTable: Sendable {
         let log = DiagnosticLog()
         do throws(ConfigurationError) {
             let document = YAMLReader(try YAMLNode(parsing: text, file: "faults.yaml"), log: log)
-            kinds = document.entries(of: "faults")?.compactMap(FailureKind.init) ?? []
+            kinds = (document.entries(of: "faults") ?? []).reduce(into: []) { kinds, entry in
+                if let kind = FailureKind(entry.0, entry.1, after: kinds) { kinds.append(kind) }
+            }
             mistakes = log.diagnostics.map(\.description)
         } catch {
             kinds = []
@@ -58,51 +60,78 @@ public struct FaultTable: Sendable {
 
 extension FailureKind {
     private static let fields = [
-        "title", "role", "survives", "alive", "meaning", "remedy", "codes", "finds", "samples",
-        "source", "variants", "outlook",
+        "title", "role", "survives", "alive", "raised", "waits", "announces", "like", "meaning",
+        "remedy", "guess", "outlook", "host", "codes", "finds", "samples", "source", "variants",
     ]
 
-    fileprivate init?(_ id: String, _ reader: YAMLReader) {
-        guard let fields = reader.fields(Self.fields),
-            let title = fields.required("title")?.string(),
+    fileprivate init?(_ id: String, _ reader: YAMLReader, after earlier: [FailureKind]) {
+        guard let fields = reader.fields(Self.fields) else { return nil }
+        let like = fields["like"]?.choice(of: earlier.map(\.id))
+        let model = earlier.first { $0.id == like }
+        guard let title = fields.required("title")?.string(),
             let role = fields.required("role")?.choice(of: Role.allCases.map(\.rawValue)),
-            let meaning = fields.required("meaning")?.string(),
-            let remedy = fields.required("remedy")?.string(),
+            let meaning = model?.meaning ?? fields.required("meaning")?.string(),
+            let remedy = model?.remedy ?? fields.required("remedy")?.string(),
             let source = fields.required("source")?.string()
         else { return nil }
+        func flag(_ name: String) -> Bool { fields[name]?.boolean() ?? false }
         self.init(
             id: id, title: title, role: Role(rawValue: role) ?? .unknown, meaning: meaning,
             remedy: remedy)
         self.source = source
-        outlook =
-            fields["outlook"]?.choice(of: Outlook.allCases.map(\.rawValue)).flatMap(Outlook.init)
-            ?? .mayHeal
+        outlook = fields["outlook"]?.outlook ?? .mayHeal
         codes = (fields["codes"]?.string() ?? "").split(separator: " ").map(String.init)
         patterns = fields["finds"]?.lines ?? []
         samples = fields["samples"]?.lines ?? []
-        isSurvivable =
-            fields["survives"]?.boolean() ?? false || [.unknown, .wrapper].contains(self.role)
-        isSeenAlive = fields["alive"]?.boolean() ?? false
-        variants = fields["variants"]?.list(of: "variants")?.compactMap(Variant.init) ?? []
+        isSurvivable = flag("survives") || isGeneral
+        (isSeenAlive, needsException) = (flag("alive"), flag("raised"))
+        (isWait, announces) = (flag("waits"), flag("announces"))
+        isGuess = model?.isGuess ?? flag("guess")
+        hostFacts =
+            model?.hostFacts ?? fields["host"]?.list(of: "facts")?.compactMap {
+                $0.choice(of: Fact.allCases.map(\.rawValue))
+            } ?? []
+        variants =
+            model?.variants ?? fields["variants"]?.list(of: "variants")?.compactMap(Variant.init) ?? []
     }
 }
 
 extension FailureKind.Variant {
     fileprivate init?(_ reader: YAMLReader) {
-        guard let fields = reader.fields(["when", "title", "meaning", "remedy"]),
-            let condition = fields.required("when")?.string(),
-            let title = fields.required("title")?.string(),
+        guard let fields = reader.fields(["when", "title", "meaning", "remedy", "guess", "outlook"]),
+            let texts = fields.required("when")?.string()?.split(separator: " & "),
             let meaning = fields.required("meaning")?.string(),
             let remedy = fields.required("remedy")?.string()
         else { return nil }
-        let sides = condition.split(separator: " = ").map(String.init)
-        let ranges = sides.last?.split(separator: ", ").compactMap(Self.range) ?? []
-        guard sides.count == 2, let number = LogNumber(rawValue: sides[0]), !ranges.isEmpty else {
+        let conditions = texts.compactMap(FailureKind.Condition.init)
+        guard conditions.count == texts.count else {
             let names = LogNumber.allCases.map(\.rawValue).joined(separator: ", ")
-            reader.report("expected \"NUMBER = FROM-TO\", where NUMBER is one of \(names)")
+            reader.report(
+                "expected \"text = A | B\", \"phase = A | B\" or \"NUMBER = FROM-TO\", where NUMBER is one of \(names)")
             return nil
         }
-        self.init(number: number, ranges: ranges, title: title, meaning: meaning, remedy: remedy)
+        self.init(
+            conditions: conditions, title: fields["title"]?.string(), meaning: meaning, remedy: remedy,
+            outlook: fields["outlook"]?.outlook ?? .mayHeal, isGuess: fields["guess"]?.boolean() ?? false)
+    }
+}
+
+extension FailureKind.Condition {
+    fileprivate init?(_ text: Substring) {
+        let sides = text.split(separator: " = ", maxSplits: 1)
+        guard sides.count == 2 else { return nil }
+        let values = sides[1].split(separator: " | ")
+        let phases = values.compactMap { LoadingProgress.Phase(rawValue: String($0)) }
+        let ranges = values.compactMap(Self.range)
+        if sides[0] == "text" {
+            self = .text(values.map(String.init))
+        } else if sides[0] == "phase", phases.count == values.count {
+            self = .phase(phases)
+        } else if let number = LogNumber(rawValue: String(sides[0])), ranges.count == values.count {
+            self = .number(number, ranges)
+        } else {
+            return nil
+        }
     }
 
     /// Reads `0.3-1` or `7`.
@@ -114,6 +143,10 @@ extension FailureKind.Variant {
 }
 
 extension YAMLReader {
+    fileprivate var outlook: FailureKind.Outlook? {
+        choice(of: FailureKind.Outlook.allCases.map(\.rawValue)).flatMap(FailureKind.Outlook.init)
+    }
+
     /// The lines of a text.
     fileprivate var lines: [String] {
         (string() ?? "").split(separator: "\n").map(String.init)

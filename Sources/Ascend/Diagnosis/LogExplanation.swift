@@ -4,63 +4,89 @@ import Base
 
 /// The result of reading one log, or the logs of several ranks of the same failure.
 public struct LogExplanation: Sendable {
-    /// The finding that explains the failure best. Nil if no line of these logs matches a known fault.
+    /// The finding that explains the failure best. Nil if these logs report no error.
     public private(set) var first: FailureDiagnosis?
     /// The other findings, without consequences, sorted by log and line.
     public private(set) var others: [RankFinding] = []
     /// The number of lines that only follow from a failure.
     public private(set) var consequences = 0
+    /// If there is no finding: the lines that mention an error all the same.
+    public private(set) var mentions: [String] = []
 
     /// - Parameter logs: the name and the content of each log.
     public init(_ logs: [(name: String, text: [UInt8])]) {
         let nodes = logs.map { NodeID($0.name) }
         var found: [RankFinding] = []
         var ends: [RankFinding] = []
+        var facts: [RankFinding] = []
+        func seen(_ finding: LogFinding, on rank: NodeRank) -> RankFinding {
+            RankFinding(rank: rank, node: nodes[rank.value], finding: finding, time: finding.time)
+        }
+        func end(of rank: NodeRank, at time: Int64) -> RankFinding {
+            let time = TimeSpan(earliest: time, latest: time)
+            return seen(LogFinding(kind: FailureKind.exited.id, line: "", time: time), on: rank)
+        }
         for (index, log) in logs.enumerated() {
-            let (recogniser, end) = Self.read(log.text)
-            consequences += recogniser.consequences
-            func seen(_ finding: LogFinding) -> RankFinding {
-                RankFinding(
-                    rank: NodeRank(index), node: nodes[index], finding: finding,
-                    time: finding.time)
-            }
-            found += recogniser.findings.map(seen)
-            let last = TimeSpan(earliest: end, latest: end)
-            ends.append(seen(LogFinding(kind: FailureKind.ended.id, line: "", time: last)))
+            let (rank, reading) = (NodeRank(index), Self.read(log.text))
+            consequences += reading.recogniser.consequences
+            facts.append(seen(LogFinding(.phase, phase: reading.loading.progress?.phase), on: rank))
+            let own = reading.recogniser.findings.map { seen($0, on: rank) }
+            found += own
+            // A log without an error may just stop, while its process waits.
+            if own.contains(where: { $0.role != .hint }) { ends.append(end(of: rank, at: reading.end)) }
         }
+        let hint = found.filter { $0.role == .hint }.max { Self.weight($0) < Self.weight($1) }
         // Engines survive some errors. Those explain a failure only if they are close to the end of the log.
-        let atEnd = Diagnoser.diagnose(found + ends, nodes: nodes)
-        let isExplained = atEnd.map { $0.kind != FailureKind.ended.id } ?? false
-        first = isExplained ? atEnd : Diagnoser.diagnose(found, nodes: nodes)
-        others = found.filter {
-            $0.role != .consequence && $0.finding.line != first?.line
-        }
+        first = [found + ends, found, hint.map { [$0, end(of: $0.rank, at: $0.time.latest)] } ?? []]
+            .compactMap { Diagnoser.diagnose($0 + facts, nodes: nodes) }
+            .first { $0.kind != FailureKind.exited.id }
+        let told = [first?.line] + (first?.context.nearby ?? [])
+        others = found.filter { $0.role != .consequence && !told.contains($0.finding.line) }
+        if found.isEmpty { mentions = logs.flatMap { Self.mentions(in: $0.text) } }
+    }
+
+    private static func weight(_ hint: RankFinding) -> (Int, Int) {
+        (hint.finding.kind == FailureKind.errorLine.id ? 0 : 1, hint.finding.position)
+    }
+
+    private static func mentions(in text: [UInt8]) -> [String] {
+        let words = PatternSet(["error", "fail", "fatal", "exception"].map { ($0, true) })
+        return text.split { $0 == 0x0a || $0 == 0x0d }.filter { line in
+            words.first(in: line.map { $0.isUppercase ? $0 + 32 : $0 }) != nil
+        }.map { LogLine(Array($0)).readable.shortened(to: 300) }
+    }
+
+    private struct Reading {
+        var recogniser = Recogniser()
+        var loading = LoadingReader()
+        /// The time at which the log ends.
+        var end: Int64 = 0
     }
 
     /// Reads a log twice. The first pass finds the last time stamp, which is the upper limit for lines without one. If
     /// the log has no time stamp at all, line numbers are used as times.
-    private static func read(_ text: [UInt8]) -> (Recogniser, end: Int64) {
+    private static func read(_ text: [UInt8]) -> Reading {
         let always = TimeSpan(earliest: 0, latest: .max / 2)
         let end = read(text) { _ in always }.recogniser.lastStamp?.latest
-        let (recogniser, count) = read(text) { number in
+        var reading = read(text) { number in
             end.map { TimeSpan(earliest: 0, latest: $0) }
                 ?? TimeSpan(earliest: number, latest: number)
         }
-        return (recogniser, end ?? count)
+        reading.end = end ?? reading.end
+        return reading
     }
 
-    private static func read(
-        _ text: [UInt8], _ time: (_ number: Int64) -> TimeSpan
-    ) -> (recogniser: Recogniser, count: Int64) {
+    private static func read(_ text: [UInt8], _ time: (_ number: Int64) -> TimeSpan) -> Reading {
         var lines = LogLines()
-        var recogniser = Recogniser()
-        var count: Int64 = 0
+        var reading = Reading()
         func read(_ line: LogLine) {
-            count += 1
-            recogniser.read(line, within: time(count), zone: 0)
+            reading.end += 1
+            reading.loading.read(line, within: time(reading.end), zone: 0)
+            reading.recogniser.read(
+                line, within: time(reading.end), zone: 0, phase: reading.loading.progress?.phase)
         }
         lines.append(text, read)
         lines.flush(read)
-        return (recogniser, count)
+        return reading
     }
 }

@@ -15,12 +15,17 @@ public struct LogFinding: Hashable, Sendable {
     public let die: Int?
     /// The rank that the line blames, if any.
     public let accused: Accused?
+    public let context: LogContext
+    /// The number of the line in its log. It orders findings with the same time. 0 if no log contains the finding.
+    public let position: Int
+    /// How often the process has logged this error so far.
+    public internal(set) var count: Int
 
-    public static let lineLimit = 300
+    public static let lineLimit = 700
 
     public init(
         kind: String, line: String, time: TimeSpan, worldRank: Int? = nil, die: Int? = nil,
-        accused: Accused? = nil
+        accused: Accused? = nil, context: LogContext = LogContext(), position: Int = 0, count: Int = 1
     ) {
         self.kind = kind
         self.line = line.shortened(to: Self.lineLimit)
@@ -28,9 +33,29 @@ public struct LogFinding: Hashable, Sendable {
         self.worldRank = worldRank
         self.die = die
         self.accused = accused
+        self.context = context
+        self.position = position
+        self.count = count
+    }
+
+    /// A fact. It has no time.
+    public init(_ fact: FailureKind.Fact, line: String = "", phase: LoadingProgress.Phase? = nil) {
+        self.init(
+            kind: fact.rawValue, line: line, time: TimeSpan(earliest: 0, latest: 0),
+            context: LogContext(phase: phase))
     }
 
     public var role: FailureKind.Role { FailureKind.named(kind).role }
+
+    /// The kind, with the meaning that the line and its context select.
+    public var known: FailureKind { .named(kind, saying: line, in: context) }
+
+    /// Whether the same process has logged the same error before, in the same phase.
+    func repeats(_ earlier: LogFinding) -> Bool {
+        kind == earlier.kind && worldRank == earlier.worldRank
+            && context.phase == earlier.context.phase
+            && (!FailureKind.named(kind).isGeneral || line.wording == earlier.line.wording)
+    }
 }
 
 /// The rank that a line blames. The line names it by its rank or by the address of its host and its die.

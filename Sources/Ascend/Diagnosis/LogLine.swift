@@ -3,17 +3,68 @@
 
 /// One line of a log and its parsed prefix.
 public struct LogLine: Hashable, Sendable {
-    /// The whole line with its prefix, at most ``LogLines/limitBytes`` bytes.
-    public let text: [UInt8]
+    /// The line with its prefix, at most ``LogLines/limitBytes`` bytes.
+    public private(set) var text: [UInt8]
     /// Nil if the line has no known prefix.
     public let prefix: LogPrefix?
+    /// The process that a launcher names before each of its lines. Empty if there is none.
+    private(set) var writer: [UInt8] = []
+    /// The rank that PyTorch writes before each line of a traceback.
+    private(set) var worldRank: Int?
+    /// Whether a logger has marked the line as an error, and the mark is not a part of ``text``.
+    private(set) var hasErrorLevel = false
 
-    public init(_ text: [UInt8]) {
-        // PyTorch writes `[rank3]: ` before each line of a traceback, which hides the indentation of the frames.
-        let rest = text.dropFirst("[rank".count).drop(while: \.isDigit)
-        let hasRank = text.starts(with: "[rank".utf8) && rest.starts(with: "]: ".utf8)
-        self.text = hasRank ? Array(rest.dropFirst("]: ".count)) : text
-        prefix = LogPrefix(self.text)
+    /// Removes what hides the indentation or the prefix of a line: colours, an unfinished progress bar,
+    /// `(Worker pid=7) `, `ERROR 05-06 07:08:09 [core.py:1] ` and `[rank3]: `.
+    public init(_ whole: [UInt8]) {
+        var cursor = Cursor(whole.contains(0x1b) ? Self.withoutColours(whole) : whole)
+        func skip(_ isMargin: (inout Cursor) -> Bool) -> ArraySlice<UInt8>? {
+            var behind = cursor
+            guard isMargin(&behind) else { return nil }
+            defer { cursor = behind }
+            _ = behind.take(" ")
+            return cursor.rest.prefix(behind.index - cursor.index)
+        }
+        if whole.contains(UInt8(ascii: "%")) {
+            _ = skip { ($0.seek("it/s]") || $0.seek("s/it]")) && $0.rest.contains(where: \.isLetter) }
+        }
+        let process = skip { $0.take("(") && $0.seek("pid=") && $0.number() != nil && $0.seek(")") }
+        hasErrorLevel = skip { $0.take("ERROR ") && $0.digits(2) != nil && $0.take("-") && $0.seek("]") } != nil
+        var number: Int?
+        let rank = skip {
+            number = $0.take("[rank") ? $0.number() : nil
+            return number != nil && $0.take("]:")
+        }
+        worldRank = rank == nil ? nil : number
+        writer = Array((process ?? rank ?? []).filter { $0 != UInt8(ascii: " ") }.prefix(80))
+        text = Array(cursor.rest)
+        prefix = LogPrefix(text)
+    }
+
+    private static func withoutColours(_ text: [UInt8]) -> [UInt8] {
+        var isCode = false
+        return text.filter { byte in
+            defer { isCode = byte == 0x1b || isCode && !byte.isLetter }
+            return !isCode && byte != 0x1b
+        }
+    }
+
+    /// The line without the margin `  | ` that Python draws beside an exception group.
+    var withoutMargin: LogLine {
+        var cursor = Cursor(text)
+        cursor.skipSpaces()
+        guard cursor.take("|") else { return self }
+        _ = cursor.take(" ")
+        var line = self
+        line.text = Array(cursor.rest)
+        return line
+    }
+
+    /// The text behind SGLang's prefix.
+    var body: [UInt8] {
+        var cursor = Cursor(text)
+        let isOfSGLang = prefix != nil && text.dropFirst().first?.isDigit == true
+        return isOfSGLang && cursor.seek("] ") ? Array(cursor.rest) : text
     }
 
     /// Whether the line begins with a space, as continued lines do.

@@ -1,20 +1,26 @@
-// Finds the lines of a log that report a problem. Most errors of an engine are Python tracebacks. The first line of a
-// traceback has the time and the rank, and its last line has the error. So the first line is stored until the last one
-// is read. Often the traceback only says that something failed, and CANN names the reason in the lines after it.
+// Finds the errors in a log. It collects the lines of each error in an `ErrorRecord`, one for each process that writes,
+// and keeps a finding for each record.
 
 import Base
 
 /// Follows one log. Its memory use is limited.
 public struct Recogniser: Hashable, Sendable {
     /// The largest number of findings for one log. If there are more, a consequence is removed first, then a finding
-    /// that only repeats an earlier one, then the oldest witness that blames no rank, then the oldest finding.
+    /// that only repeats an earlier one, then a hint, then the oldest witness that blames no rank, then the oldest one.
     public static let limit = 12
+    private static let hintLimit = 4
+    private static let writerLimit = 32
+    /// The lines of one error are written within this time, in microseconds.
+    private static let recordTime: Int64 = 5_000_000
+    /// An error that repeats within this time is only counted, in microseconds.
+    private static let repeatTime: Int64 = 60_000_000
 
-    public private(set) var findings: [LogFinding] = []
+    private var stored: [LogFinding] = []
+    /// The errors that may get more lines.
+    private var open: [ErrorRecord] = []
     private let shape: EngineShape?
     private let speaker: LogSpeaker?
-    /// The first line of the traceback that is being read.
-    private var head: Head?
+    private var position = 0
     /// The time of the last line with a time.
     private(set) var lastStamp: TimeSpan?
     /// The number of lines that only follow from a failure.
@@ -36,47 +42,60 @@ public struct Recogniser: Hashable, Sendable {
         self.speaker = speaker
     }
 
+    /// The findings so far. The next lines may still add to the last ones.
+    public var findings: [LogFinding] {
+        var ended = self
+        for record in open { ended.store(record) }
+        return ended.stored.sorted { $0.position < $1.position }
+    }
+
     /// Reads the next line. ``EngineLogReader/read(_:within:zone:)`` explains the times.
-    public mutating func read(_ line: LogLine, within seen: TimeSpan, zone: Int) {
+    public mutating func read(
+        _ whole: LogLine, within seen: TimeSpan, zone: Int, phase: LoadingProgress.Phase?
+    ) {
+        position += 1
+        while let old = open.firstIndex(where: {
+            open.count > Self.writerLimit || $0.seenUntil.addingClamped(Self.recordTime) < seen.earliest
+        }) {
+            store(open.remove(at: old))
+        }
+        let index = open.firstIndex { $0.head.source.writer == whole.writer }
+        let source = index.map { open[$0].hasMargin } == true ? whole.withoutMargin : whole
+        guard source.text.contains(where: { $0 > 0x20 }) else { return }
+        let line = parsed(source, within: seen, zone: zone)
+        let answer = index.map { open[$0].take(line) } ?? .ends
+        var previous: ErrorRecord?
+        if let index {
+            open[index].seenUntil = seen.latest
+            if answer == .ends { previous = open.remove(at: index) }
+        }
+        if let previous { store(previous, before: line) }
+        guard answer != .takes,
+            var record = ErrorRecord(line, after: previous, phase: phase, position: position)
+        else { return }
+        record.seenUntil = seen.latest
+        if answer == .skips { store(record) } else { open.append(record) }
+    }
+
+    private mutating func parsed(_ line: LogLine, within seen: TimeSpan, zone: Int) -> ErrorRecord.Line {
         let time = time(of: line, within: seen, zone: zone)
         noteSpeaker(of: line, time)
-        switch Self.marks.first(in: line.text)?.value {
-        case .traceback:
-            head = Head(prefix: line.prefix ?? head?.prefix, time: time)
-            return
-        case .number(let number, let name):
+        if let (number, name) = Self.settings.first(in: line.text)?.value {
             // The first value counts, because a draft model is loaded after the weights have filled the die.
             numbers[number] =
                 numbers[number] ?? number.value(in: line.readable).map { "\(name)\($0)" }
-        case nil: break
         }
-        guard let head else {
-            if let kind = FaultTable.standard.kind(of: line.text) {
-                let record = line.isIndented ? last : nil
-                note(kind, line, record?.prefix ?? speaker(of: line), record?.time ?? time)
-            }
-            return
-        }
-        // The stack frames of a traceback are indented. The line with the error is not.
-        guard !line.isIndented else { return }
-        self.head = nil
-        let kind = FaultTable.standard.kind(of: line.text)
-        let isError = line.prefix == nil
-        guard isError || kind != nil else { return }
-        note(
-            kind ?? .exception, line, isError ? head.prefix : speaker(of: line),
-            isError ? head.time : time)
+        let kind = FaultTable.standard.kind(of: line.text) ?? (line.hasErrorLevel ? .errorLine : nil)
+        if kind?.role == .consequence { consequences += 1 }
+        let above = line.isIndented ? last : nil
+        return ErrorRecord.Line(
+            source: line, shape: LineShape(line), kind: kind,
+            prefix: above?.prefix ?? speaker(of: line), time: above?.time ?? time)
     }
 
-    private enum Mark {
-        case traceback
-        case number(LogNumber, name: String)
-    }
-
-    private static let marks = PatternSet<Mark>([
-        ("Traceback (most recent call last):", .traceback),
-        (LogNumber.fractionName, .number(.memoryFraction, name: LogNumber.fractionName)),
-        (LogNumber.freeName, .number(.freeAtStart, name: LogNumber.freeName)),
+    private static let settings = PatternSet<(LogNumber, String)>([
+        (LogNumber.fractionName, (.memoryFraction, LogNumber.fractionName)),
+        (LogNumber.freeName, (.freeAtStart, LogNumber.freeName)),
     ])
 
     // MARK: - The process that wrote a line
@@ -121,49 +140,82 @@ public struct Recogniser: Hashable, Sendable {
 
     // MARK: - Stored findings
 
-    private mutating func note(
-        _ kind: FailureKind, _ line: LogLine, _ prefix: LogPrefix?, _ time: TimeSpan
-    ) {
-        guard kind.role != .noise else { return }
-        // HCCL reports one failure in about a dozen lines. The first line and the lines that blame a rank are enough.
-        if kind.role == .consequence { consequences += 1 }
-        let accused = accused(by: line.text)
-        let worldRank = worldRank(prefix)
-        let isKnown = findings.contains {
-            $0.kind == kind.id && $0.worldRank == worldRank && ($0.accused != nil || accused == nil)
-                && time.earliest.subtractingClamped($0.time.earliest) < 60_000_000
+    /// Keeps the finding of a record. `next` is the line that has ended the record.
+    private mutating func store(_ record: ErrorRecord, before next: ErrorRecord.Line? = nil) {
+        guard let found = record.conclusion else { return }
+        let lines = [record.head] + record.lines
+        let prefixes = lines.compactMap(\.prefix)
+        let worldRank =
+            prefixes.lazy.compactMap(\.worldRank).first ?? record.head.source.worldRank
+            ?? worldRank(record.head.prefix)
+        var time = found.time
+        if prefixes.isEmpty, let next, next.source.prefix?.time != nil, next.prefix?.process == nil {
+            time = TimeSpan(
+                earliest: min(time.earliest, next.time.earliest),
+                latest: min(time.latest, next.time.latest))
         }
-        guard !isKnown else { return }
-        var text = line.readable
-        let start = text.shortened(to: LogFinding.lineLimit - 80)
-        let missing = kind.variants.map(\.number).uniqued.filter { $0.value(in: start) == nil }
-        let context = missing.compactMap { numbers[$0] }.joined(separator: ", ")
-        if !context.isEmpty { text = "\(start) (\(context))" }
-        findings.append(
+        store(
             LogFinding(
-                kind: kind.id, line: text, time: time, worldRank: worldRank,
-                die: prefix?.device ?? speaker?.die
+                kind: found.kind.id, line: withSettings(found.line, of: found.kind), time: time,
+                worldRank: worldRank,
+                die: prefixes.lazy.compactMap(\.device).first ?? speaker?.die
                     ?? worldRank.flatMap { rank in shape.map { $0.die(of: rank) } },
-                accused: accused))
-        if findings.count > Self.limit { makeRoom() }
+                accused: lines.lazy.compactMap { [self] in accused(by: $0.source.text) }.first,
+                context: found.context, position: record.position))
+    }
+
+    private func withSettings(_ line: String, of kind: FailureKind) -> String {
+        let start = line.shortened(to: LogFinding.lineLimit - 80)
+        let missing = kind.numbers.filter { $0.value(in: start) == nil }
+        let settings = missing.compactMap { numbers[$0] }.joined(separator: ", ")
+        return settings.isEmpty ? line : "\(start) (\(settings))"
+    }
+
+    private mutating func store(_ new: LogFinding) {
+        var new = new
+        if let index = stored.lastIndex(where: new.repeats) {
+            let old = stored[index]
+            // HCCL reports one failure in about a dozen lines. The first line and the lines that blame a rank are enough.
+            if new.time.earliest.subtractingClamped(old.time.earliest) < Self.repeatTime,
+                old.accused != nil || new.accused == nil
+            {
+                return stored[index].count += 1
+            }
+            new.count = old.count + 1
+            if new.role == .hint { stored.remove(at: index) }
+        }
+        stored.append(new)
+        let hints = stored.indices.filter { stored[$0].role == .hint }
+        if hints.count > Self.hintLimit { removeHint(hints.dropLast(), now: new.time) }
+        if stored.count > Self.limit { makeRoom() }
+    }
+
+    /// Removes an old hint, or else the latest of the rarest. In a burst of errors the first ones tell the most.
+    private mutating func removeHint(_ hints: ArraySlice<Int>, now: TimeSpan) {
+        let old = hints.first {
+            now.earliest.subtractingClamped(stored[$0].time.latest) > 2 * Self.repeatTime
+        }
+        let rare = hints.reversed().min { stored[$0].count < stored[$1].count }
+        if let index = old ?? rare { stored.remove(at: index) }
     }
 
     /// Removes the least useful finding. For example, sixteen ranks may report a failed link, and only one of them
     /// names the other end.
     private mutating func makeRoom() {
-        let earlier = findings.dropLast()
+        let earlier = stored.dropLast()
         let least =
             earlier.firstIndex { $0.role == .consequence }
             ?? earlier.indices.last { isRepetition($0) }
+            ?? earlier.firstIndex { $0.role == .hint }
             ?? earlier.firstIndex { $0.role == .witness && $0.accused == nil }
-        findings.remove(at: least ?? 0)
+        stored.remove(at: least ?? 0)
     }
 
     /// Whether another rank reported the same less than a minute earlier.
     private func isRepetition(_ index: Int) -> Bool {
-        let one = findings[index]
+        let one = stored[index]
         return one.accused == nil
-            && findings[..<index].contains {
+            && stored[..<index].contains {
                 $0.kind == one.kind
                     && one.time.earliest.subtractingClamped($0.time.earliest) < 60_000_000
             }
@@ -181,11 +233,17 @@ public struct Recogniser: Hashable, Sendable {
 
     private func accused(by text: [UInt8]) -> Accused? {
         var cursor = Cursor(text)
-        if cursor.seek("Failed to connect agent[") {
+        // Gloo writes: [Rank 0]: Ranks 3, 5 failed to pass monitoredBarrier in 480000 ms
+        var barrier = cursor
+        let isLate = barrier.seek("failed to pass monitoredBarrier") && cursor.seek("]: Rank")
+        if isLate || cursor.seek("Failed to connect agent[") {
+            _ = cursor.take("s")
+            cursor.skipSpaces()
             var ranks: [Int] = []
             while ranks.count < Accused.rankLimit, let rank = cursor.number() {
                 ranks.append(rank)
                 if !cursor.take(",") { break }
+                cursor.skipSpaces()
             }
             return ranks.isEmpty ? nil : accused(ranks)
         }

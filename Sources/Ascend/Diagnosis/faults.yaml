@@ -4,33 +4,56 @@
 # its entry. If a line matches several entries, the first one counts, so a special case stands before the general one.
 # The first one counts too if a rank logs several causes at the same time.
 #
-#   title     a short name for people
+#   title     a short name for people. It states only what is certain
 #   role      how decisive such a line is:
 #               cause        the rank that logged it has this problem
 #               unknown      something failed on that rank, and its log must show why
 #               witness      another rank does not answer; its log says why
 #               wrapper      the line says only that something failed; the reason is in the lines around it
 #               consequence  the line only follows from an earlier failure
+#               hint         engines usually continue after the line; it explains an end only if nothing else does
 #               noise        healthy engines log the line too; it is ignored
 #   survives  true if engines also log the line and continue to run. It then explains an end only shortly before it.
 #   alive     true if the line explains why an engine that runs does not answer requests
+#   raised    true if the text counts only in an exception or an abort, because engines also log it as a warning
+#   waits     true if the rank has waited for others. A rank that is behind in its load is then named in its place
+#   announces true if the line stands above a traceback that the engine survives
+#   guess     true if the text has several meanings, or the meaning is inferred. Give each one, and what tells them apart
 #   outlook   whether another start can succeed. Set it only if the text has one meaning:
 #               mayHeal         the default
 #               needsOtherNode  the same start fails again on this node: a file, a package or a device of it is broken
 #               needsChange     the same command fails on every node
+#   host      the facts about the host that are shown with the fault. They are at the end of this table
+#   like      an earlier entry that has the same meaning, remedy, guess, host and variants
 #   meaning   what is wrong, without a full stop
 #   remedy    what to do, without a full stop
 #   codes     error codes: EI0006, or a number as in `error code is 507015` and `ret=507015`
 #   finds     texts that identify the fault, one per line; … stands for any text within the line
 #   samples   lines as logs have them, one per line
 #   source    who documents or has seen it. "documented" and "confirmed" remedies are certain, "advised" ones are not
-#   variants  other texts for the same fault, if a number in the line decides. The names of the numbers are in
-#             LogNumber.swift. The first matching variant replaces title, meaning and remedy.
+#   variants  other meanings of the same text. The first one whose `when` holds replaces title, meaning, remedy, guess
+#             and outlook. `when` joins conditions with &, and alternatives with |:
+#               phase = weights | graphs   the phase of the load, as in loading.yaml
+#               text = A | B               a text in the message, the frames, the earlier exception or the host's facts
+#               own share = 0.7-1          a number of LogNumber.swift
 #
 # Sources: hcomm = error codes of HCCL, CANN = return codes of aclError, FAQ = SGLang's questions about Ascend NPUs,
 # va = vllm-project/vllm-ascend, sg = sgl-project/sglang, gs = gpustack/gpustack.
 
 # ---------------------------------------------------------------- noise
+
+echo:
+  title: SGLang logs its arguments or a request
+  role: noise
+  meaning: the line repeats what an operator or a client has written, so its words say nothing about the engine
+  remedy: nothing
+  finds: |
+    server_args=ServerArgs(
+    Receive: obj=
+    Finish: obj=
+  samples: |
+    [2026-05-06 07:08:09] Receive: obj=GenerateReqInput(text='why is my NPU out of memory')
+  source: SGLang
 
 optional-import:
   title: SGLang skips a module that it cannot import
@@ -57,17 +80,41 @@ client-gone:
     [2026-05-06 07:08:09 TP0] KVTransferError(bootstrap_room=7): Aborted by AbortReq.
   source: SGLang
 
+stock-advice:
+  title: advice that is printed with every error of its kind
+  role: noise
+  meaning: SGLang, PyTorch and CANN print this text whatever the reason is, so it may point the wrong way
+  remedy: read the error above it
+  finds: |
+    Possible solutions:
+    1. set --mem-fraction-static to a smaller
+    2. set --cuda-graph-max-bs
+    . disable torch compile by
+    . disable CUDA graph by
+    Open an issue on GitHub
+    Since the operator is called asynchronously
+    Note: ASCEND_LAUNCH_BLOCKING
+    Rectify the fault based on the error information
+    TraceBack (most recent call last)
+    Extension modules: 
+    frame #
+    Pyspy failed
+  samples: |
+    1. set --mem-fraction-static to a smaller value (e.g., 0.8 or 0.7)
+  source: SGLang, torch_npu
+
 # ---------------------------------------------------------------- containers and hosts
 
 driver-volume:
-  title: the driver directory of the host is missing in the container
+  title: the libraries of the NPU driver are not found
   role: cause
   outlook: needsOtherNode
   meaning: >-
-    the container was started without the driver libraries of the host, so torch_npu cannot load
+    the container was started without the driver directory of the host, or that directory is not in LD_LIBRARY_PATH
   remedy: >-
-    mount these paths of the host into the container: /usr/local/Ascend/driver/lib64, /usr/local/Ascend/driver/version.info,
-    /usr/local/dcmi and /etc/ascend_install.info. On a host without a container, install the driver
+    mount these paths of the host into the container: /usr/local/Ascend/driver/lib64,
+    /usr/local/Ascend/driver/version.info, /usr/local/dcmi and /etc/ascend_install.info. If the file is there, add its
+    directory to LD_LIBRARY_PATH. On a host without a container, install the driver
   finds: |
     libascend_hal.so: cannot open shared object file
     libdrvdsmi_host.so: cannot open shared object file
@@ -80,7 +127,8 @@ no-devices:
   title: the process sees no NPU
   role: cause
   meaning: >-
-    the device files of the NPUs are missing in the container, or ASCEND_RT_VISIBLE_DEVICES hides all NPUs
+    the device files of the NPUs are missing in the container, ASCEND_RT_VISIBLE_DEVICES hides all NPUs, or the driver
+    is not loaded
   remedy: >-
     give the container /dev/davinci0 to /dev/davinci15, /dev/davinci_manager, /dev/devmm_svm and /dev/hisi_hdc. Then check
     ASCEND_RT_VISIBLE_DEVICES, and run npu-smi info in the container
@@ -115,12 +163,15 @@ device-permission:
   source: CANN (documented)
 
 other-container:
-  title: another container holds the NPU
+  title: the driver refuses its management interface
   role: cause
+  survives: true
+  guess: true
   meaning: >-
-    the driver refuses its management interface, mostly because another container uses the same device
+    mostly another container uses the same device. Or the container lacks a device file or a library of the driver
   remedy: >-
-    find the container that has the same /dev/davinci* files (`docker ps`), and end it
+    look for a container that has the same /dev/davinci* files (`docker ps`). If there is none, run npu-smi info in this
+    container
   finds: |
     dcmi module initialize failed … -8005
     dcmi model initialized failed … -8020
@@ -131,6 +182,7 @@ other-container:
 few-cpus:
   title: the container may not use the CPUs to which SGLang binds its processes
   role: cause
+  survives: true
   outlook: needsOtherNode
   meaning: >-
     SGLANG_SET_CPU_AFFINITY=1 binds each rank to fixed CPUs of the host, and the container has only some of them
@@ -145,7 +197,7 @@ few-cpus:
 
 numa-binding:
   title: the container may not bind memory to a NUMA node
-  role: cause
+  role: hint
   meaning: >-
     numactl, or the engine itself, binds memory to a NUMA node, and the container does not allow it
   remedy: >-
@@ -164,42 +216,76 @@ numa-binding:
   source: sg#27368 (advised, on other accelerators)
 
 shared-memory:
-  title: the shared memory (/dev/shm) is too small
+  title: a process got no shared memory (/dev/shm)
   role: cause
+  host: [host-space]
   meaning: >-
     the processes of an engine exchange data through /dev/shm, and it is full. Docker gives a container only 64 MB
   remedy: >-
     check it with df -h /dev/shm; start the container with --shm-size=64g or --ipc=host, or mount a larger /dev/shm on the
     host
   finds: |
-    Bus error
-    exit code -7
-    exit code: -7
-    exitcode: -7
-    exitcode=-7
-    return code = -7
-    return code -7
-    died with signal 7
-    killed by signal: 7
     insufficient shared memory
     /dev/shm … No space left on device
     No space left on device … /dev/shm
     unable to write to file </torch_
     unable to allocate shared memory
   samples: |
-    Scheduler process 3 ended with exit code -7
-    Bus error (core dumped)
     RuntimeError: unable to write to file </torch_41_2>: No space left on device (28)
   source: intelligent-machine-learning/dlrover#1046, hiyouga/LlamaFactory#7315 (advised)
+
+bus-error:
+  title: a process crashed with a bus error
+  role: cause
+  guess: true
+  host: [host-space, host-mount]
+  meaning: >-
+    the process used a mapped file whose page could not be had. Either /dev/shm is full (Docker gives a container only
+    64 MB), or a mapped file became shorter or unreadable
+  remedy: >-
+    run df -h /dev/shm where the engine runs. If it is small, start the container with --shm-size=64g or --ipc=host. If
+    it is not, look in dmesg for errors of a disk or a network file system
+  finds: |
+    Bus error
+    exit code -7
+    xit code: -7
+    exitcode: -7
+    exitcode=-7
+    return code = -7
+    return code -7
+    terminated with -7
+    died with signal 7
+    killed by signal: 7
+  samples: |
+    Scheduler process 3 ended with exit code -7
+    Fatal Python error: Bus error
+  source: intelligent-machine-learning/dlrover#1046, hiyouga/LlamaFactory#7315 (advised), sg#6083
+  variants:
+    - when: text = weight_loader | load_weights | model_loader/ | safetensors
+      title: a bus error while a file of the weights was read
+      meaning: >-
+        the process crashed in the code that reads the weights. A mapped file of the weights could not be read: its
+        storage failed for a moment, or the file was cut short or replaced
+      remedy: >-
+        look in dmesg for errors of the disk or of NFS, and check the files (`glm-agent doctor`). If the storage is
+        shared, copy the weights to a local disk
+    - when: phase = weights
+      guess: true
+      meaning: >-
+        probably a mapped file of the weights could not be read, because its storage failed or the file is cut short. A
+        full /dev/shm gives the same signal
+      remedy: >-
+        look in dmesg for errors of the disk or of NFS, and check the files (`glm-agent doctor`). If both are sound, run
+        df -h /dev/shm where the engine runs
 
 space:
   title: no space left on a disk
   role: cause
-  meaning: >-
-    a file system is full. This has nothing to do with the memory of the NPU
+  host: [host-space]
+  meaning: a file system is full, or has no inodes left. This has nothing to do with the memory of the NPU
   remedy: >-
-    find it with df -h: often it holds the cache of compiled kernels or the logs of CANN (~/ascend/log). Free some space, or
-    move the cache to another disk
+    find it with df -h and df -i where the engine runs: often it is /dev/shm, or holds the cache of compiled kernels.
+    Free some space, or move the cache to another disk
   finds: |
     No space left on device
     Disk quota exceeded
@@ -210,8 +296,7 @@ space:
 open-files:
   title: the process may not open more files
   role: cause
-  meaning: >-
-    the limit of open files is too low for this engine
+  meaning: the limit of open files is too low for this engine, or the engine does not close its connections
   remedy: >-
     raise it to at least 100000: LimitNOFILE of the service, --ulimit nofile of the container, or ulimit -n
   finds: |
@@ -233,11 +318,19 @@ loopback-name:
     set GLOO_SOCKET_IFNAME to the network interface of the node, or correct the line with the host name in /etc/hosts
   finds: |
     connectFullMesh failed … remote=[127.
-    Using the loopback address as fallback
   samples: |
     RuntimeError: Gloo connectFullMesh failed with [pair.cc:152] timed out connecting: SO_ERROR: Connection refused, remote=[127.0.0.1]:14215
-    [W ProcessGroupGloo.cpp:721] Warning: Unable to resolve hostname to a (local) address. Using the loopback address as fallback.
   source: sg#3226, aws-samples/aws-do-eks#69 (confirmed on other accelerators)
+
+loopback-fallback:
+  title: Gloo uses the loopback address, because the name of the host has no address
+  role: hint
+  like: loopback-name
+  finds: |
+    Using the loopback address as fallback
+  samples: |
+    [W ProcessGroupGloo.cpp:721] Warning: Unable to resolve hostname to a (local) address. Using the loopback address as fallback.
+  source: PyTorch
 
 host-interface:
   title: a network interface does not exist on this host
@@ -288,6 +381,7 @@ stuck:
 EI0015:
   title: some ranks did not connect
   role: witness
+  waits: true
   meaning: >-
     the root of the communicator waited for ranks that never connected: they were not started, have ended, or use another
     host interface
@@ -311,6 +405,7 @@ EI0015:
 EI0006:
   title: no link to a rank over the fabric
   role: witness
+  waits: true
   meaning: >-
     two dies did not connect in time (HCCL_CONNECT_TIMEOUT): the other rank ended or was late, or the dies of the two nodes
     share no working network. If the log names several pairs, the earliest one matters
@@ -345,9 +440,12 @@ EI0001:
 EI0002:
   title: a collective waited too long
   role: witness
+  waits: true
   meaning: >-
     another rank sent no notification within HCCL_EXEC_TIMEOUT: it has ended, hangs or runs another operation
-  remedy: look for the rank that failed or stopped earlier
+  remedy: >-
+    look for the rank that failed or stopped earlier. If there is none, the ranks ran different operations: compare
+    their settings (`glm-agent doctor`)
   codes: EI0002
   samples: |
     RuntimeError: [PID: 77] EI0002: The wait execution of the Notify register times out
@@ -390,10 +488,13 @@ EI0005:
 queue-pairs:
   title: HCCL got no RDMA queue pair
   role: cause
+  guess: true
   meaning: >-
-    an old driver has run out of queue pairs. The message speaks of memory, but the memory of the NPU is not the problem
+    the NIC of the die has no queue pair left, although the message speaks of memory. In the known reports the driver
+    was old. Many communicators or processes on one die can use them up too
   remedy: >-
-    upgrade the driver and the firmware of the NPU: 23.0.7 had this fault, 25.5.0 does not
+    upgrade the driver and the firmware of the NPU if they are old: 23.0.7 had this fault, 25.5.0 does not. Otherwise
+    see which processes use the die (`glm-agent doctor`)
   finds: |
     resource[qp]
     resource[QP]
@@ -405,14 +506,23 @@ queue-pairs:
 EI0007:
   title: HCCL got no memory or other resource of the NPU
   role: cause
-  meaning: the die has no memory or resource left for a communicator
+  guess: true
+  meaning: the die has no memory, or no streams or notifies, left for a communicator. The line names the resource
   remedy: >-
-    see which process uses the die (`glm-agent doctor`); lower HCCL_BUFFSIZE or --mem-fraction-static
+    see which process uses the die (`glm-agent doctor`). If the resource is memory, lower --mem-fraction-static.
+    Otherwise capture fewer batch sizes (--cuda-graph-bs)
   codes: EI0007 EI0011
   samples: |
     RuntimeError: [PID: 77] EI0007: Failed to allocate resource[DeviceMemory]
     EI0011: no more notifies
   source: hcomm (documented), va#3141
+  variants:
+    - when: text = DeviceMemory
+      title: HCCL got no memory of the NPU
+      meaning: the die has no memory left for the buffer of a communicator
+      remedy: >-
+        see which process uses the die (`glm-agent doctor`). If there is no other, lower --mem-fraction-static, or
+        HCCL_BUFFSIZE if it is larger than in the profile
 
 EI0008:
   title: versions of HCCL differ between ranks
@@ -461,9 +571,12 @@ EI0012:
 
 EI0013:
   title: an RDMA operation failed
-  role: cause
-  meaning: "RoCE reported a completion error: a link or a switch lost packets"
-  remedy: check the optical links and switch ports (hccn_tool -link_stat -g, -optical -g)
+  role: witness
+  meaning: >-
+    RoCE reported a completion error. Either the process of the other rank has ended, or a link or a switch lost packets
+  remedy: >-
+    look for a rank that ended earlier. If there is none, check the optical links and switch ports (hccn_tool -link_stat
+    -g, -optical -g)
   codes: EI0013
   samples: |
     RuntimeError: [PID: 77] EI0013: RDMA communication failed
@@ -497,7 +610,7 @@ EI0019:
 EI0020:
   title: the port of the NPU's own NIC is taken
   role: cause
-  meaning: "two processes use one die: port 16666 of its NIC is already in use"
+  meaning: port 16666 of the NIC of the die is already in use, so two processes or two communicators use one die
   remedy: >-
     end the other process on that die (`glm-agent doctor` names it). If both must run, set HCCL_NPU_SOCKET_PORT_RANGE
   codes: EI0020
@@ -509,13 +622,15 @@ EI0020:
   source: hcomm (documented); va#4725, va#11968
 
 EJ0001:
-  title: a process of an older launch still holds the die
+  title: the communication service of the die (HCCP) could not start
   role: cause
+  guess: true
   meaning: >-
-    the communication service of the die (HCCP) could not start, because an earlier process still uses it
+    mostly a process of an older launch still holds the die. If there is none, the driver or the network settings of the
+    die are wrong
   remedy: >-
-    end the old processes on every node of the group (`glm-agent doctor` names them), wait ten seconds, and start the group
-    again
+    end the old processes on every node of the group (`glm-agent doctor` names them), wait ten seconds, and start the
+    group again. If there are none, check the die with npu-smi info and hccn_tool -ip -g
   codes: EJ0001
   finds: |
     Maybe the last training process is running
@@ -538,13 +653,31 @@ buffer-too-small:
     HCCL_BUFFSIZE_EP is too SMALL, maxBs = 64, h = 6144, NEEDED_HCCL_BUFFSIZE = 600MB, HCCL_BUFFSIZE=256MB.
   source: va#16835 (advised)
 
+dispatch-tokens:
+  title: the exchange between experts refuses the size of a batch
+  role: cause
+  guess: true
+  meaning: >-
+    a rank has more tokens in its batch than the dispatch was set up for. Or the ranks disagree about the size of the
+    batch
+  remedy: >-
+    raise SGLANG_DEEPEP_NUM_MAX_DISPATCH_TOKENS_PER_RANK to the largest batch of one rank, times the draft tokens of
+    speculative decoding. Or capture smaller batches (--cuda-graph-bs) and lower --max-running-requests
+  finds: |
+    globalBS is invalid
+    <= num_max_dispatch_tokens_per_rank
+  samples: |
+    EZ9999: globalBS is invalid, but got globalBS=512, bs=48, epWorldSize=16.
+  source: sg#23246 (confirmed)
+
 # ---------------------------------------------------------------- memory of the NPU
 
 memory-unbalanced:
-  title: another process holds memory of some dies
+  title: some dies have much less free memory than the others
   role: cause
   survives: true
-  meaning: before the load, some dies of the group have much less free memory than the others
+  raised: true
+  meaning: before the load, another process held memory of these dies. It may be an older engine that was still ending
   remedy: find the process on every node (`glm-agent doctor`, npu-smi info) and end it
   finds: |
     The memory capacity is unbalanced
@@ -593,21 +726,47 @@ weights-memory:
         run npu-smi info before the next launch. If the die is not nearly empty, end the process that holds it. If it is,
         spread the model over more dies
 
+cache-full:
+  title: the KV cache is full
+  role: cause
+  meaning: the running requests need more tokens than the pool of the KV cache has. The die itself may have free memory
+  remedy: >-
+    lower --max-running-requests or --chunked-prefill-size, or limit the length of requests. If the die has free memory,
+    a larger --mem-fraction-static gives a larger pool
+  finds: |
+    Decode out of memory. Try
+    Prefill out of memory
+    Out of memory. Try to lower your batch size
+    alloc_req_slots runs out of memory
+  samples: |
+    RuntimeError: Prefill out of memory. Try to lower your batch size.
+  source: sg#30743, sg#26265 (confirmed)
+
+retractions:
+  title: the KV cache is full, so requests are taken back and computed again
+  role: hint
+  like: cache-full
+  finds: |
+    KV cache pool is full
+    Decode out of memory happened
+  samples: |
+    [2026-05-06 07:08:09 TP0] KV cache pool is full. Retract requests. #retracted_reqs: 2
+  source: SGLang
+
 npu-memory:
   title: out of memory on the NPU
   role: cause
   meaning: >-
     the memory of the die is too small for weights, cache and communicators, or another process uses a part of it
   remedy: >-
-    run npu-smi info while the group is stopped. If the die is not nearly empty, another process holds the memory, so end
-    that process. If it is, lower --mem-fraction-static by 0.05, or lower --max-running-requests, the graph batch sizes or
-    HCCL_BUFFSIZE
+    run npu-smi info while the group is stopped. If the die is not nearly empty, another process holds the memory, so
+    end that process. If it is, lower --mem-fraction-static by 0.05, or lower --max-running-requests, the graph batch
+    sizes or HCCL_BUFFSIZE
   codes: 207001 207018 EL0004
   finds: |
     NPU out of memory
     out of memory. Tried to allocate
-    Decode out of memory
-    Prefill out of memory
+    torch.OutOfMemoryError
   samples: |
     torch.OutOfMemoryError: NPU out of memory. Tried to allocate 1 GiB
     RuntimeError: NPU function error: aclrtMalloc, error code is 207001
@@ -615,26 +774,47 @@ npu-memory:
   source: CANN (documented), va#3141; sg#29838, sg#25453 (advised)
   variants:
     - when: share of others = 0.3-1
-      title: out of memory on the NPU, and another process holds much of it
+      title: out of memory on the NPU, and much of it is held outside of PyTorch
+      guess: true
       meaning: >-
-        this process uses only a part of the die, and the rest is not free either. Another process uses the die
+        PyTorch of this process holds only a part of the die, and the rest is not free either. Probably another process
+        uses the die. Buffers of HCCL and graphs also take memory outside of PyTorch
       remedy: >-
-        find the other process (`glm-agent doctor`, npu-smi info) and end it. --mem-fraction-static is not the problem
+        find the other process (`glm-agent doctor`, npu-smi info) and end it. If there is none, compare HCCL_BUFFSIZE
+        and the graph batch sizes with the profile
+    - when: phase = weights
+      title: out of memory on the NPU while the weights were loaded
+      meaning: >-
+        the memory ran out before the KV cache was allocated, so --mem-fraction-static has no effect. The weights are
+        too large for this number of dies, they are loaded without their quantisation, or another process uses the die
+      remedy: >-
+        run npu-smi info while the group is stopped. If the die is nearly empty, check --quantization, and spread the
+        model over more dies
+    - when: phase = graphs
+      meaning: >-
+        the weights and the KV cache leave too little memory for the graphs, or another process uses a part of the die
+      remedy: >-
+        lower --mem-fraction-static by 0.05, or capture fewer and smaller batches (--cuda-graph-bs). `glm-agent doctor`
+        names other processes on the die
     - when: own share = 0.7-1
-      title: out of memory on the NPU
       meaning: >-
         the engine itself has filled the die: weights and KV cache leave too little memory for the work on a request
       remedy: >-
-        lower --mem-fraction-static by 0.05. If that does not help, lower --max-running-requests, the graph batch sizes or
-        HCCL_BUFFSIZE
+        lower --mem-fraction-static by 0.05. If that does not help, lower --chunked-prefill-size, --max-running-requests
+        or the graph batch sizes
 
 host-memory:
-  title: out of memory on the host
+  title: the host refused memory
   role: cause
+  survives: true
+  guess: true
+  host: [host-kills]
   meaning: >-
-    the host has no memory left, or the engine has reached the limit of its container or control group
+    the host has no memory left, or the process has reached a limit: of its container, of locked memory (ulimit -l), or
+    of mappings (vm.max_map_count)
   remedy: >-
-    see what uses the memory (free -g, dmesg); raise the limit of the container or control group
+    compare the size in the line with free -g and with the limit of the container. If enough is free, check the two
+    other limits
   finds: |
     can't allocate memory
     Cannot allocate memory
@@ -642,6 +822,7 @@ host-memory:
     MemoryError
     oom-kill
     Out of memory: Killed process
+    Not enough host memory
   samples: |
     DefaultCPUAllocator: can't allocate memory: you tried to allocate 8 bytes
   source: PyTorch (documented)
@@ -700,6 +881,7 @@ remote-error:
 allocator-kernel:
   title: a kernel of SGLang's cache allocator failed on the die
   role: cause
+  guess: true
   meaning: SGLang's allocator for the KV cache has a known fault on NPUs
   remedy: >-
     install a newer SGLang for NPUs. SGLang's questions and answers about Ascend NPUs name the change
@@ -712,11 +894,13 @@ allocator-kernel:
 kernel-address:
   title: a kernel failed on the die, because it used an address out of range
   role: cause
+  guess: true
   meaning: >-
-    the kernel read or wrote outside its buffer. This is a fault of software or settings, not of the die
+    the kernel read or wrote outside its buffer. Mostly software or settings are the reason: an input that the kernel
+    does not expect, or packages that do not fit together
   remedy: >-
-    raise HCCL_BUFFSIZE: it may be too small for the exchange between experts. If that does not help, run without graphs, or
-    without speculative decoding. Then compare CANN, torch_npu and sgl-kernel-npu with the versions in the profile
+    run without graphs, or without speculative decoding, to find the part that fails. Compare CANN, torch_npu and
+    sgl-kernel-npu with the versions in the profile. Suspect the die only if it is always the same one
   finds: |
     error code = 0x800000
     DDR address of the MTE instruction is out of range
@@ -724,10 +908,21 @@ kernel-address:
   samples: |
     EZ9999[PID: 3656] 2026-05-22-20:20:52.577.656 (EZ9999): The error from device(chipId:4, dieId:0), there is an exception of fftsplus aivector error, core id is 15, error code = 0x800000
   source: va#2674, va#6131, va#9503 (advised)
+  variants:
+    - when: text = MoeDistribute | deep_ep | deepep
+      guess: true
+      meaning: >-
+        the exchange between experts read or wrote outside its buffer. HCCL_BUFFSIZE may be too small for it, or the
+        batch too large
+      remedy: >-
+        compare HCCL_BUFFSIZE and SGLANG_DEEPEP_NUM_MAX_DISPATCH_TOKENS_PER_RANK with the profile, and raise them if the
+        batches are larger. If that does not help, run without graphs
 
 operator-library:
   title: the library of an operator cannot be loaded
   role: cause
+  survives: true
+  guess: true
   meaning: >-
     the AI CPU of the die did not find the library of an operator, because a package of CANN is missing or does not fit
   remedy: >-
@@ -765,6 +960,16 @@ die-exception:
     there is an exception of fftsplus aicore error, core id is 3
     [ERROR] IDEDD(7,python3):2026-05-06-07:08:09.101.202 [a.cc:1] fault kernel_name=MoeDistributeDispatch
   source: CANN (documented), va#8015, va#8360, va#10271, FAQ
+  variants:
+    - when: text = 507014 | 507017 | 507034 | aicore timeout | core execution times out
+      title: a kernel on the die did not end in time
+      guess: true
+      meaning: >-
+        either the kernel waited for a rank that has failed or is late, or the kernel itself hangs. Kernels that
+        exchange data, such as MoeDistribute, wait for other ranks
+      remedy: >-
+        look for an earlier error or end of another rank. If there is none, compare CANN, torch_npu and sgl-kernel-npu
+        with the versions in the profile
 
 kernel-timeout:
   title: a kernel on the die did not end in time
@@ -784,8 +989,8 @@ captured-stream:
   title: an operation is not allowed while a graph is captured
   role: cause
   meaning: >-
-    the engine captured a graph, and an operation waited for the same stream meanwhile. This is a fault of the software, not
-    of the memory or the die. If memory ran out just before (207001), that is the reason
+    the engine captured a graph, and an operation waited for the same stream meanwhile. Mostly this is a fault of the
+    software. If memory ran out just before (207001), that is the reason
   remedy: >-
     look for an error with 207001 before this one. If there is none, run without graphs (--disable-cuda-graph), or update
     SGLang and torch_npu
@@ -809,11 +1014,11 @@ die-number:
     numbers must rise and be separated by commas without spaces; the runtime ignores all numbers after a mistake
   codes: 107001
   finds: |
-    set ASCEND_RT_VISIBLE_DEVICES
     invalid device=
     input visible devices:
     Invalid device ID
     invalid device ID
+    set ASCEND_RT_VISIBLE_DEVICES: … error
   samples: |
     RuntimeError: NPU function error: aclrtSetDevice, error code is 107001
     EE1001: [PID: 42] 2026-05-06-07:08:09.101.202 The argument is invalid.Reason: set ASCEND_RT_VISIBLE_DEVICES:4 error, input data rang[0-2)
@@ -844,11 +1049,12 @@ die-lost:
   source: CANN (documented)
 
 no-streams:
-  title: the die has no streams left
+  title: the die has no streams or like resources left
   role: cause
+  guess: true
   meaning: the engine uses more streams, events or graphs than the die has
   remedy: capture fewer batch sizes (--cuda-graph-bs), or run fewer processes on the die
-  codes: 207005 207008
+  codes: 207005 207008 EL0006 EL0007 EL0008 EL0009
   samples: |
     RuntimeError: NPU function error: aclrtCreateStream, error code is 207005
   source: CANN (documented); the remedy is inferred
@@ -856,19 +1062,22 @@ no-streams:
 graph-limit:
   title: an internal error of the runtime
   role: wrapper
-  meaning: >-
-    the runtime does not say what failed. While graphs are captured, mostly too many of them are the reason
-  remedy: >-
-    if graphs were being captured, capture ten batch sizes or fewer (--cuda-graph-bs), or install CANN 8.5 with torch_npu
-    2.8. Otherwise read the lines around it (`glm-agent logs`)
+  meaning: the runtime does not say what failed
+  remedy: read the lines around it (`glm-agent logs`), and CANN's logs on that node (~/ascend/log/debug/plog)
   codes: 507000
   samples: |
     RuntimeError: NPU function error: capture, error code is 507000
   source: CANN (documented), FAQ (advised)
+  variants:
+    - when: phase = graphs
+      guess: true
+      meaning: the runtime does not say what failed. While graphs are captured, mostly too many of them are the reason
+      remedy: capture ten batch sizes or fewer (--cuda-graph-bs), or install CANN 8.5 with torch_npu 2.8
 
 copy-error:
   title: a copy by the die failed
   role: wrapper
+  guess: true
   meaning: >-
     the DMA engine of the die reported an error, without a reason. Often memory ran out, or another
     process used the die
@@ -893,6 +1102,7 @@ task-scheduler:
 task-exception:
   title: an internal task of the die raised an exception
   role: wrapper
+  guess: true
   meaning: the runtime gives no reason. In one report, another process used the same die
   remedy: read the lines around it, and see which processes use the die (`glm-agent doctor`)
   codes: 507049
@@ -917,6 +1127,7 @@ driver-error:
 transfer-memory:
   title: MemFabric could not reserve memory on the NPU
   role: cause
+  guess: true
   meaning: >-
     the library for the transfer of the KV cache did not get memory of the die. Error 3 in the line is not a lack of memory.
     The reason is not certain: ASCEND_RT_VISIBLE_DEVICES may hide the physical number of the die
@@ -931,9 +1142,11 @@ transfer-memory:
 transfer-engine:
   title: the transfer engine could not be initialised
   role: cause
+  guess: true
   meaning: >-
-    the rank did not reach the MemFabric store at ASCEND_MF_STORE_URL within two minutes: the prefill group with the store
-    does not run, or the address or port is wrong
+    mostly the rank did not reach the MemFabric store at ASCEND_MF_STORE_URL: the prefill group with the store does not
+    run, or the address or port is wrong. If the error came at once and not after two minutes, the lines of MemFabric
+    before it have another reason
   remedy: >-
     check that ASCEND_MF_STORE_URL has the address of the first prefill node and a free port, that rank 0 of the first
     prefill group runs, and that this node can reach its store port (`glm-agent doctor`); restart that group before this one
@@ -946,6 +1159,7 @@ transfer-engine:
 worker-ports:
   title: rank 0 did not send its ports
   role: witness
+  waits: true
   meaning: this node waited ten minutes for rank 0 of the group
   remedy: >-
     read the log of rank 0, and check that its dist-init port can be reached (`glm-agent doctor`)
@@ -959,9 +1173,11 @@ port-in-use:
   title: a port is in use
   role: cause
   survives: true
-  meaning: another process, often one of an older launch, holds a port that the engine needs
+  meaning: >-
+    something holds a port that the engine needs: a process of an older launch, another service, or an outgoing
+    connection
   remedy: >-
-    find this process (`glm-agent doctor`, ss -ltnp) and end it; no other SGLang may run on the node
+    see what holds the port (`glm-agent doctor`, ss -tanp). End it if it is an old engine. Otherwise choose another port
   finds: |
     Port is already in use
     Address already in use
@@ -974,10 +1190,12 @@ port-in-use:
   source: SGLang
 
 no-dist-init:
-  title: --dist-init-addr is missing
+  title: an address is empty
   role: cause
-  outlook: needsChange
-  meaning: the group has several nodes, and its ranks do not know where to connect
+  guess: true
+  meaning: >-
+    mostly --dist-init-addr is missing, so the ranks of a group with several nodes do not know where to connect. The
+    frames show if it is another address
   remedy: >-
     add --dist-init-addr to the profile; glm-agent has added it to the published mixed profile
   finds: |
@@ -990,22 +1208,27 @@ weights-broken:
   title: a file of the weights cannot be read
   role: cause
   outlook: needsOtherNode
-  meaning: a file is incomplete or damaged, for example because a copy was interrupted
-  remedy: >-
-    compare sizes and checksums with another node (`glm-agent doctor`), and copy the file again
+  host: [host-mount]
+  meaning: >-
+    a file is incomplete or damaged: a copy or download was interrupted, or the file is only a git-lfs pointer
+  remedy: find the file with `glm-agent doctor`, and download or copy it again
   finds: |
-    SafetensorError
     MetadataIncompleteBuffer
     HeaderTooLarge
     InvalidHeaderDeserialization
+    SafetensorError … deserializing header
+    PytorchStreamReader failed
   samples: |
     safetensors_rust.SafetensorError: MetadataIncompleteBuffer
   source: zai-org/GLM-4#128, lyogavin/airllm#137 (confirmed)
 
 weights-missing:
-  title: the weights are missing
+  title: files of the model are not found
   role: cause
-  meaning: the model path does not contain the weights on this node
+  host: [host-mount]
+  meaning: >-
+    the model path does not exist on this node or in its container, is not mounted yet, or lacks the file that the line
+    names
   remedy: >-
     the path must be the same on every node: mount or copy the weights (`glm-agent doctor` compares them)
   finds: |
@@ -1016,9 +1239,32 @@ weights-missing:
     does not appear to have a file named
     Can't load the configuration of
     Can't load tokenizer for
+    Repo id must be in the form
   samples: |
     RuntimeError: Cannot find any model weights with `/m`
   source: SGLang, transformers
+
+model-unknown:
+  title: the installed software does not know this model
+  role: cause
+  raised: true
+  guess: true
+  meaning: >-
+    mostly the installed transformers or SGLang is older than the model. Or config.json has a wrong model type, or the
+    model's own code needs --trust-remote-code
+  remedy: >-
+    compare the version of transformers with transformers_version in config.json, and install the versions that the
+    profile names
+  finds: |
+    Transformers does not recognize this architecture
+    has no SGLang implementation
+    has no SGlang implementation
+    Model architectures … are not supported
+    Tokenizer class … does not exist
+    Unrecognized configuration class
+  samples: |
+    ValueError: Tokenizer class NewTokenizer does not exist or is not currently imported.
+  source: zai-org/GLM-5#22 (confirmed)
 
 arguments:
   title: the installed SGLang refuses an argument of its command line
@@ -1033,13 +1279,30 @@ arguments:
     error: ambiguous option
     error: argument -
     error: the following arguments are required
+    launch_server.py: error: 
+    sglang serve: error: 
   samples: |
     launch_server.py: error: unrecognized arguments: --nsa
   source: areal-project/AReaL#428, sg#4116 (confirmed)
 
+sizes:
+  title: a size cannot be divided among the ranks
+  role: cause
+  raised: true
+  outlook: needsChange
+  meaning: the parallel sizes do not fit each other or the model. The line and the frame name the size
+  remedy: choose --tp-size, --dp-size and --ep-size so that they divide it, as in a published profile
+  finds: |
+    is not divisible by
+    must be divisible by
+  samples: |
+    AssertionError: 20 is not divisible by 16
+  source: SGLang
+
 operator-missing:
   title: an operator is missing in the installed CANN
   role: cause
+  survives: true
   outlook: needsOtherNode
   meaning: >-
     CANN is older than this SGLang needs, or the package of custom operators is not installed, or its set_env.bash was not
@@ -1055,11 +1318,14 @@ operator-missing:
   source: va#5158, va#7095, va#9258 (inferred)
 
 kernel-package:
-  title: the installed sgl-kernel-npu does not fit this SGLang
+  title: a package of kernels does not fit this SGLang
   role: cause
+  raised: true
   outlook: needsOtherNode
-  meaning: SGLang calls a kernel that the installed package sgl-kernel-npu does not have
-  remedy: install the sgl-kernel-npu version that belongs to this SGLang
+  meaning: >-
+    SGLang calls a kernel that is not installed: sgl-kernel-npu or torch_npu is missing or has another version than this
+    SGLang needs
+  remedy: install the versions of sgl-kernel-npu and torch_npu that belong to this SGLang
   finds: |
     '_OpNamespace' 'npu' object has no attribute
     No module named 'sgl_kernel_npu
@@ -1070,6 +1336,7 @@ kernel-package:
 operator-abi:
   title: a library of NNAL or ATB does not fit the installed PyTorch
   role: cause
+  raised: true
   outlook: needsOtherNode
   meaning: the library was built for another C++ ABI or another version
   remedy: >-
@@ -1082,7 +1349,7 @@ operator-abi:
   source: Ascend/pytorch#99 (advised)
 
 compiler-version:
-  title: the compiler of CANN is older than triton-ascend needs
+  title: the compiler of CANN does not fit triton-ascend
   role: cause
   outlook: needsOtherNode
   meaning: triton-ascend gives the compiler an argument that it does not know
@@ -1093,10 +1360,25 @@ compiler-version:
     bishengir-compile: Unknown command line argument '--enable-hivm'
   source: sg#14783 (inferred)
 
+triton-backend:
+  title: Triton has no usable backend
+  role: cause
+  raised: true
+  guess: true
+  meaning: >-
+    mostly the package triton was installed over triton-ascend, or triton-ascend is missing. Or the process sees no NPU
+  remedy: run pip list | grep triton. Uninstall both packages, then install only triton-ascend
+  finds: |
+    active drivers (
+  samples: |
+    RuntimeError: 0 active drivers ([]). There should only be one.
+  source: triton-lang/triton-ascend#277 (confirmed)
+
 software:
-  title: software is missing or incompatible
+  title: a module or a library cannot be loaded
   role: cause
   survives: true
+  raised: true
   meaning: a Python module or a library is missing, or has the wrong version
   remedy: >-
     check the `source:` files of the profile, and compare the installed packages with its versions
@@ -1105,9 +1387,50 @@ software:
     ImportError
     undefined symbol
     cannot open shared object file
+    ' not found (required by 
   samples: |
     ModuleNotFoundError: No module named 'memfabric_hybrid'
   source: Python
+  variants:
+    - when: text = libatb | libasdops | libmki
+      title: a library of NNAL cannot be loaded
+      outlook: needsOtherNode
+      meaning: NNAL (ATB) is not installed, or its set_env.sh was not read
+      remedy: install the NNAL package of this CANN, and add /usr/local/Ascend/nnal/atb/set_env.sh to `source:`
+    - when: text = static TLS block
+      meaning: >-
+        the library needs thread-local memory that is only available at the start of the process. The memory of the host
+        is not the problem
+      remedy: name that library in LD_PRELOAD
+    - when: text = GLIBC_ | GLIBCXX_ | CXXABI_
+      outlook: needsOtherNode
+      meaning: the library was built for a newer C or C++ runtime than the one that was loaded
+      remedy: install a build for this system, or put a newer libstdc++ first in LD_LIBRARY_PATH
+    - when: text = undefined symbol
+      outlook: needsOtherNode
+      meaning: the library was built for another version of a library that it uses, such as PyTorch or CANN
+      remedy: >-
+        install versions that belong together, as the profile names them. Check that LD_LIBRARY_PATH has only one
+        version of each
+    - when: text = libcuda | libnvidia | libnvrtc | libcublas
+      outlook: needsOtherNode
+      meaning: a package for CUDA is installed, or the engine took a code path for CUDA. The frame names the package
+      remedy: install the build of that package for NPUs, or remove it. Check --device and the backends in the command
+    - when: text = cannot open shared object
+      outlook: needsOtherNode
+      meaning: the library is not installed, or its directory is not in LD_LIBRARY_PATH
+      remedy: >-
+        search for the file. If it is there, add the set_env.sh of its package to `source:`. If it is not, install the
+        package
+    - when: text = No module named
+      outlook: needsOtherNode
+      meaning: >-
+        the module is not installed for the engine's Python, or its package has another version, or a set_env.sh that
+        extends PYTHONPATH was not read
+      remedy: install the version that the package in the frame needs, and check the `source:` files of the profile
+    - when: text = cannot import name
+      meaning: the package in the frame expects another version of the package that the line names
+      remedy: install versions of these two packages that fit together
 
 # ---------------------------------------------------------------- an engine that runs and does not answer
 
@@ -1159,15 +1482,16 @@ transfer-slots:
   source: memfabric-hybrid 1.3.0 without an NPU (confirmed)
 
 cache-transfer:
-  title: the KV cache of a request did not arrive from the prefill
+  title: the transfer of the KV cache of a request failed
   role: witness
   survives: true
   alive: true
   meaning: >-
-    the prefill group has a problem, or the link between the prefill and the decode group is broken
+    the prefill group has a problem or is overloaded, the request did not reach it, or the link between the prefill and
+    the decode group is broken
   remedy: >-
-    read the log of the prefill group, and check the link (`glm-agent doctor`). A larger
-    SGLANG_DISAGGREGATION_WAITING_TIMEOUT only makes the request wait longer
+    read the log of the other group, and check the link (`glm-agent doctor`). If only some requests fail under load, see
+    `glm-agent why --slow`. A larger SGLANG_DISAGGREGATION_WAITING_TIMEOUT only makes the request wait longer
   finds: |
     KVTransferError
     KVPoll.WaitingForInput
@@ -1180,11 +1504,25 @@ cache-transfer-corrupted:
   role: cause
   survives: true
   alive: true
+  guess: true
   meaning: under load, the transfer of one request wrote into the buffer of another one
   remedy: >-
     start the prefill groups with --disable-overlap-schedule. This does not always help; then update SGLang
   finds: |
     Context corruption detected
+  samples: |
+    RuntimeError: Context corruption detected
+  source: FAQ (advised)
+
+out-of-step:
+  title: a rank received another message than it expected
+  role: cause
+  guess: true
+  meaning: >-
+    the ranks run different collective operations. Either their settings or versions differ, or a fault of SGLang has
+    put them out of step, which was seen on prefill groups under load
+  remedy: compare the nodes (`glm-agent doctor`). If they agree, try --disable-overlap-schedule, or update SGLang
+  finds: |
     op.preamble.length <= op.nbytes
   samples: |
     [enforce fail at pair.cc:456] op.preamble.length <= op.nbytes. 12 vs 8
@@ -1192,7 +1530,7 @@ cache-transfer-corrupted:
 
 no-progress:
   title: the scheduler does not answer the health check
-  role: unknown
+  role: hint
   survives: true
   alive: true
   meaning: >-
@@ -1208,20 +1546,41 @@ no-progress:
 
 # ---------------------------------------------------------------- ranks that wait for others
 
+load-wait:
+  title: a rank did not finish loading the weights in time
+  role: witness
+  waits: true
+  guess: true
+  host: [host-mount, host-kills]
+  meaning: >-
+    the other ranks had loaded, and gave up waiting. Mostly the late rank reads from slow or shared storage. If its log
+    stops or has an error, it hangs or has ended
+  remedy: >-
+    see in the log of the late rank whether it still read files. If so, copy the weights to a local disk, or start again
+    while they are in the page cache
+  finds: |
+    could finish the model loading
+  samples: |
+    ValueError: TP rank 4 could finish the model loading, but there are other ranks that didn't finish loading.
+  source: sg#39629, sg#5457 (confirmed)
+
 meeting:
   title: the ranks did not connect to each other
   role: witness
+  waits: true
   meaning: >-
-    torch.distributed waited for ranks that did not connect, or could not reach rank 0
+    torch.distributed waited for ranks that did not connect, or could not reach rank 0. A rank was late or has ended, or
+    the network between the hosts does not let it through
   remedy: >-
-    find the missing rank and read its log; check that the dist-init address can be reached
+    read the log of the missing rank. If it waited too, check the dist-init address, GLOO_SOCKET_IFNAME and the firewall
+    (`glm-agent doctor`)
   finds: |
     DistStoreError
     clients joined
     The client socket has timed out
-    client socket has failed to connect
     DistNetworkError
     connectFullMesh failed
+    Socket Timeout
   samples: |
     torch.distributed.DistStoreError: Timed out; 1/2 clients joined.
   source: PyTorch
@@ -1229,12 +1588,14 @@ meeting:
 collective-timeout:
   title: a rank waited too long for others
   role: witness
+  waits: true
   meaning: an operation over all ranks did not end in time
   remedy: look for the rank that failed or stopped earlier
   finds: |
-    Timed out waiting
     wait timeout after
     Watchdog caught collective operation timeout
+    Timed out waiting … operation to complete
+    failed to pass monitoredBarrier
   samples: |
     RuntimeError: [x/gloo/tcp/unbound_buffer.cc:78] Timed out waiting 1800000ms for recv operation to complete
   source: PyTorch
@@ -1242,10 +1603,14 @@ collective-timeout:
 watchdog:
   title: a batch did not end in time
   role: witness
+  guess: true
   meaning: >-
-    the watchdog of SGLang ended a scheduler because its batch made no progress: it waited for another rank, or its die hangs
+    a batch made no progress until the watchdog of SGLang fired. The scheduler waited for a rank that failed, all ranks
+    wait for each other, a kernel hangs, or the batch was only very slow
   remedy: >-
-    look for the rank that failed or stopped earlier. If there is none, look for a faulty die (`npu-smi info`)
+    look for a rank that failed or stopped earlier. If all ranks logged this together, it is probably a deadlock in the
+    software: install py-spy so that SGLang logs the stacks, and try without speculative decoding or overlap scheduling.
+    If it is always one die, check it (`npu-smi info`)
   finds: |
     watchdog timeout
   samples: |
@@ -1254,30 +1619,107 @@ watchdog:
 
 # ---------------------------------------------------------------- crashes, and what only says that something failed
 
+aborted:
+  title: native code ended the process
+  role: unknown
+  meaning: a C++ exception was not caught, or a library could not be linked. The message has the reason
+  remedy: act on the message, and read the log lines before it (`glm-agent logs`)
+  source: C++
+
 crashed:
   title: a process crashed
   role: unknown
-  meaning: "native code failed: a library, a driver, or an abort"
-  remedy: read the log lines before it (`glm-agent logs`), look for a core file, and read dmesg
+  meaning: >-
+    native code failed: a library, a driver, or an abort. If there is a frame, it shows the Python code that called it
+  remedy: >-
+    compare the version of the package in the frame with the profile. Read the log lines before it (`glm-agent logs`)
+    and dmesg
   finds: |
     Fatal Python error
     Segmentation fault
     Aborted (core dumped)
     double free or corruption
+    Illegal instruction
+    free(): invalid
+    malloc(): 
+    xit code: -11
+    exit code -11
+    terminated with -11
+    xit code: -6
+    exit code -6
+    terminated with -6
   samples: |
     Fatal Python error: Segmentation fault
   source: Python
+  variants:
+    - when: text = Illegal instruction
+      guess: true
+      meaning: a library uses an instruction that this CPU does not have
+      remedy: install a build of the package in the frame for this CPU
+
+child-killed:
+  title: a process of the engine was killed
+  role: unknown
+  host: [host-kills]
+  meaning: a person, a script, another program or the kernel has sent this signal to the process
+  remedy: >-
+    read dmesg on that node: if the kernel has killed the process, dmesg says so. If not, it was a person or a program
+  finds: |
+    xit code: -9
+    exit code -9
+    terminated with -9
+  samples: |
+    RuntimeError: Rank 2 scheduler died during initialization (exit code: -9).
+  source: SGLang
+  variants:
+    - when: text = The kernel has killed
+      title: a process was killed when the host ran out of memory
+      meaning: >-
+        the host or a control group ran out of memory at that time, so the kernel has probably killed this process
+      remedy: >-
+        confirm it with dmesg. Raise the memory limit of the container, or reduce what the host holds: a host cache, or
+        parallel loading of the weights
+    - when: text = The kernel has not killed
+      meaning: >-
+        the signal did not come from the kernel, but from a person or a program. systemd-oomd, earlyoom and the kubelet
+        also kill when the host is short of memory
+      remedy: >-
+        read the system's journal for that time (journalctl), and the end of the engine's log: SGLang kills itself after
+        some errors
+    - when: phase = weights
+      guess: true
+      meaning: >-
+        the kernel kills a process if the host or the container runs out of memory, and the load of the weights needs
+        the most. A person or a program sends the same signal
+      remedy: >-
+        read dmesg on that node: if the kernel has killed the process, dmesg says so. Then raise the memory limit of the
+        container
 
 warmup:
   title: the warm-up failed
   role: unknown
-  meaning: the first request after the load was not answered
-  remedy: read the exception in the log (`glm-agent logs`)
+  meaning: SGLang sends a first request to itself after the load, and that request failed
+  remedy: act on the exception, and look for an error of a scheduler before it (`glm-agent logs`)
   finds: |
     Initialization failed. warmup error
   samples: |
     [2026-05-06 07:08:09] Initialization failed. warmup error: x
   source: SGLang
+  variants:
+    - when: text = [502] | [504] | [403] | [407] | Proxy | proxy | <html | <HTML | <!DOCTYPE
+      guess: true
+      meaning: >-
+        the answer does not look like one of SGLang. Probably http_proxy is set, so SGLang's request to itself went to a
+        proxy
+      remedy: unset http_proxy and https_proxy for the engine, or add the node's address and 127.0.0.1 to no_proxy
+    - when: text = timed out | Timeout
+      guess: true
+      meaning: >-
+        the first request got no answer in time. Either the ranks hang, or they were still compiling kernels, or a proxy
+        holds the request
+      remedy: >-
+        look for an error of any rank before it, and check http_proxy. If the log shows progress, raise
+        SGLANG_WARMUP_TIMEOUT
 
 graph-failed:
   title: the execution of a graph failed on the die
@@ -1326,23 +1768,49 @@ no-context:
 peer-closed:
   title: another rank closed its connection
   role: consequence
-  meaning: the process of the other rank has ended
-  remedy: look for the rank that failed earlier
+  meaning: the process at the other end has ended, or the network has cut the connection
+  remedy: look for the rank that failed earlier. If there is none, see in the line and the frame who the other end was
   finds: |
     Connection closed by peer
     Connection reset by peer
     Broken pipe
-    Socket Timeout
-    Connection refused
   samples: |
     RuntimeError: [x/gloo/tcp/pair.cc:1] Connection closed by peer [10.1.1.1]
   source: PyTorch
 
-child-failed:
-  title: a child process of the engine failed
+connection-refused:
+  title: a connection was refused
   role: consequence
+  meaning: >-
+    nothing listens at that address: the process there has ended or has not started, or the address is wrong
+  remedy: look for a process that failed earlier. If there is none, check the address in the line, and http_proxy
+  finds: |
+    Connection refused
+  samples: |
+    ConnectionRefusedError: [Errno 111] Connection refused
+  source: Linux
+
+cache-file:
+  title: a file ends too early
+  role: unknown
+  raised: true
+  guess: true
+  meaning: a cache or a checkpoint was written only in part. The frame shows which one was read
+  remedy: remove the cache, or copy the file again
+  finds: |
+    EOFError: Ran out of input
+  samples: |
+    EOFError: Ran out of input
+  source: Python
+
+child-failed:
+  title: a process of the engine has ended, and the others followed
+  role: consequence
+  host: [host-kills]
   meaning: SGLang ends the whole engine of a node when one of its processes ends
-  remedy: look for the error before it
+  remedy: >-
+    look for the error before it (`glm-agent logs`). If there is none, the process was killed or has crashed: read dmesg
+    on that node
   finds: |
     Received sigquit from a child process
     SIGQUIT received
@@ -1350,6 +1818,12 @@ child-failed:
     Initialization failed. Please see the error
     scheduler is dead
     scheduler died
+    EOFError
+    KeyboardInterrupt
+    CancelledError
+    SystemExit
+    main process disappeared
+    ERR99999
   samples: |
     [2026-05-06 07:08:09] Received sigquit from a child process. It usually means the child failed.
     Rank 0 scheduler is dead. Please check if there are relevant logs.
@@ -1362,7 +1836,8 @@ unknown-code:
     the table of faults has no entry for the code in this line. As a rule, return codes from 100000 mean wrong use, from
     200000 a lack of resources, and from 500000 an error inside hardware or software
   remedy: >-
-    read the line and those around it (`glm-agent logs`), and look the code up in the documentation of CANN
+    act on the text of the line, and look the code up in the documentation of CANN. CANN's logs on that node have more
+    (~/ascend/log/debug/plog)
   samples: |
     RuntimeError: aclrtSomething failed, error code is 507999
     EZ4711: [PID: 77] 2026-05-06-07:08:09.101.202 Something is wrong.
@@ -1371,10 +1846,11 @@ unknown-code:
 inner-error:
   title: CANN reports an inner error
   role: wrapper
-  meaning: >-
-    a code that ends in 9999 names no fault. The text behind it, or the indented lines below it, say what failed
-  remedy: read the text behind the code and the lines below it (`glm-agent logs`)
-  codes: EZ9999 EE9999 EH9999 EI9999 EJ9999 EK9999 EL9999
+  meaning: a code that ends in 9999 names no fault. The text behind it, or the line below it, says what failed
+  remedy: >-
+    act on that text: it mostly names an operator and the input that it refuses. CANN's logs on that node have more
+    (~/ascend/log/debug/plog)
+  codes: EZ9999 EE9999 EH9999 EI9999 EJ9999 EK9999 EL9999 E19999 E29999 E39999
   samples: |
     EZ9999: [PID: 77] 2026-05-06-07:08:09.101.202 Inner Error!
   source: CANN (documented)
@@ -1382,9 +1858,11 @@ inner-error:
 invalid-argument:
   title: CANN refuses an argument
   role: wrapper
-  meaning: a function of CANN was called with an argument that is not valid
-  remedy: read the lines below it (`glm-agent logs`), which name the argument
-  codes: EL0003 EE1001 EH0001
+  meaning: a function or an operator of CANN was called with a value, shape or type that it does not support
+  remedy: >-
+    find the setting that leads to the value in the message. If there is none, compare CANN, torch_npu and SGLang with
+    the versions in the profile
+  codes: EL0003 EE1001 EH0001 EZ1001 161001 161002
   samples: |
     EL0003: [PID: 77] 2026-05-06-07:08:09.101.202 The argument is invalid.
   source: CANN (documented), va#8360
@@ -1393,11 +1871,11 @@ operator-failed:
   title: an operator of CANN failed
   role: wrapper
   meaning: >-
-    the exception says only that an operator failed. The reason is in the lines behind it, in the log of CANN, or on another
-    rank
+    the exception says only that an operator failed. Operators run asynchronously, so the frame may belong to a later
+    one
   remedy: >-
     read the lines after the exception (`glm-agent logs`), and the logs of CANN on every node (~/ascend/log/debug/plog)
-  codes: 561000 561103 EZ1008
+  codes: 561000 561002 561103 EZ1008
   finds: |
     The Inner error is reported as above
     NPU function error
@@ -1413,28 +1891,110 @@ operator-failed:
     RuntimeError: call aclnnMatmul failed, error code is 561000
   source: CANN (documented); va#16835, va#5947, va#10944
 
-runtime-error:
-  title: an exception that glm-agent does not know
-  role: wrapper
-  meaning: >-
-    an operation failed. PyTorch and CANN raise such exceptions, and the reason is often in the lines behind them or on another
-    rank
+request-failed:
+  title: the HTTP server answers requests with an exception
+  role: hint
+  announces: true
+  meaning: the handler of a request raised an exception, so the client got HTTP 500. The engine continues to run
   remedy: >-
-    read the lines after the exception (`glm-agent logs`), and the logs of CANN on every node (~/ascend/log/debug/plog)
+    if all requests to that path fail, compare the versions of fastapi, starlette and the package in the frame with
+    those that SGLang needs. Otherwise look at the requests
   finds: |
-    RuntimeError:
-    DistBackendError:
+    Exception in ASGI application
   samples: |
-    RuntimeError: something that nobody has seen before
+    [2026-05-06 07:08:09] ERROR:    Exception in ASGI application
+  source: sg#28887 (confirmed)
+
+ignored-exception:
+  title: Python ignored an exception
+  role: hint
+  announces: true
+  meaning: the exception was raised while an object or the process was cleaned up
+  remedy: look for an error before it
+  finds: |
+    Exception ignored in
+    --- Logging error ---
+  samples: |
+    Exception ignored in: <function Pool.__del__ at 0xffff00>
   source: Python
+
+error-line:
+  title: the log reports an error
+  role: hint
+  guess: true
+  host: [host-space]
+  meaning: >-
+    glm-agent does not know this line. Engines also log errors and continue, so it may not be the reason for a failure
+  remedy: read the line and those around it (`glm-agent logs`)
+  finds: |
+    ERROR
+    CRITICAL
+    FATAL
+    Error
+    error:
+    Exception
+    panicked at
+    Failed
+    failed
+    command not found
+    No such file or directory
+    Permission denied
+  samples: |
+    2026-05-06 07:08:09 ERROR router: no worker is available
+    [2026-05-06 07:08:09] INFO:     192.0.2.5:50312 - "GET /x HTTP/1.1" 500 Internal Server Error
+  source: glm-agent
 
 # ---------------------------------------------------------------- not identified by a text of this table
 
 exception:
-  title: an unknown exception
+  title: the engine raised an exception
   role: unknown
-  meaning: a process of the engine raised an exception that glm-agent cannot explain
-  remedy: read the traceback and the lines after it (`glm-agent logs`)
+  meaning: glm-agent does not know this exception. Its message and its frame are the best information
+  remedy: >-
+    act on the message. If it names no setting or file, search the issues of the package in the frame for it, and
+    compare the version of that package with the profile
+  source: Python
+  variants:
+    - when: text = Input/output error | Stale file handle | Transport endpoint is not connected
+      title: a file could not be read or written
+      meaning: a disk or a network file system did not deliver a file
+      remedy: read dmesg on that node, and check the mount of the file
+    - when: text = FileNotFoundError | PermissionError | Read-only file system
+      meaning: the file or program in the message is missing, or the engine may not use it
+      remedy: check that path on this node, as the user of the engine and inside its container
+    - when: text = huggingface.co | modelscope.cn | LocalEntryNotFoundError
+      guess: true
+      meaning: >-
+        the engine tried to download a file. It does so if a path is no local directory, or if the directory lacks the
+        file
+      remedy: check the paths of the model, the draft model and the tokenizer on this node
+    - when: text = unexpected keyword argument | positional argument | module … has no attribute
+      guess: true
+      meaning: >-
+        the package in the frame calls code that has changed, so two packages probably have versions that do not fit
+        together. Or it has a bug
+      remedy: compare the versions of that package and of the one that it calls with the profile
+    - when: text = not compiled with CUDA | no NVIDIA driver | No CUDA | NotImplementedError
+      guess: true
+      meaning: >-
+        a setting probably selects code that does not exist for NPUs or for this model. Or a package is not the build
+        for NPUs
+      remedy: see in the frame which feature it is, and compare its arguments and its package with a published profile
+    - when: >-
+        phase = weights & text = KeyError | size mismatch | shape | must match the size | weight_loader | load_weights
+      guess: true
+      meaning: >-
+        the checkpoint probably does not fit what the engine expects: another quantisation or model variant, parallel
+        sizes that do not divide it, or a SGLang that is older than the model. The message may also name another reason
+      remedy: >-
+        act on the message. Compare --quantization and the parallel sizes with the checkpoint, and the version of SGLang
+        with the profile
+
+traceback-cut-off:
+  title: a traceback ends before its exception
+  role: wrapper
+  meaning: the process was ended while it wrote the traceback, or the log is incomplete
+  remedy: see in the frame what the process did, and look for the same traceback on other ranks (`glm-agent logs`)
   source: Python
 
 # ---------------------------------------------------------------- seen by agents, not in logs
@@ -1442,19 +2002,21 @@ exception:
 ended:
   title: the process ended, and the reason is unknown
   role: unknown
+  host: [host-boot, host-kills]
   meaning: no agent saw how the process ended
   remedy: >-
     read the end of its log (`glm-agent logs`), and the lines of that time in dmesg on that node
   source: glm-agent
+  variants:
+    - when: text = The host has restarted
+      title: the host has restarted
+      meaning: the host was rebooted, lost its power or crashed while the engine ran
+      remedy: read the end of the journal of the boot before (journalctl -b -1), and the log of the BMC
 
 process-bus-error:
   title: the process crashed with a bus error
   role: unknown
-  meaning: >-
-    the process used memory that does not exist. Mostly /dev/shm is too small: Docker gives a container only 64 MB
-  remedy: >-
-    check it with df -h /dev/shm, and start the container with --shm-size=64g or --ipc=host. If it is not full, read dmesg
-    on that node
+  like: bus-error
   source: glm-agent
 
 process-crashed:
@@ -1468,17 +2030,14 @@ process-crashed:
 process-killed:
   title: the process was killed
   role: unknown
-  meaning: >-
-    a person, a script, another program or the kernel has sent this signal to the process
-  remedy: >-
-    read dmesg on that node: if the kernel has killed the process, dmesg says so. If not, it was a person or a program
+  like: child-killed
   source: glm-agent
 
 process-exited:
   title: the process ended by itself
   role: unknown
-  meaning: >-
-    the process had an error that glm-agent cannot explain; the last lines of its log usually name it
+  host: [host-space]
+  meaning: its log has no line that looks like an error
   remedy: >-
     read the end of its log (`glm-agent logs`). If it has no traceback and the engine runs in a container, check that
     numactl may bind to the NUMA node there
@@ -1504,6 +2063,7 @@ not-serving:
 scheduler-lost:
   title: a scheduler ended, and the engine's main process did not
   role: unknown
+  host: [host-kills]
   meaning: >-
     the process for one die was killed or crashed; SGLang does not restart it, and may still report that it is healthy
   remedy: >-
@@ -1524,6 +2084,7 @@ process-stopped:
 process-stuck:
   title: a process of the engine does not come back from the kernel
   role: unknown
+  host: [host-mount]
   meaning: >-
     a system call does not return, because the NPU driver hangs or a file system does not answer
   remedy: >-
@@ -1548,4 +2109,41 @@ node-lost:
   remedy: >-
     check whether the host runs and can be reached (its console, `ping`). If its agent does not run, start it. If there is a
     spare, the spare takes the rank
+  source: glm-agent
+
+# ---------------------------------------------------------------- facts that agents add to the findings
+
+host-kills:
+  title: kills for lack of memory
+  role: noise
+  meaning: the kernel counts them in /proc/vmstat, for all control groups together
+  remedy: nothing
+  source: glm-agent
+
+host-boot:
+  title: a restart of the host
+  role: noise
+  meaning: the boot id has changed since the launch
+  remedy: nothing
+  source: glm-agent
+
+host-space:
+  title: a full file system
+  role: noise
+  meaning: a local file system that engines write to has nearly no space left
+  remedy: nothing
+  source: glm-agent
+
+host-mount:
+  title: the mount of the weights
+  role: noise
+  meaning: the weights are on a network file system
+  remedy: nothing
+  source: glm-agent
+
+phase:
+  title: the phase of the load
+  role: noise
+  meaning: the log of the rank shows that it has come so far
+  remedy: nothing
   source: glm-agent

@@ -54,6 +54,8 @@ public enum NodeNote: WireDocument, Hashable, Sendable {
     case ofFormerCluster(ShardID)
     /// Only some schedulers of a serving group were found.
     case unwatchedSchedulers(GroupName, seen: Int, expected: Int)
+    /// An engine or a router runs, and has logged this error in the last two minutes. `kind` is one of faults.yaml.
+    case loggedError(ShardID, kind: String, line: String, frame: String?, count: Int)
 
     // What the agent finds on its host. An `error` is the text of the system or of a program.
 

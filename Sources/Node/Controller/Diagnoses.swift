@@ -31,7 +31,8 @@ struct Diagnoses: ClusterReader {
         let addresses = ranks.enumerated().map { ($1.address, NodeRank($0)) }
         return Diagnoser.diagnose(
             rankFindings(record), nodes: ranks.map(\.node),
-            addresses: Dictionary(addresses, uniquingKeysWith: { first, _ in first }))
+            addresses: Dictionary(addresses, uniquingKeysWith: { first, _ in first }),
+            hasServed: record.servesSince != nil)
     }
 
     /// The cause with its diagnosis. The logs decide, unless test requests have ended the generation.

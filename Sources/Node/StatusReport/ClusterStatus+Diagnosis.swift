@@ -15,6 +15,13 @@ extension ClusterStatus {
         public let worldRank: Int?
         public let die: Int?
         public let line: String
+        /// These six are those of ``LogContext``.
+        public let phase: LoadingProgress.Phase?
+        public let message: [String]
+        public let frames: [String]
+        public let origin: String?
+        public let nearby: [String]
+        public let host: [String]
         public let time: WallTime
         /// The uncertainty of the time, in milliseconds in both directions.
         public let marginMs: Int64
@@ -23,6 +30,7 @@ extension ClusterStatus {
         /// Other ranks that may have failed first.
         public let tiedRanks: [NodeRank]
         public let meaning: String
+        public let isGuess: Bool
         public let remedy: String
         public let summary: String
         /// The findings in the logs of other ranks, by time.
@@ -30,7 +38,7 @@ extension ClusterStatus {
 
         /// If no log line shows the failure, the line is what the leader has `seen`.
         public init(_ found: FailureDiagnosis, seen: EndReason? = nil) {
-            let known = FailureKind.named(found.kind, saying: found.line)
+            let known = found.known
             kind = found.kind
             title = known.title
             role = known.role
@@ -39,6 +47,10 @@ extension ClusterStatus {
             worldRank = found.worldRank
             die = found.die
             line = found.line.isEmpty ? seen?.text ?? "" : found.line
+            let context = found.context
+            (phase, message, frames) = (context.phase, context.message, context.frames)
+            (origin, nearby, host) = (context.origin, context.nearby, context.host)
+            isGuess = known.isGuess
             time = WallTime(millisecondsSinceEpoch: found.time.middle / 1000)
             marginMs = found.marginMilliseconds
             reportedByRank = found.accuser

@@ -107,7 +107,7 @@ extension StatusReport {
             let progress = takesPart ? nil : report.progress
             let failing =
                 state == .ready && report.reason == nil
-                ? failingRequests(of: shard, on: planned.node) : nil
+                ? loggedError(of: shard, on: planned.node) : nil
             return ClusterStatus.Rank(
                 rank: index, node: planned.node.name, state: .init(state),
                 pid: report.processID, restarts: record.restarts, since: since,
@@ -116,17 +116,10 @@ extension StatusReport {
         }
     }
 
-    /// The requests that a ready engine failed to answer in the last two minutes, according to its log. This is only
-    /// shown, because one failed request must not take a group out of service. Only the rank's own node and the leader
-    /// know it.
-    private func failingRequests(of shard: ShardID, on node: NodeID) -> String? {
-        let limit = EndTime(wall).microsecondsSinceEpoch - 120_000_000
-        let found = findings[node]?[shard].last {
-            $0.time.latest > limit && FailureKind.named($0.kind).isSeenAlive
-        }
-        return found.map {
-            "\(FailureKind.named($0.kind).title); `glm-agent explain \($0.kind)` says what to do"
-        }
+    /// The note of a node about errors in the log of a shard that serves.
+    private func loggedError(of shard: ShardID, on node: NodeID) -> String? {
+        notes(of: node).first { if case .loggedError(shard, _, _, _, _) = $0 { true } else { false } }?
+            .text(on: node)
     }
 
     /// Whether this node knows what runs on another node now.

@@ -19,8 +19,6 @@ struct StatusReport: NodePart {
     let membership: Swim
     /// The current report of this node. It is newer than the one that the leader has.
     var ownReport: NodeReport
-    /// The log findings of this node and, on a leader, of all others.
-    var findings: [NodeID: NodeLogFindings] = [:]
     /// Nil if this node belongs to the cluster.
     var outside: OutsideCluster?
     var agent = AgentFacts()

@@ -2,6 +2,7 @@
 
 public import Base
 import ClusterState
+import Diagnosis
 import Doctor
 import Planning
 import Profiles
@@ -73,6 +74,9 @@ extension NodeNote {
             "\(shard) was launched by another cluster, which this node was in before. This cluster has a "
                 + "\(shard.group) of its own. The engine keeps running, and no other engine starts on \(node). "
                 + "To end it: glm-agent drain \(node), then glm-agent uncordon \(node)"
+        case .loggedError(let shard, let kind, let line, let frame, let count):
+            "\(shard.group): \(FailureKind.named(kind).title), \(count == 1 ? "once" : "\(count) times"): "
+                + "\(line)\(frame.map { ", at \($0)" } ?? ""); `glm-agent explain \(kind)` says what to do"
         case .unwatchedSchedulers(let group, let seen, let expected):
             "\(seen) of \(expected) schedulers of \(group) are seen, so the loss of one of the others goes "
                 + "unnoticed until requests hang; the engine's Python needs setproctitle, and its processes "

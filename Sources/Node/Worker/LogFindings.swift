@@ -67,6 +67,37 @@ extension Worker {
             time: TimeSpan(earliest: ended, latest: ended))
     }
 
+    // MARK: - Errors of shards that serve
+
+    /// An error is a note for this time, in microseconds, if it makes requests fail or was logged so often.
+    private static let errorNote: (time: Int64, count: Int) = (120_000_000, 3)
+
+    /// The most telling recent error of each serving shard. It is only shown, because failed requests must not take a
+    /// group out of service.
+    var loggedErrorNotes: [NodeNote] {
+        logFindings.keys.sorted().compactMap { shard in
+            let record = state.record(of: shard.group)
+            guard shards[shard]?.isRunning == true, record.generation == shard.generation,
+                let since = record.servesSince.map({ EndTime($0).microsecondsSinceEpoch })
+            else { return nil }
+            let limit = EndTime(wall).microsecondsSinceEpoch - Self.errorNote.time
+            let recent = (logFindings[shard]?.inLog ?? []).filter {
+                let repeats =
+                    $0.count >= Self.errorNote.count
+                    && ($0.context.phase == .ready || $0.time.latest > since)
+                return $0.time.latest > limit && (repeats || FailureKind.named($0.kind).isSeenAlive)
+            }
+            func weight(_ found: LogFinding) -> (Int, Int) {
+                (found.kind == FailureKind.errorLine.id ? 0 : 1, found.count)
+            }
+            return recent.max { weight($0) < weight($1) }.map {
+                .loggedError(
+                    shard, kind: $0.kind, line: $0.line.shortened(to: 240),
+                    frame: $0.context.frames.first, count: $0.count)
+            }
+        }
+    }
+
     // MARK: - The logs of CANN
 
     /// Reads the CANN logs once each time a group becomes degraded.

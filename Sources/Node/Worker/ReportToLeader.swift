@@ -123,7 +123,7 @@ extension Worker {
 
     /// The notes about this node for operators.
     var notes: [NodeNote] {
-        var notes = agentNotes + unwatchedNotes + formerClusterNotes
+        var notes = agentNotes + unwatchedNotes + formerClusterNotes + loggedErrorNotes
         if let objection = checked?.objection {
             notes.append(.notAllowed(objection))
         }

@@ -43,8 +43,9 @@ extension EndToEnd {
         private func why(_ group: String, of cluster: TestCluster) throws -> JSONValue {
             let answers = try cluster.nodes.map { node in
                 let (code, text) = try cluster.ask(node, ["why", group, "--json"])
-                try cluster.check(code == 0, "why: \(text)")
-                return try JSONValue(parsing: text)
+                let answer = try JSONValue(parsing: text)
+                try cluster.check(code == (answer.text("state") == "ready" ? 0 : 3), "why: \(text)")
+                return answer
             }
             #expect(Set(answers.map { $0["last_failure"]?.compact }).count == 1, "all say the same")
             return answers[0]
@@ -104,7 +105,9 @@ extension EndToEnd {
             let node = cluster.nodes[0]
             let short = try cluster.ask(node, ["why", group]).output
                 .split(separator: "\n\n")[0]
-            #expect(short.count { $0 == "\n" } == 2 && short.contains("(npu-memory)"), "\(short)")
+            for part in ["while it served", "(npu-memory)", "\nSeen: ", "\nAt: "] {
+                #expect(short.contains(part), "\(short)")
+            }
             let path = "\(cluster.directory)/bundle"
             #expect(try cluster.ask(node, ["why", group, "--bundle", "--output", path]).code == 0)
             let bundle = String(decoding: try Files.read(path), as: UTF8.self)

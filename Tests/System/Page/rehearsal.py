@@ -73,7 +73,10 @@ class Cluster:
 
     def run(self, *arguments):
         command = [PROGRAM, *arguments, "--socket", f"{self.directory}/node-1/agent.sock"]
-        return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=180).stdout
+        done = subprocess.run(command, stdout=subprocess.PIPE, text=True, timeout=180)
+        if (arguments[0], done.returncode) != ("why", 3):
+            done.check_returncode()
+        return done.stdout
 
     def status(self, node="node-1"):
         return json.loads(ask("http://agent/v1/status", over=self.connect(node))[2])

@@ -131,6 +131,33 @@ import Testing
         #expect(failure.diagnosis?.kind == (first == 1 ? "agent-away" : kind))
     }
 
+    @Test(arguments: [(2, false), (3, true)])
+    func `an error that a serving engine repeats is a note for a while`(
+        count: Int, isNote: Bool
+    ) throws {
+        var cluster = try Cluster(.onePrefill, nodes: 4)
+        cluster.settle()
+        cluster.pass(.seconds(2))
+        let process = try #require(cluster.processes(of: "prefill-0").first)
+        let index = cluster.index(process.node)
+        let time = finding("exception", cluster, on: index).time
+        let found = LogFinding(kind: "exception", line: "KeyError: 7", time: time, count: count)
+        cluster.simulation.give(.logFound(process.shard, [found]), to: index)
+        cluster.pass(.seconds(2))
+        let leader = try #require(cluster.leader)
+        func isShown(on node: Int) throws -> Bool {
+            let inRank = try cluster.group("prefill-0", by: node).ranks.contains {
+                $0.why.contains("3 times: KeyError: 7")
+            }
+            #expect(
+                try cluster.status(node).notes.contains { $0.contains("KeyError: 7") } == inRank)
+            return inRank
+        }
+        #expect(try isShown(on: index) == isNote && isShown(on: leader) == isNote)
+        cluster.pass(.seconds(130))
+        #expect(try !isShown(on: leader))
+    }
+
     @Test func `findings of an older generation do not affect the newer one`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()

@@ -6,13 +6,26 @@ public import Diagnosis
 
 extension LogFinding: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(kind, line, time, worldRank, die, accused)
+        output.record(kind, line, time, worldRank, die, accused, context, position, count)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             kind: fields.next(), line: fields.next(), time: fields.next(), worldRank: fields.next(),
-            die: fields.next(), accused: fields.next())
+            die: fields.next(), accused: fields.next(), context: fields.next(),
+            position: fields.next(), count: fields.next())
+    }
+}
+
+extension LogContext: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        output.record(phase, message, frames, origin, nearby, host)
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(
+            phase: fields.next(), message: fields.next(), frames: fields.next(),
+            origin: fields.next(), nearby: fields.next(), host: fields.next())
     }
 }
 
@@ -39,14 +52,14 @@ extension Accused: CBORRecord {
 extension FailureDiagnosis: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
-            kind, rank, node, worldRank, die, line, time, accuser, tiedRanks, otherFindings)
+            kind, rank, node, worldRank, die, line, time, accuser, tiedRanks, otherFindings, context)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             kind: fields.next(), rank: fields.next(), node: fields.next(), worldRank: fields.next(),
             die: fields.next(), line: fields.next(), time: fields.next(), accuser: fields.next(),
-            tiedRanks: fields.next(), otherFindings: fields.next())
+            tiedRanks: fields.next(), otherFindings: fields.next(), context: fields.next())
     }
 }
 

@@ -102,7 +102,7 @@ extension CommandSpec {
     static let why = CommandSpec(
         name: "why", run: showWhy, summary: "show why a group failed or waits, and what to do",
         discussion: """
-            This command answers in three lines: what failed first and where, why, and what to do. It uses
+            This command tells what failed first and where, the deciding line, why, and what to do. It uses
             the logs of all ranks. A group that has not failed shows what it waits for. The file of --bundle
             has the evidence, the versions, the doctor's result, the status, the events, the profile, and the
             end of the log of each rank and its agent. A table shows the phases of the last starts on each node.

@@ -1,8 +1,10 @@
 // `glm-agent explain`: says what an error code or a log means, on any machine and without an agent.
 
 import Base
+import ControlAPI
 import Diagnosis
 import EventLoop
+import Node
 
 func explainError(_ invocation: Invocation) throws -> ExitCode {
     let words = invocation.arguments.positionals
@@ -45,7 +47,7 @@ private func explain(_ text: String, _ invocation: Invocation) throws -> ExitCod
 
 extension FailureKind {
     fileprivate var advice: [String] {
-        [role.advice, "Why: \(meaning).", "What to do: \(remedy)."].compactMap { $0 }
+        [role.advice, "Why\(isGuess ? " (a guess)" : ""): \(meaning).", "What to do: \(remedy)."].compactMap { $0 }
     }
 }
 
@@ -54,6 +56,7 @@ extension FailureKind.Role {
     fileprivate var advice: String? {
         switch self {
         case .cause, .noise: nil
+        case .hint: "Engines usually continue after this."
         case .unknown: "This does not say why: the lines before it may."
         case .witness: "The reason is probably on another rank: read its log too."
         case .wrapper:
@@ -66,20 +69,24 @@ extension FailureKind.Role {
 extension LogExplanation {
     fileprivate func text(isOne: Bool, screen: Screen) -> String {
         guard let first else {
-            return "glm-agent knows no line of this log as an error.\n"
+            guard !mentions.isEmpty else { return "No line of this log mentions an error.\n" }
+            let head = "glm-agent finds no failure. Lines that mention an error: \(mentions.count). The last ones:"
+            return ([head] + mentions.suffix(5).map { "  | \($0.printable)" }).text
         }
-        let known = FailureKind.named(first.kind, saying: first.line)
-        let place = isOne ? "" : "\(first.node): "
-        var lines = [
-            "What failed first: \(place)\(screen.styled(known.title, .bad)) (\(known.id))"
-        ]
-        lines += ["  | \(first.line.printable)"] + known.advice
+        let known = ClusterStatus.Diagnosis(first)
+        let place = [
+            isOne ? nil : first.node.name, first.worldRank.map { "rank \($0) of the world" },
+            first.die.map { "die \($0)" }, known.phase?.text,
+        ].compactMap { $0 }.joined(separator: ", ")
+        let title = "\(screen.styled(known.title, .bad)) (\(known.kind))"
+        var lines = ["What failed first: \(place.isEmpty ? "" : "\(place): ")\(title)"]
+        lines += known.evidence + [known.whySentence, "What to do: \(known.remedy)."]
         if !others.isEmpty {
             lines += ["", screen.styled("OTHER ERRORS IN THE LOG", .heading)]
         }
         for other in others {
-            let kind = FailureKind.named(other.finding.kind, saying: other.finding.line)
-            lines.append("\(isOne ? "" : "\(other.node): ")\(kind.title) (\(kind.id))")
+            let (kind, count) = (other.finding.known, other.finding.count)
+            lines.append("\(isOne ? "" : "\(other.node): ")\(kind.title) (\(kind.id))" + (count > 1 ? ", \(count) times" : ""))
             lines.append("  | \(other.finding.line.printable)")
         }
         if consequences > 0, known.role != .consequence {
@@ -93,16 +100,15 @@ extension LogExplanation {
         let first: Explained?
         let others: [Explained]
         let consequences: Int
+        let mentions: Int
     }
 
     fileprivate var document: Document {
-        func found(_ id: String, _ line: String, _ log: NodeID) -> Explained {
-            Explained(.named(id, saying: line), log: log, line: line)
-        }
-        return Document(
-            first: first.map { found($0.kind, $0.line, $0.node) },
-            others: others.map { found($0.finding.kind, $0.finding.line, $0.node) },
-            consequences: consequences)
+        Document(
+            first: first.map { Explained($0.known, log: $0.node, line: $0.line, context: $0.context) },
+            others: others.map {
+                Explained($0.finding.known, log: $0.node, line: $0.finding.line, context: $0.finding.context)
+            }, consequences: consequences, mentions: mentions.count)
     }
 }
 
@@ -111,11 +117,18 @@ private struct Explained: Encodable {
     let log: NodeID?
     let kind, title, role, meaning, remedy: String
     let line, source: String?
-    let codes: [String]?
+    let codes, message, frames: [String]?
+    let phase: LoadingProgress.Phase?
+    let origin: String?
+    let guess: Bool
 
-    enum CodingKeys: SparseKey { case log, line, kind, title, role, codes, meaning, remedy, source }
+    enum CodingKeys: SparseKey {
+ case log, line, phase, message, frames, origin, kind, title, role, codes, meaning, guess, remedy, source
+ }
 
-    init(_ known: FailureKind, log: NodeID? = nil, line: String? = nil) {
+    init(_ known: FailureKind, log: NodeID? = nil, line: String? = nil, context: LogContext? = nil) {
+        (phase, message, frames) = (context?.phase, context?.message, context?.frames)
+        (origin, guess) = (context?.origin, known.isGuess)
         (self.log, self.line) = (log, line)
         (kind, title, role) = (known.id, known.title, known.role.rawValue)
         (meaning, remedy) = (known.meaning, known.remedy)

@@ -1,5 +1,6 @@
 // `glm-agent why`: explains the state of a group, or writes everything about it into a file for a bug report.
 
+import Supervision
 import Base
 import ClusterState
 import ControlAPI
@@ -10,7 +11,8 @@ import Profiles
 
 extension OptionSpec {
     static let evidence = OptionSpec(
-        "verbose", short: "v", "also show the log lines, and what the other ranks reported")
+        "verbose", short: "v", "also show the state of the group, and what the other ranks reported"
+    )
     static let bundle = OptionSpec(
         "bundle", "write a file for a bug report, with addresses and secrets replaced")
     static let bundleFile = OptionSpec(
@@ -24,15 +26,18 @@ func showWhy(_ invocation: Invocation) throws -> ExitCode {
         guard !wantsBundle else { throw invocation.misuse("--bundle needs a GROUP") }
         if arguments.has(.slow) { return try showWhySlow(invocation) }
         let answer: ProblemsAnswer = try invocation.control.get("/v1/problems")
-        return invocation.show(answer) { answer.text(on: $0) }
+        let isReady = try invocation.control.status().ready
+        invocation.show(answer) { answer.text(on: $0) }
+        return isReady ? .success : .notReady
     }
     guard !arguments.has(.slow) else { throw invocation.misuse("--slow takes no GROUP") }
     let answer = try invocation.control.why(invocation.subject)
     guard wantsBundle else {
-        return invocation.show(answer) {
+        invocation.show(answer) {
             WhyView(answer: answer, screen: $0, showsEvidence: arguments.has(.evidence)).text
                 + answer.starts.text(on: $0)
         }
+        return answer.state == .ready ? .success : .notReady
     }
     let path = arguments[.bundleFile] ?? "why-\(answer.group).txt"
     let text = try Bundle(answer, from: invocation.control, onProgress: invocation.console.complain)

@@ -1,5 +1,5 @@
-// The text output of `glm-agent why GROUP`. A failure takes three lines: what failed first and where, why, and what to
-// do. The evidence follows on request: the state of the group, the log lines, and what the other ranks logged.
+// The text output of `glm-agent why GROUP`. A failure is told as what failed first and where, the deciding line, why,
+// and what to do. More follows on request: the state of the group, and what the other ranks logged.
 
 import Base
 import ClusterState
@@ -34,8 +34,8 @@ struct WhyView {
             "\(answer.group) is \(answer.state). Generation \(failure.generation) ended \(screen.age(of: failure.time)) ago."
         let (what, why, remedy) = answer.sentences(of: failure) { screen.styled($0, .bad) }
         let launch = nextLaunch.map { " The group is launched again \($0)." }
-        let hint = showsEvidence ? "" : " Add -v to see the evidence."
-        return ["\(head) \(what)", why, remedy + launch.shown + hint]
+        let hint = showsEvidence ? "" : " Add -v to see more."
+        return ["\(head) \(what)"] + failure.evidence + [why, remedy + launch.shown + hint]
     }
 
     private var nextLaunch: String? { screen.text(ofLaunch: answer.nextLaunch) }
@@ -58,8 +58,7 @@ struct WhyView {
         // If no log line explains the end, the last lines of the log are the best information.
         let isUnexplained =
             FailureKind.ends.contains(diagnosis.kind) && diagnosis.rank.value == failure.rank
-        let line = diagnosis.line == failure.why ? [] : [quoted(diagnosis.line)]
-        return [head] + line + caveats(diagnosis) + (isUnexplained ? lastLines(of: failure) : [])
+        return [head] + caveats(diagnosis) + (isUnexplained ? lastLines(of: failure) : [])
     }
 
     /// The last log lines of the rank that failed, and where to find the rest of the log.

@@ -110,7 +110,10 @@ extension Pending {
     }
 
     fileprivate init(_ undone: ClusterStatus.UndoneChange) {
-        let cause = undone.failure.map { $0.sentences() }.map { [$0.what, $0.why, $0.remedy] }
+        let cause = undone.failure.map { failure in
+            let (what, why, remedy) = failure.sentences()
+            return [what] + failure.evidence + [why, remedy]
+        }
         let log = "\(undone.group).g\(undone.generation).r\(undone.failure?.rank ?? 0)"
         let lines =
             [undone.text.printable] + (cause ?? [])

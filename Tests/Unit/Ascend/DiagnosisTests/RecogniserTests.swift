@@ -42,7 +42,8 @@ import Testing
     func `every sample line of the table is recognised as its kind of failure`(line: Case) {
         let isNoise = FailureKind.named(line.kind).role == .noise
         #expect(FailureKind.of(line: line.line)?.id == line.kind)
-        #expect(Self.read(line.line + "\n").map(\.kind) == (isNoise ? [] : [line.kind]))
+        let found = Self.read(line.line + "\n")
+        #expect(found.map(\.kind) == (isNoise ? [] : [line.kind]))
     }
 
     @Test func `every kind of failure has a title, a meaning and a remedy`() {
@@ -52,6 +53,7 @@ import Testing
                 "\(kind.id) needs a sample line")
             #expect(!kind.meaning.hasSuffix(".") && !kind.remedy.hasSuffix("."), "\(kind.id)")
             #expect(FailureKind.named(kind.id) == kind)
+            #expect(!kind.isGuess || kind.outlook == .mayHeal, "\(kind.id)")
             #expect(!kind.title.isEmpty && !kind.meaning.isEmpty && !kind.remedy.isEmpty)
         }
         #expect(FailureKind.named("of-tomorrow").title == "of-tomorrow")
@@ -101,7 +103,7 @@ import Testing
                     HCCL_BUFFSIZE_EP is too SMALL, NEEDED_HCCL_BUFFSIZE = 600MB, HCCL_BUFFSIZE=256MB.
 
             """)
-        #expect(found.map(\.kind).contains("operator-failed"))
+        #expect(found.count == 1)
         let reason = try #require(found.first { $0.kind == "buffer-too-small" })
         #expect(reason.die == 1)
         #expect(reason.time.earliest == 1_778_051_289_191_752)

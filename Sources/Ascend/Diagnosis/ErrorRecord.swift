@@ -1,0 +1,164 @@
+// The lines of a log that belong to one error: a chain of Python exceptions with their frames and messages, an abort, a
+// dump of the fault handler, or one line with the lines below it. torch_npu appends CANN's report to its message.
+
+import Base
+
+/// Collects the lines of one error. Its memory use is limited.
+struct ErrorRecord: Hashable, Sendable {
+    struct Line: Hashable, Sendable {
+        let source: LogLine
+        let shape: LineShape
+        let kind: FailureKind?
+        let prefix: LogPrefix?
+        var time: TimeSpan
+
+        var text: String { String(source.readable.drop(while: \.isWhitespace)) }
+    }
+
+    /// One exception of a chain.
+    struct Part: Hashable, Sendable {
+        var lines: [Line] = []
+        var innermost: StackFrame?
+        var ofSGLang: StackFrame?
+
+        var frames: [String] { [innermost, ofSGLang].compactMap { $0?.text }.uniqued }
+    }
+
+    enum Form: Hashable, Sendable { case line, exception, abort, dump }
+
+    /// What the record does with the next line of its writer.
+    enum Answer { case takes, skips, ends }
+
+    private enum State: Hashable, Sendable {
+        case frames(skipped: Int)
+        case message
+        /// The next exception of the chain follows.
+        case linked
+        case stacks(isCurrent: Bool)
+    }
+
+    let head: Line
+    let form: Form
+    /// The kind of the line that announced the traceback.
+    let announcement: FailureKind?
+    let phase: LoadingProgress.Phase?
+    let position: Int
+    /// When the last line was read at the latest.
+    var seenUntil: Int64 = 0
+    private(set) var parts = [Part()]
+    private var state = State.message
+    /// Whether the lines have the margin of an exception group.
+    private(set) var hasMargin = false
+
+    private static let partLimit = 6
+    private static let lineLimit = 32
+    /// A traceback counts as cut off after this many lines of other processes.
+    private static let skipLimit = 30
+
+    /// Nil if no error begins with the line. `previous` is the record that the line has ended.
+    init?(_ line: Line, after previous: ErrorRecord?, phase: LoadingProgress.Phase?, position: Int) {
+        (head, self.phase, self.position) = (line, phase, position)
+        let before = previous.flatMap { $0.form == .line && line.prefix == nil ? $0.head.kind : nil }
+        announcement = [line.shape == .traceback ? line.kind : nil, before?.announces == true ? before : nil]
+            .compactMap { $0 }.first { $0 != .errorLine }
+        switch line.shape {
+        case .traceback, .frame: (form, state) = (.exception, .frames(skipped: 0))
+        case .exception(isCertain: true): form = .exception
+        case .abort: form = .abort
+        case .dump: (form, state) = (.dump, .stacks(isCurrent: false))
+        case _ where line.kind != nil: form = .line
+        default: return nil
+        }
+        if case .frames = state { _ = take(line) } else { parts[0].lines = [line] }
+    }
+
+    mutating func take(_ line: Line) -> Answer {
+        if line.shape == .traceback, line.source.readable.contains("+ Exception Group") {
+            hasMargin = true
+        }
+        switch state {
+        case .frames(let skipped): return takeInFrames(line, skipped: skipped)
+        case .message: return takeInMessage(line)
+        case .stacks(let isCurrent): return takeInStacks(line, isCurrent: isCurrent)
+        case .linked:
+            guard line.source.prefix == nil else { return .ends }
+            if line.shape != .link { beginPart() }
+            return line.shape == .link ? .takes : take(line)
+        }
+    }
+
+    private mutating func beginPart() {
+        if parts.count == Self.partLimit { parts.remove(at: 1) }
+        parts.append(Part())
+        state = .frames(skipped: 0)
+    }
+
+    private var last: Part {
+        get { parts[parts.count - 1] }
+        set { parts[parts.count - 1] = newValue }
+    }
+
+    private mutating func takeInFrames(_ line: Line, skipped: Int) -> Answer {
+        let isPlain = line.source.prefix == nil
+        switch line.shape {
+        case .frame(let frame):
+            if !frame.isGenerated { last.innermost = frame }
+            if frame.package == "sglang" { last.ofSGLang = frame }
+        case .exception where isPlain:
+            append(line)
+            state = .message
+        // Processes that write at the same time mix their tracebacks.
+        case .traceback where isPlain: break
+        case _ where line.source.isIndented: break
+        case .traceback, .dump, .abort: return .ends
+        default:
+            state = .frames(skipped: skipped + 1)
+            return skipped < Self.skipLimit ? .skips : .ends
+        }
+        return .takes
+    }
+
+    private mutating func takeInMessage(_ line: Line) -> Answer {
+        switch line.shape {
+        case .link where form == .exception: state = .linked
+        // The message quotes the traceback of another process.
+        case .frame where last.lines.last?.text.hasSuffix("call last):") == true:
+            beginPart()
+            return take(line)
+        case .text, .exception(isCertain: false):
+            guard continues(line) else { return .ends }
+            append(line)
+        default: return .ends
+        }
+        return .takes
+    }
+
+    private mutating func takeInStacks(_ line: Line, isCurrent: Bool) -> Answer {
+        switch line.shape {
+        case .thread(let isCurrent): state = .stacks(isCurrent: isCurrent)
+        case .frame(let frame) where isCurrent && !frame.isGenerated:
+            last.innermost = last.innermost ?? frame
+            if frame.package == "sglang" { last.ofSGLang = last.ofSGLang ?? frame }
+        case .frame: break
+        case .dump: return .skips
+        default: return line.source.isIndented ? .takes : .ends
+        }
+        return .takes
+    }
+
+    private func continues(_ line: Line) -> Bool {
+        if line.source.isIndented { return true }
+        guard form != .line || head.kind?.role == .wrapper else { return false }
+        guard let prefix = line.source.prefix else { return true }
+        let own = last.lines.lazy.compactMap { $0.source.prefix?.process }.first
+        return prefix.process != nil && (own == nil || own == prefix.process)
+    }
+
+    private mutating func append(_ line: Line) {
+        let isDecisive = [.cause, .witness].contains(line.kind?.role)
+        guard last.lines.count < Self.lineLimit * (isDecisive ? 2 : 1) else { return }
+        var line = line
+        if line.source.prefix?.time == nil { line.time = (last.lines.last ?? head).time }
+        last.lines.append(line)
+    }
+}
