@@ -43,7 +43,7 @@ public struct ModelOptions: Codable, Hashable, Sendable {
             dies = (arguments.number(Flag.tensor) ?? 1) * (arguments.number(Flag.pipeline) ?? 1)
         }
         if has("--enable-hierarchical-cache"), let size = arguments.number(["--hicache-size"]) {
-            hostCacheGigabytes = min(size, 1 << 20) * diesOnNode
+            hostCacheGigabytes = min(max(size, 0), 1 << 20) * diesOnNode
         }
     }
 

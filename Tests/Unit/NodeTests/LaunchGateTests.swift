@@ -260,6 +260,7 @@ import WireProtocol
         cluster.settle()
         let (lacking, spare) = (try cluster.nodes(of: "decode-0")[1], cluster.spare)
         let path = try #require(try cluster.machine(0).state.deployment?.modelPath)
+        #expect(try cluster.machine(spare).hostPlan().engines.map(\.role) == [.prefill, .decode])
         cluster.simulation.hosts[lacking].missingWeights = [path]
         #expect(try cluster.ask(0, .propose(.restart(GroupName("decode-0")))).isAccepted)
         cluster.wait(.seconds(120)) { (try? $0.nodes(of: "decode-0")[1]) == spare }

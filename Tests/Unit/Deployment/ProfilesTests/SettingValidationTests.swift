@@ -21,7 +21,7 @@ import YAML
         ("", "--watchdog-timeout: long", "expected a number, found long"),
         ("", "--page-size: 64", "prefill has 128, decode has 64"),
         ("--kv-cache-dtype: bf16", "--kv-cache-dtype: fp8_e4m3", "the same --kv-cache-dtype"),
-        ("", "--cuda-graph-bs: [1, 64], --max-running-requests: 4096", "\(limit) of at least 256"),
+        ("", "--cuda-graph-bs: [1, 64], --max-running-requests: 4096", "\(limit) of at least 64"),
     ])
     func `a setting with which no engine serves is refused at its line`(
         prefill: String, decode: String, message: String
