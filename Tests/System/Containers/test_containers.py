@@ -74,6 +74,18 @@ class EveryRuntime:
             self.expect_containers(2)
         self.stop()
 
+    def test_the_compile_cache_survives_a_new_container(self):
+        def kernel(group):
+            """A file in the cache, as the engine sees it in its container."""
+            process = f"/proc/{group['ranks'][0]['pid']}"
+            cache = re.search("SGLANG_CACHE_DIR=([^\0]+)", Path(f"{process}/environ").read_text())[1]
+            return Path(f"{process}/root{cache}/kernel")
+
+        node, group = self.serve()
+        kernel(group).write_text("compiled")
+        os.kill(group["ranks"][0]["pid"], signal.SIGKILL)
+        self.assertEqual(kernel(node.ready(after=group["generation"])).read_text(), "compiled")
+
     def test_engines_survive_a_killed_client_a_restarted_daemon_and_restarted_agents(self):
         node, before = self.serve()
         (client,) = run("pgrep", "-P", str(node.agent.pid), "-f", "name=glm-agent-mixed").split()
