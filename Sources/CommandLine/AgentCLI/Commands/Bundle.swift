@@ -73,7 +73,7 @@ struct Bundle {
             let answer: InventoryAnswer = try control.get(
                 controlPath("/v1/inventory", ["node": node]))
             found = try control.reading { try NodeInventory(json: answer.inventory) }.versions
-            return found.map { "\($0.name): \($0.version ?? "not found")".printable }.text
+            return found.map { "\($0.name): \($0.version ?? "not known")".printable }.text
         }
         versions += found.compactMap(\.version)
     }
