@@ -51,11 +51,22 @@ def wraps_item(item):
         return False
 
 
+def is_in_document(value, path):
+    """True for an item below the value of a record, [3, name, value, …]. A document may have a number or a text there."""
+    for index in path:
+        if value[0] == 3 and index > 0 and index % 2 == 0 and len(value) % 2 and all(isinstance(name, str) for name in value[1::2]):
+            return True
+        value = value[index]
+    return False
+
+
 def changes(value):
     """Values that fit no rule, each with a name: one item is of another kind."""
     for path, item in nested(value):
         place = "/".join(map(str, path)) or "the whole"
         yield f"{place} is a map", replaced(value, path, {"a": 1})
+        if is_in_document(value, path):
+            continue
         if isinstance(item, int) and not isinstance(item, bool):
             yield f"{place} is a text", replaced(value, path, "1")
             yield f"{place} is below every integer", replaced(value, path, -(2**63) - 1)
