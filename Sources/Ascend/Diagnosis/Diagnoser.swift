@@ -59,16 +59,24 @@ public enum Diagnoser {
     }
 
     /// The last hint of a process that has ended by itself without another error, or of an engine that hangs.
-    private static func hint(instead first: RankFinding?, among errors: [RankFinding]) -> RankFinding? {
+    private static func hint(instead first: RankFinding?, among errors: [RankFinding])
+        -> RankFinding?
+    {
         let hints = errors.filter { $0.role == .hint }
-        guard let first else { return hints.last { FailureKind.named($0.finding.kind).isSeenAlive } }
+        guard let first else {
+            return hints.last { FailureKind.named($0.finding.kind).isSeenAlive }
+        }
         guard first.finding.kind == FailureKind.exited.id else { return nil }
         return hints.last { $0.rank == first.rank && isShortlyBefore($0, first) }
     }
 
     /// The first and the last other error of the same rank, if the finding itself gives no reason.
     private static func nearby(_ first: RankFinding, among errors: [RankFinding]) -> [String] {
-        guard first.role != .cause, first.finding.kind != FailureKind.exception.id else { return [] }
+        guard first.role != .cause, first.finding.kind != FailureKind.exception.id else {
+            return []
+        }
+        let codes = ErrorCode.all(in: Array(first.finding.line.utf8))
+        guard !codes.contains(where: ErrorCode.hasLetters) else { return [] }
         let lines = errors.filter {
             $0.rank == first.rank && [.hint, .wrapper].contains($0.role)
                 && $0.finding.line != first.finding.line && isShortlyBefore($0, first)
@@ -101,7 +109,9 @@ public enum Diagnoser {
     }
 
     private static func explains(_ logged: RankFinding, _ end: RankFinding) -> Bool {
-        guard logged.finding.kind != end.finding.kind, isShortlyBefore(logged, end) else { return false }
+        guard logged.finding.kind != end.finding.kind, isShortlyBefore(logged, end) else {
+            return false
+        }
         let isEndInLog = end.finding.position > 0
         guard isEndInLog else { return !logged.isEnd || logged.isEndOfChild }
         // The other processes of a node notice that one was killed before SGLang logs it.
@@ -168,7 +178,10 @@ public enum Diagnoser {
 
     /// A sort key that is different for different findings, so the order is always the same.
     private static func key(_ seen: RankFinding) -> (Int64, Int, Int, String, String) {
-        (seen.time.earliest, seen.rank.value, seen.finding.position, seen.finding.kind, seen.finding.line)
+        (
+            seen.time.earliest, seen.rank.value, seen.finding.position, seen.finding.kind,
+            seen.finding.line
+        )
     }
 
     // MARK: - Blamed ranks
@@ -212,7 +225,9 @@ public enum Diagnoser {
             phases[rank].map { $0 < min(own, .graphs) } ?? (own == .meeting)
         }
         return behind.min { phases[$0] ?? .meeting < phases[$1] ?? .meeting }.map {
-            Blamed(rank: $0, node: nodes[$0.value], accused: Accused(worldRanks: [], nodeRank: $0.value))
+            Blamed(
+                rank: $0, node: nodes[$0.value],
+                accused: Accused(worldRanks: [], nodeRank: $0.value))
         }
     }
 

@@ -17,9 +17,9 @@ extension ErrorRecord {
         guard announcement?.role != .noise else { return nil }
         let chain = parts.filter { !$0.lines.isEmpty }
         guard let last = chain.last, let first = last.lines.first else {
-            guard head.shape == .traceback else { return nil }
+            guard head.shape == .traceback || announcement != nil else { return nil }
             return Conclusion(
-                kind: .cutOff, line: head.text, time: head.time,
+                kind: announcement ?? .cutOff, line: head.text, time: head.time,
                 context: LogContext(phase: phase, frames: parts[0].frames))
         }
         guard first.kind?.role != .noise else { return nil }
@@ -47,7 +47,8 @@ extension ErrorRecord {
         }
         func best(_ role: FailureKind.Role) -> (kind: FailureKind, line: Line)? {
             known.filter { $0.kind.role == role }.min {
-                FaultTable.standard.place(of: $0.kind.id) < FaultTable.standard.place(of: $1.kind.id)
+                FaultTable.standard.place(of: $0.kind.id)
+                    < FaultTable.standard.place(of: $1.kind.id)
             }
         }
         let decisive = best(.cause) ?? best(.witness)
@@ -78,7 +79,9 @@ extension ErrorRecord {
             line.text.contains("Inner Error") || line.text.contains("Failed to execute operator")
                 || line.text.hasSuffix("argument is invalid.")
         }
-        let report = message.drop { !ErrorCode.all(in: $0.source.text).contains(where: ErrorCode.hasLetters) }
+        let report = message.drop {
+            !ErrorCode.all(in: $0.source.text).contains(where: ErrorCode.hasLetters)
+        }
         // A line with a device is the summary of torch_npu.
         return report.first { !isBare($0) && $0.source.prefix?.device == nil } ?? report.first
     }

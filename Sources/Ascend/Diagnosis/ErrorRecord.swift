@@ -55,12 +55,13 @@ struct ErrorRecord: Hashable, Sendable {
     /// A traceback counts as cut off after this many lines of other processes.
     private static let skipLimit = 30
 
-    /// Nil if no error begins with the line. `previous` is the record that the line has ended.
-    init?(_ line: Line, after previous: ErrorRecord?, phase: LoadingProgress.Phase?, position: Int) {
-        (head, self.phase, self.position) = (line, phase, position)
-        let before = previous.flatMap { $0.form == .line && line.prefix == nil ? $0.head.kind : nil }
-        announcement = [line.shape == .traceback ? line.kind : nil, before?.announces == true ? before : nil]
-            .compactMap { $0 }.first { $0 != .errorLine }
+    /// Whether the record is a line that stands above a traceback.
+    var announces: Bool { form == .line && head.kind?.announces == true }
+
+    /// Nil if no error begins with the line.
+    init?(_ line: Line, announcedBy above: Line?, phase: LoadingProgress.Phase?, position: Int) {
+        (head, self.phase, self.position) = (above ?? line, phase, position)
+        announcement = line.shape == .traceback && head.kind != .errorLine ? head.kind : nil
         switch line.shape {
         case .traceback, .frame: (form, state) = (.exception, .frames(skipped: 0))
         case .exception(isCertain: true): form = .exception

@@ -22,7 +22,7 @@ enum LineShape: Hashable, Sendable {
         ("Traceback (most recent call last):", .traceback),
         ("During handling of the above exception", .link),
         ("The above exception was the direct cause", .link), ("+-+-------", .link),
-        ("+---------------- ", .link), ("Fatal Python error: ", .dump),
+        ("+----------------", .link), ("Fatal Python error: ", .dump),
         ("terminate called ", .abort), ("error while loading shared libraries", .abort),
         ("symbol lookup error", .abort), ("' not found (required by ", .abort),
         ("Current thread 0x", .thread(isCurrent: true)), ("Thread 0x", .thread(isCurrent: false)),
@@ -36,7 +36,9 @@ enum LineShape: Hashable, Sendable {
         } else if let name = Self.exceptionName(body) {
             let endings = ["Error", "Exception", "Interrupt", "SystemExit", "ExceptionGroup"]
             let isCertain = name != "Error" && endings.contains { name.hasSuffix($0) }
-            self = isCertain ? .exception(isCertain: true) : Self.mark(body) ?? .exception(isCertain: false)
+            self =
+                isCertain
+                ? .exception(isCertain: true) : Self.mark(body) ?? .exception(isCertain: false)
         } else {
             self = Self.mark(body) ?? (Self.beginsEntry(body) ? .entry : .text)
         }
@@ -80,7 +82,8 @@ struct StackFrame: Hashable, Sendable {
         guard cursor.take("File \"") else { return nil }
         let path = String(decoding: cursor.text { $0 == UInt8(ascii: "\"") }, as: UTF8.self)
         guard cursor.take("\", line "), let number = cursor.number() else { return nil }
-        let function = cursor.seek("in ") ? " in " + String(decoding: cursor.rest, as: UTF8.self) : ""
+        let function =
+            cursor.seek("in ") ? " in " + String(decoding: cursor.rest, as: UTF8.self) : ""
         let folders = path.split(separator: "/")
         let start =
             folders.lastIndex { $0.hasSuffix("-packages") }.map { $0 + 1 }

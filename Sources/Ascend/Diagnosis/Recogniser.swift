@@ -55,7 +55,8 @@ public struct Recogniser: Hashable, Sendable {
     ) {
         position += 1
         while let old = open.firstIndex(where: {
-            open.count > Self.writerLimit || $0.seenUntil.addingClamped(Self.recordTime) < seen.earliest
+            open.count > Self.writerLimit
+                || $0.seenUntil.addingClamped(Self.recordTime) < seen.earliest
         }) {
             store(open.remove(at: old))
         }
@@ -69,15 +70,22 @@ public struct Recogniser: Hashable, Sendable {
             open[index].seenUntil = seen.latest
             if answer == .ends { previous = open.remove(at: index) }
         }
-        if let previous { store(previous, before: line) }
+        // A line that announces a traceback is a part of the same error.
+        let isAnnounced =
+            line.shape == .traceback && line.prefix == nil && previous?.announces == true
+        if let previous, !isAnnounced { store(previous, before: line) }
         guard answer != .takes,
-            var record = ErrorRecord(line, after: previous, phase: phase, position: position)
+            var record = ErrorRecord(
+                line, announcedBy: isAnnounced ? previous?.head : nil, phase: phase,
+                position: position)
         else { return }
         record.seenUntil = seen.latest
         if answer == .skips { store(record) } else { open.append(record) }
     }
 
-    private mutating func parsed(_ line: LogLine, within seen: TimeSpan, zone: Int) -> ErrorRecord.Line {
+    private mutating func parsed(_ line: LogLine, within seen: TimeSpan, zone: Int)
+        -> ErrorRecord.Line
+    {
         let time = time(of: line, within: seen, zone: zone)
         noteSpeaker(of: line, time)
         if let (number, name) = Self.settings.first(in: line.text)?.value {
@@ -85,7 +93,8 @@ public struct Recogniser: Hashable, Sendable {
             numbers[number] =
                 numbers[number] ?? number.value(in: line.readable).map { "\(name)\($0)" }
         }
-        let kind = FaultTable.standard.kind(of: line.text) ?? (line.hasErrorLevel ? .errorLine : nil)
+        let kind =
+            FaultTable.standard.kind(of: line.text) ?? (line.hasErrorLevel ? .errorLine : nil)
         if kind?.role == .consequence { consequences += 1 }
         let above = line.isIndented ? last : nil
         return ErrorRecord.Line(
@@ -149,7 +158,8 @@ public struct Recogniser: Hashable, Sendable {
             prefixes.lazy.compactMap(\.worldRank).first ?? record.head.source.worldRank
             ?? worldRank(record.head.prefix)
         var time = found.time
-        if prefixes.isEmpty, let next, next.source.prefix?.time != nil, next.prefix?.process == nil {
+        if prefixes.isEmpty, let next, next.source.prefix?.time != nil, next.prefix?.process == nil
+        {
             time = TimeSpan(
                 earliest: min(time.earliest, next.time.earliest),
                 latest: min(time.latest, next.time.latest))
@@ -224,8 +234,9 @@ public struct Recogniser: Hashable, Sendable {
     private func worldRank(_ prefix: LogPrefix?) -> Int? {
         if let rank = prefix?.worldRank { return rank }
         let tensor = prefix?.tensorRank ?? speaker?.tensorRank
-        guard let shape, let tensor else { return nil }
+        guard let tensor else { return nil }
         let pipeline = prefix?.tensorRank == nil ? speaker?.pipelineRank : prefix?.pipelineRank
+        guard let shape else { return pipeline == nil && tensor >= 0 ? tensor : nil }
         return shape.worldRank(tensor: tensor, pipeline: pipeline ?? 0)
     }
 

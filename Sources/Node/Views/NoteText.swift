@@ -55,11 +55,7 @@ extension NodeNote {
             "its file differs from the cluster: it \(differences.map(\.text).joined(separator: ", ")); "
                 + "the cluster uses the agreed nodes: make "
                 + "`nodes` the same, or use `glm-agent members add` and `remove`"
-        case .settingsDifference(let differences, let leader):
-            "its file has other settings than that of \(leader), which leads: "
-                + differences.map { "\($0.name) is \($0.here) here and \($0.there) there" }.joined(
-                    separator: ", ")
-                + "; every leader uses its own file: make them the same on every node, then restart the agents"
+        case .settingsDifference(let differences, let leader): Self.text(of: differences, leader)
         case .unreachable(let nodes):
             "\(nodes.names) \(nodes.count == 1 ? "does" : "do") not reach \(node), which "
                 + "leads, though other nodes hear them: look at the network between them and the leader"
@@ -75,8 +71,7 @@ extension NodeNote {
                 + "\(shard.group) of its own. The engine keeps running, and no other engine starts on \(node). "
                 + "To end it: glm-agent drain \(node), then glm-agent uncordon \(node)"
         case .loggedError(let shard, let kind, let line, let frame, let count):
-            "\(shard.group): \(FailureKind.named(kind).title), \(count == 1 ? "once" : "\(count) times"): "
-                + "\(line)\(frame.map { ", at \($0)" } ?? ""); `glm-agent explain \(kind)` says what to do"
+            "\(shard.group): \(Self.text(of: kind, line, frame, count))"
         case .unwatchedSchedulers(let group, let seen, let expected):
             "\(seen) of \(expected) schedulers of \(group) are seen, so the loss of one of the others goes "
                 + "unnoticed until requests hang; the engine's Python needs setproctitle, and its processes "
@@ -117,6 +112,20 @@ extension NodeNote {
                 + "and remove its directory `consensus`. Otherwise the leader that wrote the entry is faulty or "
                 + "was taken over"
         }
+    }
+
+    private static func text(of differences: [SettingDifference], _ leader: NodeID) -> String {
+        let values = differences.map { "\($0.name) is \($0.here) here and \($0.there) there" }
+        return "its file has other settings than that of \(leader), which leads: "
+            + values.joined(separator: ", ")
+            + "; every leader uses its own file: make them the same on every node, then restart the agents"
+    }
+
+    private static func text(of kind: String, _ line: String, _ frame: String?, _ count: Int)
+        -> String
+    {
+        "\(FailureKind.named(kind).title), \(count == 1 ? "once" : "\(count) times"): \(line)"
+            + "\(frame.map { ", at \($0)" } ?? ""); `glm-agent explain \(kind)` says what to do"
     }
 
     private static let raftWaits = "the Raft votes and the log of this node wait for it"

@@ -8,8 +8,11 @@ import Testing
 @Suite struct StructureTests {
     private static let head = "Traceback (most recent call last):"
     private static let inSGLang = "  File \"/src/sglang/python/sglang/srt/a.py\", line 7, in run"
-    private static let inPackage = "  File \"/usr/lib/python3.11/site-packages/pkg/b.py\", line 9, in f"
-    private static let frames = ["pkg/b.py:9 in f (package pkg)", "sglang/srt/a.py:7 in run (package sglang)"]
+    private static let inPackage =
+        "  File \"/usr/lib/python3.11/site-packages/pkg/b.py\", line 9, in f"
+    private static let frames = [
+        "pkg/b.py:9 in f (package pkg)", "sglang/srt/a.py:7 in run (package sglang)",
+    ]
     private static let loads = "[2026-05-06 07:08:00 TP0] Load weight begin."
     private static let serves = "[2026-05-06 07:08:01] The server is fired up and ready to roll!"
 
@@ -27,7 +30,8 @@ import Testing
         let chain = [
             Self.head, Self.inSGLang, "KeyError: 'a'", "",
             "During handling of the above exception, another exception occurred:", "", Self.head,
-            Self.inSGLang, Self.inPackage, "    raise MemoryError()", "pkg.Odd: one", "two", "  three",
+            Self.inSGLang, Self.inPackage, "    raise MemoryError()", "pkg.Odd: one", "two",
+            "  three",
             "Possible solutions:",
         ]
         let found = try first([Self.loads] + chain.map { margin + $0 })
@@ -35,7 +39,9 @@ import Testing
         let origin = "KeyError: 'a', at \(Self.frames[1])"
         #expect(
             found.context
-                == LogContext(phase: .weights, message: ["two", "three"], frames: Self.frames, origin: origin))
+                == LogContext(
+                    phase: .weights, message: ["two", "three"], frames: Self.frames, origin: origin)
+        )
     }
 
     @Test func `tracebacks that several ranks write at the same time are kept apart`() {
@@ -51,37 +57,61 @@ import Testing
     }
 
     /// A log, and the kind, the deciding line and the innermost frame of its failure.
-    @Test(arguments: [
-        ([head, inSGLang, "INFO: another process", inPackage, "OSError: x"], "exception", "OSError: x", frames[0]),
-        ([head, inPackage], "traceback-cut-off", head, frames[0]),
-        (
-            [
-                "  + Exception Group \(head)", "  | \(inSGLang)", "  | ExceptionGroup: g (1 sub-exception)",
-                "  +-+---------------- 1 ----------------", "    | \(head)", "    | \(inPackage)",
-                "    | KeyError: 'x'", "    +------------------------------------",
-            ], "exception", "KeyError: 'x'", frames[0]
-        ),
-        (
-            [
-                " 3%| | 1/30 [00:01<00:29, 1.0it/s]Fatal Python error: Segmentation fault",
-                "Thread 0x01 (most recent call first):", inSGLang,
-                "Current thread 0x02 (most recent call first):", inPackage, inSGLang,
-            ], "crashed", "Fatal Python error: Segmentation fault", frames[0]
-        ),
-        (
-            ["terminate called after throwing an instance of 'E'", "  what():  odd", "Fatal Python error: Aborted"],
-            "aborted", "what():  odd", nil
-        ),
-        (
-            [head, inPackage, "RuntimeError: call failed", "EZ9999: Inner Error!", "  the axis is odd", "  Tiling failed"],
-            "inner-error", "the axis is odd", frames[0]
-        ),
-        (["WARNING: ImportError: optional", head, inPackage, "KeyError: 1"], "exception", "KeyError: 1", frames[0]),
-        (["py: symbol lookup error: a.so: undefined symbol: f"], "software", "py: symbol lookup error: a.so: undefined symbol: f", nil),
-        (["Exception in ASGI application", head, inPackage, "KeyError: 1"], "request-failed", "KeyError: 1", frames[0]),
-        (["ERROR harmless", "Exit code: -9", head, inSGLang, "EOFError"], "child-killed", "Exit code: -9", nil),
-        (["ERROR the disk is odd", "bye"], "error-line", "ERROR the disk is odd", nil),
-    ] as [([String], String, String, String?)])
+    @Test(
+        arguments: [
+            (
+                [head, inSGLang, "INFO: another process", inPackage, "OSError: x"], "exception",
+                "OSError: x", frames[0]
+            ),
+            ([head, inPackage], "traceback-cut-off", head, frames[0]),
+            (
+                [
+                    "  + Exception Group \(head)", "  | \(inSGLang)",
+                    "  | ExceptionGroup: g (1 sub-exception)",
+                    "  +-+---------------- 1 ----------------", "    | \(head)",
+                    "    | \(inPackage)",
+                    "    | KeyError: 'x'", "    +------------------------------------",
+                ], "exception", "KeyError: 'x'", frames[0]
+            ),
+            (
+                [
+                    " 3%| | 1/30 [00:01<00:29, 1.0it/s]Fatal Python error: Segmentation fault",
+                    "Thread 0x01 (most recent call first):", inSGLang,
+                    "Current thread 0x02 (most recent call first):", inPackage, inSGLang,
+                ], "crashed", "Fatal Python error: Segmentation fault", frames[0]
+            ),
+            (
+                [
+                    "terminate called after throwing an instance of 'E'", "  what():  odd",
+                    "Fatal Python error: Aborted",
+                ],
+                "aborted", "what():  odd", nil
+            ),
+            (
+                [
+                    head, inPackage, "RuntimeError: call failed", "EZ9999: Inner Error!",
+                    "  the axis is odd", "  Tiling failed",
+                ],
+                "inner-error", "the axis is odd", frames[0]
+            ),
+            (
+                ["WARNING: ImportError: optional", head, inPackage, "KeyError: 1"], "exception",
+                "KeyError: 1", frames[0]
+            ),
+            (
+                ["py: symbol lookup error: a.so: undefined symbol: f"], "software",
+                "py: symbol lookup error: a.so: undefined symbol: f", nil
+            ),
+            (
+                ["Exception in ASGI application", head, inPackage, "KeyError: 1"], "request-failed",
+                "KeyError: 1", frames[0]
+            ),
+            (
+                ["ERROR harmless", "Exit code: -9", head, inSGLang, "EOFError"], "child-killed",
+                "Exit code: -9", nil
+            ),
+            (["ERROR the disk is odd", "bye"], "error-line", "ERROR the disk is odd", nil),
+        ] as [([String], String, String, String?)])
     func `each form of an error has a deciding line`(
         log: [String], kind: String, line: String, frame: String?
     ) throws {
@@ -95,12 +125,21 @@ import Testing
         (["Fatal Python error: Bus error"], "/dev/shm", true),
         ([loads, "Fatal Python error: Bus error"], "NFS", true),
         (
-            ["Fatal Python error: Bus error", "Current thread 0x1", "  File \"l.py\", line 1 in load_weights"],
+            [
+                "Fatal Python error: Bus error", "Current thread 0x1",
+                "  File \"l.py\", line 1 in load_weights",
+            ],
             "local disk", false
         ),
         ([loads, "RuntimeError: NPU out of memory."], "more dies", false),
-        ([serves, "RuntimeError: Decode out of memory. Try to lower"], "a larger --mem-fraction", false),
-        (["Initialization failed. warmup error: \(head)", "AssertionError: <Response [502]>"], "no_proxy", true),
+        (
+            [serves, "RuntimeError: Decode out of memory. Try to lower"], "a larger --mem-fraction",
+            false
+        ),
+        (
+            ["Initialization failed. warmup error: \(head)", "AssertionError: <Response [502]>"],
+            "no_proxy", true
+        ),
     ])
     func `the phase and the frames decide between meanings, or else the meaning is a guess`(
         log: [String], remedy: String, isGuess: Bool
@@ -115,17 +154,25 @@ import Testing
             "[2026-05-06 07:17:00 TP0] ValueError: TP rank 0 could finish the model loading, but",
         ]
         let found = try first(waits, [Self.loads], Array(waits.prefix(2)))
-        #expect(found.rank == NodeRank(1) && found.accuser == .master && found.context.phase == .weights)
+        #expect(
+            found.rank == NodeRank(1) && found.accuser == .master && found.context.phase == .weights
+        )
         #expect(try first(waits, waits).accuser == nil)
-        let barrier = "RuntimeError: [Rank 0]: Ranks 17, 18 failed to pass monitoredBarrier in 9 ms\n"
+        let barrier =
+            "RuntimeError: [Rank 0]: Ranks 17, 18 failed to pass monitoredBarrier in 9 ms\n"
         #expect(RecogniserTests.read(barrier).first?.accused?.worldRanks == [17, 18])
     }
 
     @Test func `the facts of the host decide who has killed a process`() {
         func title(_ fact: String, on rank: Int) -> String? {
             let time = TimeSpan(earliest: 9, latest: 9)
-            let all = [(0, LogFinding(kind: "process-killed", line: "", time: time)), (rank, LogFinding(.kills, line: fact))]
-            let findings = all.map { RankFinding(rank: NodeRank($0), node: NodeID("n"), finding: $1, time: $1.time) }
+            let all = [
+                (0, LogFinding(kind: "process-killed", line: "", time: time)),
+                (rank, LogFinding(.kills, line: fact)),
+            ]
+            let findings = all.map {
+                RankFinding(rank: NodeRank($0), node: NodeID("n"), finding: $1, time: $1.time)
+            }
             return Diagnoser.diagnose(findings, nodes: [NodeID("n"), NodeID("m")])?.known.title
         }
         #expect(title("The kernel has killed 1", on: 0)?.contains("out of memory") == true)
@@ -139,6 +186,11 @@ import Testing
                 .map { "[2026-05-06 08:\(minute):09] \($0)\n" }
         }
         #expect(RecogniserTests.read(lines.joined()).map(\.count).max() == 40)
+    }
+
+    @Test func `the line above a traceback is no error of its own`() {
+        let log = ["Exception in ASGI application", Self.head, Self.inPackage, "KeyError: 1", ""]
+        #expect(RecogniserTests.read(log.joined(separator: "\n")).map(\.line) == ["KeyError: 1"])
     }
 
     @Test func `the same exception in the same frame is the same failure`() throws {
