@@ -39,7 +39,8 @@ import Testing
         #expect(code == .success)
         #expect(
             printed.out.hasPrefix(
-                "What failed first: \(other): a host port of HCCL is taken (EI0019)"),
+                "What failed first: \(other), rank 8 of the world: a host port of HCCL is taken (EI0019)"
+            ),
             "\(printed.out)")
         #expect(runLine("explain --json \(one)").1.out.contains("\"kernel-timeout\""))
     }
