@@ -42,10 +42,11 @@ public struct StartHistory: JSONInlined, Hashable, Sendable {
         starts[index].phases += phases.filter { new in known.map { $0 < new.phase } ?? true }
     }
 
-    /// Records the end of the last start, if the agreed state has it.
+    /// Records the ends of the starts that the agreed state has.
     public mutating func settle(in state: ReplicatedState, at now: WallTime) {
-        guard let last = starts.last, last.end == nil else { return }
-        starts[starts.count - 1].end = state.endOfStart(last.shard.id, at: now)
+        for index in starts.indices where starts[index].end == nil {
+            starts[index].end = state.endOfStart(starts[index].shard.id, at: now)
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 // What this host keeps from one load to the next: the history of its starts, the compile cache, and the weights in the
 // page cache. A launch waits for none of these.
 
+import ClusterState
 import Base
 import Diagnosis
 import Engines
@@ -51,12 +52,21 @@ final class LoadKeeper {
         guard shard.group.role?.isEngine == true else { return nil }
         history.launched(shard, in: driver.machine.state, at: driver.loop.wallTime)
         update()
+        // Groups may share a node, and the other engine uses its cache.
+        let engines = driver.machine.state.runningGenerations.filter {
+            $0.name.role?.isEngine == true
+                && $0.runningRank(on: driver.machine.configuration.local) != nil
+        }
+        if engines.count == 1 { removeOldCaches() }
+        return engine.isSGLang ? history.cache : nil
+    }
+
+    private func removeOldCaches() {
         let cache = CompileCache(state: configuration.stateDirectory, name: history.cache)
         queue.run({ () throws(UVError) in try cache.removeOthers() }) { [log] in
             guard case .failure(let error) = $0 else { return }
             log(.warning, "an old compile cache is no longer used, but remains: \(error)")
         }
-        return engine.isSGLang ? history.cache : nil
     }
 
     func logged(_ phases: [PhaseStart], by shard: ShardID) { history.logged(phases, by: shard) }
