@@ -28,6 +28,8 @@ extension Checker {
             for command in known(preflight.fact, on: node) ?? [] {
                 for fault in known(command.faults, on: node) ?? []
                 where !hasDefects || ![.configuration, .tokenizer].contains(fault.step) {
+                    // Only rank 0 sends the warm-up request.
+                    if fault.step == .proxy, !command.shard.hasSuffix("/0") { continue }
                     let (severity, what, remedy) = fault.step.meaning(for: command.shard)
                     report(severity, node, "\(what): \(fault.text)", remedy: remedy)
                 }
@@ -37,6 +39,8 @@ extension Checker {
 }
 
 extension SoftwareFault.Step {
+    public var blocksLaunch: Bool { meaning(for: "").0 == .error }
+
     /// Not every model needs ATB, and not every route of SGLang is affected by FastAPI. So these are warnings.
     fileprivate func meaning(for shard: String) -> (Severity, what: String, remedy: String) {
         let install = "repair the installation, or use another image"

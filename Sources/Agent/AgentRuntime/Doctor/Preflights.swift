@@ -20,6 +20,9 @@ final class Preflights {
     private var waiting: [[AnyHashable]: [(Fact<[SoftwareFault]>) -> Void]] = [:]
     /// What `prepare` has last seen.
     private var prepared: [[AnyHashable]] = []
+    /// When `prepare` tries again after an error. An error that has passed must not delay a failover.
+    private var retryAt: Instant?
+    private static let retryInterval = Duration.seconds(600)
 
     init(_ software: EngineSoftware, _ examiner: NodeExaminer) {
         self.software = software
@@ -42,23 +45,27 @@ final class Preflights {
     func prepare(_ plan: @escaping (Version?) -> HostPlan) {
         let wanted = plan(nil)
         let keys = wanted.engines.map { key($0, wanted.engine) }
-        guard wanted.hasPreflight, wanted.objection == nil, keys != prepared,
+        guard wanted.hasPreflight, wanted.objection == nil,
+            keys != prepared || retryAt.map({ $0 <= examiner.loop.now }) == true,
             let first = wanted.engines.first
         else { return }
-        prepared = keys
+        (prepared, retryAt) = (keys, nil)
         software.sourceScripts(of: first, wanted.engine) { [self] in
             software.find(for: first, wanted.engine) { [self] found in
                 let translated = plan(found.version)
                 guard found.version != nil, translated.objection == nil else { return }
                 translated.engines.gatherInTurn(
                     { [self] (spec, done: @escaping (Int) -> Void) in
-                        run(spec, translated.engine) { done($1) }
+                        run(spec, translated.engine) { [self] faults, age in
+                            if !faults.isFinal { retryAt = examiner.loop.now + Self.retryInterval }
+                            done(age)
+                        }
                     }, then: { _ in })
             }
         }
     }
 
-    /// An earlier result is returned at once, with its age. If it is not clean, the preflight is repeated for the next
+    /// An earlier result is returned at once, with its age. After an error, the preflight is repeated for the next
     /// question, because a repair need not change a version. That takes at most a third of the time.
     private func run(
         _ spec: LaunchSpec, _ engine: EngineKind,
@@ -69,7 +76,7 @@ final class Preflights {
         if let last = outcomes[key] {
             let age = began - last.at
             loop.soon { completion(last.faults, max(1, Int(age.inSeconds))) }
-            guard last.faults != .known([]), age >= last.took * 2, !isRunning else { return }
+            guard !last.faults.isFinal, age >= last.took * 2, !isRunning else { return }
             waiting[key] = []
         } else {
             waiting[key, default: []].append { completion($0, 0) }
@@ -89,4 +96,9 @@ final class Preflights {
         }
         return examiner.installation + [engine, spec.source, spec.removed, words]
     }
+}
+
+extension Fact<[SoftwareFault]> {
+    /// Whether the result is known and blocks no launch.
+    fileprivate var isFinal: Bool { value?.contains(where: \.step.blocksLaunch) == false }
 }
