@@ -2,7 +2,9 @@
 // the rules.
 
 public import Base
+import Diagnosis
 import Planning
+import Profiles
 public import Supervision
 
 extension ReplicatedState {
@@ -18,11 +20,30 @@ extension ReplicatedState {
         avoidedNodes.contains(node) || groups.contains { $0.failedStarts.suspects.contains(node) }
     }
 
+    /// Counts the end of the running generation.
+    mutating func count(_ cause: EndCause, in record: inout GroupRecord) {
+        let isEngine = record.name.role?.isEngine == true
+        record.failures += cause.isFailure ? 1 : 0
+        // A request may end an engine before the leader has seen that it serves.
+        let hasServed = record.hasServed || cause.diagnosis?.context.phase == .ready
+        if hasServed, record.traffic == .admitted {
+            record.failedStarts = FailedStarts()
+            let node = record.lastFailure.flatMap { cause.faultyNode(after: $0.cause) }
+            if let node, isEngine { avoid([node]) }
+        } else if cause.isFailure {
+            record.failedStarts.add(cause, isEngine: isEngine)
+        }
+    }
+
+    mutating func avoid(_ nodes: [NodeID]) {
+        avoidedNodes = Set(avoidedNodes + nodes).filter(roster.contains).sorted()
+    }
+
     /// A group that starts elsewhere confirms its suspects. A node on which an engine starts is no longer avoided.
     mutating func noteStart(of record: GroupRecord) {
         guard let launched = record.launched, launched.role.isEngine else { return }
-        avoidedNodes = Set(avoidedNodes + record.failedStarts.suspects)
-            .filter { roster.contains($0) && launched.rank(of: $0) == nil }.sorted()
+        avoid(record.failedStarts.suspects)
+        avoidedNodes.removeAll { launched.rank(of: $0) != nil }
     }
 
     /// An operator says that the node is repaired.

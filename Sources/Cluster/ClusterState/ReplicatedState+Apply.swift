@@ -213,12 +213,7 @@ extension ReplicatedState {
         }
         var record = record(of: group)
         if let refusal = record.refusal(unlessRunning: generation) { return refusal }
-        record.failures += cause.isFailure ? 1 : 0
-        if record.takesTraffic {
-            record.failedStarts = FailedStarts()
-        } else if cause.isFailure {
-            record.failedStarts.add(cause, isEngine: group.role?.isEngine == true)
-        }
+        count(cause, in: &record)
         if !cause.leavesEngineSound {
             record.lastFailure = GroupFailure(
                 generation: generation, cause: cause, time: command.time)

@@ -41,7 +41,7 @@ public struct ReplicatedState: Hashable, Sendable {
     public internal(set) var roster = Roster()
     /// Sorted by name.
     public internal(set) var lostNodes: [LostNode] = []
-    /// The nodes on which a group failed to start before it started elsewhere; sorted.
+    /// The nodes that failures have shown to be at fault; sorted.
     public internal(set) var avoidedNodes: [NodeID] = []
     /// The oldest comes first.
     public internal(set) var failedLoneRestarts: [FailedLoneRestart] = []

@@ -102,9 +102,20 @@ public struct FailedStarts: Hashable, Sendable {
 }
 
 extension EndCause {
-    /// A process that was killed or stopped from outside says nothing about the next start.
+    /// The node at fault, if this failure of a serving group repeats the one before it, and cannot heal there.
+    public func faultyNode(after previous: EndCause) -> NodeID? {
+        guard let known = diagnosis?.known, known.outlook == .needsOtherNode, !known.isGuess,
+            isSameFailure(as: previous), faultyNode == previous.faultyNode
+        else { return nil }
+        return faultyNode
+    }
+
+    /// These kinds come from outside of the engine, so they say nothing about its next start.
     private static let accidents = Set(
-        [FailureKind.ended, .ended(bySignal: 9), .stopped, .schedulerLost].map(\.id))
+        [
+            FailureKind.ended, .ended(bySignal: 9), .named("child-killed"), .stopped,
+            .schedulerLost, .nodeLost, .agentAway, .notServing,
+        ].map(\.id))
 
     fileprivate var withoutLog: EndCause { EndCause(reason, diagnosis: diagnosis) }
     fileprivate var outlook: FailureKind.Outlook { diagnosis?.outlook ?? .mayHeal }
@@ -114,7 +125,11 @@ extension EndCause {
         guard let diagnosis, let second = other.diagnosis else {
             return diagnosis == other.diagnosis
         }
-        return !Self.accidents.contains(diagnosis.kind) && diagnosis.isSameFailure(as: second)
+        let ranOutOfMemory = [diagnosis, second].allSatisfy {
+            $0.context.host.contains { $0.hasPrefix("The kernel has killed") }
+        }
+        return (ranOutOfMemory || !Self.accidents.contains(diagnosis.kind))
+            && diagnosis.isSameFailure(as: second)
     }
 
     /// The node that the failure belongs to. Nil if other nodes show it too, or if the rank only waited for another one.

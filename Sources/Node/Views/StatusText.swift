@@ -80,7 +80,7 @@ extension StatusNote {
             "the fallback \(profile) runs, because \(wanted.deployment.profile.name) did not fit on the usable nodes. "
                 + "When the nodes are back, return with `glm-agent apply --revision \(wanted.number)`; this interrupts the service"
         case .avoided(let node):
-            "\(node) gets a rank only if no other node can take it, because starts have failed there. "
+            "\(node) gets a rank only if no other node can take it, because engines have failed there. "
                 + "After its repair: `glm-agent uncordon \(node)`"
         case .jointRestarts(let failed):
             "all groups restart when a \(failed.role.rawValue) group does, because a lone restart with MemFabric "

@@ -190,6 +190,7 @@ extension ReplicatedState {
         guard var old = predecessors.first(where: { $0.id == id }), old.takesTraffic else { return }
         var successor = record(of: id.group)
         let isGivenUp = successor.hasFailedForGood
+        avoid(successor.failedStarts.suspects)
         predecessors.removeAll { $0.id == id }
         if successor.generation != id.generation {
             if successor.phase == .running {

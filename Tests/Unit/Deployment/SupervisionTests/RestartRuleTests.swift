@@ -56,6 +56,19 @@ import Testing
         #expect(starts.rule(on: [Self.first, Self.second], budget: 4) == rule)
     }
 
+    @Test(arguments: ["child-killed", "node-lost", "agent-away", "not-serving"])
+    func `a fault from outside is not the same failure twice`(kind: String) {
+        let starts = FailedStarts(count: 2, causes: [Self.failure(kind), Self.failure(kind)])
+        #expect(starts.rule(on: [Self.second], budget: 5) == .retry(failedStarts: 2, budget: 5))
+    }
+
+    @Test func `a serving group leaves a node only for a repeated fault of that node`() {
+        let (ofNode, other) = (Self.failure(Self.ofNode), Self.failure(Self.mayHeal))
+        #expect(ofNode.faultyNode(after: ofNode) == Self.second)
+        #expect(ofNode.faultyNode(after: other) == nil && other.faultyNode(after: other) == nil)
+        #expect(ofNode.faultyNode(after: Self.failure(Self.ofNode, rank: 0)) == nil)
+    }
+
     @Test func `only the budget limits the starts of a router`() {
         var starts = FailedStarts()
         for _ in 1...2 { starts.add(Self.failure(Self.ofCommand), isEngine: false) }
