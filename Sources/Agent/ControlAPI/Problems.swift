@@ -72,8 +72,7 @@ extension Problem {
             if isUnchecked || !answer.hasNewProblem { return nil }
             if answer.why.isEmpty { sentences = answer.rankSentences }
         case (_, let failure?):
-            let (what, why, remedy) = answer.sentences(of: failure)
-            sentences = [what] + failure.evidence + [why, remedy] + (answer.hasNewProblem ? current : [])
+            sentences = answer.sentences(of: failure) + (answer.hasNewProblem ? current : [])
             severity = .error
             nodes = (failure.diagnosis?.node.name ?? failure.node).map { [$0] } ?? []
             dies = failure.diagnosis?.die.map { [$0] } ?? []

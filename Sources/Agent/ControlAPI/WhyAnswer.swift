@@ -72,14 +72,15 @@ extension WhyAnswer {
         ranks.map { "Rank \($0.rank) on \($0.node) is \($0.state): \($0.why.printable)" }
     }
 
-    /// What failed first and where, why, and what to do. `emphasized` marks the title of the failure.
+    /// What failed first and where, the evidence, why, what to do, and the restart rule. `emphasized` marks the title
+    /// of the failure.
     public func sentences(
         of failure: ClusterStatus.Failure, emphasized: (String) -> String = { $0 }
-    ) -> (what: String, why: String, remedy: String) {
+    ) -> [String] {
         let wait = state == .failed ? " The group waits for `glm-agent restart \(group)`." : ""
         let (what, why, remedy) = failure.sentences(emphasized: emphasized)
-        let rule = failure.restartRule.map { "\nRestart rule: \($0)" } ?? ""
-        return (what, why, remedy + rule + wait)
+        let rule = failure.restartRule.map { ["Restart rule: \($0)"] } ?? []
+        return [what] + failure.evidence + [why, remedy + wait] + rule
     }
 }
 

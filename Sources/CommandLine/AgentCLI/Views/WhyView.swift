@@ -32,10 +32,12 @@ struct WhyView {
     private func summary(of failure: ClusterStatus.Failure) -> [String] {
         let head =
             "\(answer.group) is \(answer.state). Generation \(failure.generation) ended \(screen.age(of: failure.time)) ago."
-        let (what, why, remedy) = answer.sentences(of: failure) { screen.styled($0, .bad) }
+        var lines = answer.sentences(of: failure) { screen.styled($0, .bad) }
         let launch = nextLaunch.map { " The group is launched again \($0)." }
         let hint = showsEvidence ? "" : " Add -v to see more."
-        return ["\(head) \(what)"] + failure.evidence + [why, remedy + launch.shown + hint]
+        lines[0] = "\(head) \(lines[0])"
+        lines[lines.count - 1] += launch.shown + hint
+        return lines
     }
 
     private var nextLaunch: String? { screen.text(ofLaunch: answer.nextLaunch) }
