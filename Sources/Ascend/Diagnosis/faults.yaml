@@ -305,6 +305,23 @@ open-files:
     OSError: [Errno 24] Too many open files
   source: gs#5014 (advised)
 
+no-threads:
+  title: the process could not start a thread
+  role: cause
+  survives: true
+  guess: true
+  meaning: >-
+    with "Operation not permitted", the seccomp profile of an old Docker forbids the system call clone3. Otherwise the
+    process has reached a limit of threads or of memory
+  remedy: in the first case, update Docker and runc. In the second, raise ulimit -u, TasksMax or --pids-limit
+  finds: |
+    pthread_create failed
+    can't start new thread
+    Thread creation failed
+  samples: |
+    RuntimeError: can't start new thread
+  source: LMCache/LMCache#416
+
 # ---------------------------------------------------------------- the network between hosts
 
 loopback-name:
@@ -347,7 +364,15 @@ host-interface:
   samples: |
     [ERROR] HCCL(812,python3):2026-05-06-07:08:09.101.202 [a.cc:1] [9] get host ip fail by socket Ifname[eth7]
     RuntimeError: [enforce fail at device.cc] Unable to find address for: bond7
-  source: hcomm (documented), AMD-AGI/Primus#1063 (confirmed on other accelerators)
+  source: hcomm (documented), AMD-AGI/Primus#1063 (confirmed on other accelerators), gs#4128
+  variants:
+    - when: text = Unable to find interface for
+      title: no network interface has the address that Gloo chose
+      guess: true
+      meaning: >-
+        without GLOO_SOCKET_IFNAME, Gloo resolves the host name, and no interface has that address. Either /etc/hosts or
+        DNS is wrong, or the host name is a number
+      remedy: compare the address in the line with `hostname -i` and `ip -br address`, and set `interface:` of this node
 
 # ---------------------------------------------------------------- HCCL
 
@@ -607,6 +632,17 @@ EI0019:
     EJ0003: bind failed
   source: hcomm (documented); va#16205, va#405
 
+link-down:
+  title: the network port of an NPU is down
+  role: cause
+  meaning: the NIC of the die has no link, so HCCL cannot start RDMA on it
+  remedy: find the port with hccn_tool -i N -link -g, and check its cable, its optical module and its switch port
+  finds: |
+    The network port is down
+  samples: |
+    RuntimeError: EJ0002: [PID: 77] 2026-05-06-07:08:09.101.202 The network port is down.
+  source: va#1815
+
 EI0020:
   title: the port of the NPU's own NIC is taken
   role: cause
@@ -614,12 +650,23 @@ EI0020:
   remedy: >-
     end the other process on that die (`glm-agent doctor` names it). If both must run, set HCCL_NPU_SOCKET_PORT_RANGE
   codes: EI0020
+  samples: |
+    RuntimeError: [PID: 77] EI0020: The port has already been bound
+  source: hcomm (documented); va#4725, va#11968
+
+nic-listen:
+  title: HCCL cannot listen on the NPU's own NIC
+  role: cause
+  guess: true
+  meaning: either another process on the die has port 16666, or the NIC has no link
+  remedy: >-
+    look for another process on the die (`glm-agent doctor`). If there is none, check the link with hccn_tool -i N -link
+    -g
   finds: |
     specific port[16666] fail
   samples: |
-    RuntimeError: [PID: 77] EI0020: The port has already been bound
     [ERROR] HCCL(812,python3):2026-05-06-07:08:09.101.202 [a.cc:1] socket listen on specific port[16666] fail
-  source: hcomm (documented); va#4725, va#11968
+  source: va#4725, va#1815
 
 EJ0001:
   title: the communication service of the die (HCCP) could not start
@@ -796,6 +843,12 @@ npu-memory:
       remedy: >-
         lower --mem-fraction-static by 0.05, or capture fewer and smaller batches (--cuda-graph-bs). `glm-agent doctor`
         names other processes on the die
+    - when: phase = ready & text = logits_processor | logprob
+      guess: true
+      meaning: >-
+        the memory ran out while logits were computed. A request for the logprobs of a long prompt needs them for each of
+        its tokens. Without such requests, the KV cache leaves too little memory
+      remedy: if clients ask for logprobs, lower --chunked-prefill-size. Otherwise lower --mem-fraction-static by 0.05
     - when: own share = 0.7-1
       meaning: >-
         the engine itself has filled the die: weights and KV cache leave too little memory for the work on a request
@@ -813,8 +866,8 @@ host-memory:
     the host has no memory left, or the process has reached a limit: of its container, of locked memory (ulimit -l), or
     of mappings (vm.max_map_count)
   remedy: >-
-    compare the size in the line with free -g and with the limit of the container. If enough is free, check the two
-    other limits
+    compare the size in the line with free -g and with the limit of the container. Reserved huge pages count as used
+    (/proc/meminfo). If enough is free, check the two other limits
   finds: |
     can't allocate memory
     Cannot allocate memory
@@ -1054,10 +1107,10 @@ no-streams:
   guess: true
   meaning: the engine uses more streams, events or graphs than the die has
   remedy: capture fewer batch sizes (--cuda-graph-bs), or run fewer processes on the die
-  codes: 207005 207008 EL0006 EL0007 EL0008 EL0009
+  codes: 207005 207007 207008 EL0006 EL0008 EL0009
   samples: |
     RuntimeError: NPU function error: aclrtCreateStream, error code is 207005
-  source: CANN (documented); the remedy is inferred
+  source: CANN (documented); va#2629, va#12989, the questions and answers of vllm-ascend (advised)
 
 graph-limit:
   title: an internal error of the runtime
@@ -1264,7 +1317,7 @@ model-unknown:
     Unrecognized configuration class
   samples: |
     ValueError: Tokenizer class NewTokenizer does not exist or is not currently imported.
-  source: zai-org/GLM-5#22 (confirmed)
+  source: SGLang, transformers; zai-org/GLM-5#22 (confirmed)
 
 arguments:
   title: the installed SGLang refuses an argument of its command line
@@ -1352,13 +1405,14 @@ compiler-version:
   title: the compiler of CANN does not fit triton-ascend
   role: cause
   outlook: needsOtherNode
-  meaning: triton-ascend gives the compiler an argument that it does not know
+  meaning: triton-ascend gives the compiler an argument, or the name of a chip, that it does not know
   remedy: install versions of CANN and triton-ascend that fit together, as the profile names them
   finds: |
     bishengir-compile: Unknown command line argument
+    bishengir-compile: … Cannot find option named
   samples: |
     bishengir-compile: Unknown command line argument '--enable-hivm'
-  source: sg#14783 (inferred)
+  source: sg#14783, sg#16360 (inferred)
 
 triton-backend:
   title: Triton has no usable backend
@@ -1841,7 +1895,12 @@ unknown-code:
   samples: |
     RuntimeError: aclrtSomething failed, error code is 507999
     EZ4711: [PID: 77] 2026-05-06-07:08:09.101.202 Something is wrong.
-  source: CANN (documented)
+  source: CANN (documented), sg#9226
+  variants:
+    - when: text = Failed to import Python module
+      title: CANN cannot import one of its Python modules
+      meaning: a Python package that CANN needs is missing or has another version. The message has the exception
+      remedy: install the version of that package that this CANN needs, for example numpy below 2
 
 inner-error:
   title: CANN reports an inner error
@@ -1853,7 +1912,7 @@ inner-error:
   codes: EZ9999 EE9999 EH9999 EI9999 EJ9999 EK9999 EL9999 E19999 E29999 E39999
   samples: |
     EZ9999: [PID: 77] 2026-05-06-07:08:09.101.202 Inner Error!
-  source: CANN (documented)
+  source: CANN (documented), va#2105, mindspore-lab/mindocr#615
 
 invalid-argument:
   title: CANN refuses an argument
@@ -1865,7 +1924,7 @@ invalid-argument:
   codes: EL0003 EE1001 EH0001 EZ1001 161001 161002
   samples: |
     EL0003: [PID: 77] 2026-05-06-07:08:09.101.202 The argument is invalid.
-  source: CANN (documented), va#8360
+  source: CANN (documented), va#8360, va#12907, flashserve/flash-linear-attention-npu#515
 
 operator-failed:
   title: an operator of CANN failed
@@ -1959,6 +2018,10 @@ exception:
       title: a file could not be read or written
       meaning: a disk or a network file system did not deliver a file
       remedy: read dmesg on that node, and check the mount of the file
+    - when: "text = denied: '/. | system: '/."
+      guess: true
+      meaning: the engine cannot write a cache. Probably its user has no home directory, so HOME is /
+      remedy: set HOME to a directory that this user may write
     - when: text = FileNotFoundError | PermissionError | Read-only file system
       meaning: the file or program in the message is missing, or the engine may not use it
       remedy: check that path on this node, as the user of the engine and inside its container
@@ -1989,12 +2052,34 @@ exception:
       remedy: >-
         act on the message. Compare --quantization and the parallel sizes with the checkpoint, and the version of SGLang
         with the profile
+    - when: text = KeyError … .weight | KeyError … .bias
+      guess: true
+      meaning: >-
+        the checkpoint, or the description of its quantisation, names this tensor differently from the engine. Probably
+        it was made for another engine or version
+      remedy: search the index and the description of the checkpoint for the name, and use the SGLang that it was made for
+    - when: text = object has no attribute | UnboundLocalError | NameError
+      guess: true
+      meaning: >-
+        this is probably a bug in the package of the frame: the code does not expect this model, device or combination
+        of settings. Or two packages have versions that do not fit together
+      remedy: search the issues of that package for the message. Update it, or turn off the feature that the frame names
+    - when: phase = ready
+      guess: true
+      meaning: >-
+        the engine had served, so one request or a rare state has probably met a bug. The frame shows which feature was
+        in use
+      remedy: >-
+        look for a request of that time that used this feature, and search the issues of the package in the frame for
+        the message
 
 traceback-cut-off:
   title: a traceback ends before its exception
   role: wrapper
   meaning: the process was ended while it wrote the traceback, or the log is incomplete
-  remedy: see in the frame what the process did, and look for the same traceback on other ranks (`glm-agent logs`)
+  remedy: >-
+    act on the errors that were logged with it. If there are none, see in the frame what the process did, and look for
+    the same traceback on other ranks (`glm-agent logs`)
   source: Python
 
 # ---------------------------------------------------------------- seen by agents, not in logs
