@@ -70,11 +70,10 @@ public enum Diagnoser {
         return hints.last { $0.rank == first.rank && isShortlyBefore($0, first) }
     }
 
-    /// The first and the last other error of the same rank, if the finding itself gives no reason.
+    /// The first and the last other error of the same rank, if the finding itself gives no certain reason.
     private static func nearby(_ first: RankFinding, among errors: [RankFinding]) -> [String] {
-        guard first.role != .cause, first.finding.kind != FailureKind.exception.id else {
-            return []
-        }
+        let isCertain = first.role == .cause && !first.finding.known.isGuess
+        guard !isCertain, first.finding.kind != FailureKind.exception.id else { return [] }
         let codes = ErrorCode.all(in: Array(first.finding.line.utf8))
         guard !codes.contains(where: ErrorCode.hasLetters) else { return [] }
         let lines = errors.filter {

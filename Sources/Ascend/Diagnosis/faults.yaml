@@ -14,7 +14,7 @@
 #               hint         engines usually continue after the line; it explains an end only if nothing else does
 #               noise        healthy engines log the line too; it is ignored
 #   survives  true if engines also log the line and continue to run. It then explains an end only shortly before it.
-#   alive     true if the line explains why an engine that runs does not answer requests
+#   alive     true if the line explains why an engine that runs does not answer requests. One such line is a note
 #   raised    true if the text counts only in an exception or an abort, because engines also log it as a warning
 #   waits     true if the rank has waited for others. A rank that is behind in its load is then named in its place
 #   announces true if the line stands above a traceback that the engine survives
@@ -296,6 +296,7 @@ space:
 open-files:
   title: the process may not open more files
   role: cause
+  alive: true
   meaning: the limit of open files is too low for this engine, or the engine does not close its connections
   remedy: >-
     raise it to at least 100000: LimitNOFILE of the service, --ulimit nofile of the container, or ulimit -n
@@ -303,7 +304,12 @@ open-files:
     Too many open files
   samples: |
     OSError: [Errno 24] Too many open files
-  source: gs#5014 (advised)
+  source: gs#5014 (advised), sg#31766
+  variants:
+    - when: text = ZMQError
+      guess: true
+      meaning: either ZeroMQ has reached its own limit of sockets, with one or two for each peer, or ulimit -n is too low
+      remedy: compare the number of files in /proc/PID/fd with ulimit -n. If it is far below, update SGLang
 
 no-threads:
   title: the process could not start a thread
@@ -435,9 +441,9 @@ EI0006:
     two dies did not connect in time (HCCL_CONNECT_TIMEOUT): the other rank ended or was late, or the dies of the two nodes
     share no working network. If the log names several pairs, the earliest one matters
   remedy: >-
-    look for a rank that failed earlier. If there is none, run `glm-agent doctor`: both nodes must be in one super pod, the
-    virtual NICs up, the TLS switches equal, and no process of an older launch may run. Connect A3 nodes over the network
-    of the super pod, not over RoCE
+    look for a rank that failed earlier. If one was only late, raise HCCL_CONNECT_TIMEOUT. Otherwise run `glm-agent
+    doctor`: both nodes must be in one super pod, the virtual NICs up, the TLS switches equal, and no process of an older
+    launch may run. Connect A3 nodes over the network of the super pod, not over RoCE
   codes: EI0006
   finds: |
     wait socket establish timeout
@@ -491,13 +497,14 @@ rank-table:
   role: cause
   meaning: the rank table does not match the devices, or the nodes are in several super pods
   remedy: >-
-    unset RANK_TABLE_FILE (SGLang needs none), and keep a group in one super pod (`glm-agent doctor`)
+    unset RANK_TABLE_FILE (SGLang needs none), look for an old /etc/hccl_rootinfo.json, and keep a group in one super pod
+    (`glm-agent doctor`)
   codes: EI0004 EI0014 EI0017
   samples: |
     EI0004: The ranktable is invalid
     EI0014: The ranktable is invalid
     EI0017: The ranktable is invalid
-  source: hcomm (documented)
+  source: hcomm (documented), gpustack/runtime#27
 
 EI0005:
   title: ranks were started with different settings
@@ -724,13 +731,18 @@ memory-unbalanced:
   role: cause
   survives: true
   raised: true
-  meaning: before the load, another process held memory of these dies. It may be an older engine that was still ending
-  remedy: find the process on every node (`glm-agent doctor`, npu-smi info) and end it
+  guess: true
+  meaning: >-
+    mostly another process held memory of these dies, such as an older engine that was still ending. If the weights were
+    loaded already, SGLang has checked again for a draft model, and its own ranks differ
+  remedy: >-
+    run npu-smi info on every node while the group is stopped, and end a process that holds memory. If the dies are
+    empty, update SGLang or turn off speculative decoding
   finds: |
     The memory capacity is unbalanced
   samples: |
     RuntimeError: The memory capacity is unbalanced.
-  source: SGLang
+  source: SGLang, sg#5416
 
 weights-memory:
   title: --mem-fraction-static leaves no memory for the KV cache
@@ -876,9 +888,10 @@ host-memory:
     oom-kill
     Out of memory: Killed process
     Not enough host memory
+    pin host memory
   samples: |
     DefaultCPUAllocator: can't allocate memory: you tried to allocate 8 bytes
-  source: PyTorch (documented)
+  source: PyTorch (documented), SGLang, LMCache/LMCache-Ascend#5
 
 # ---------------------------------------------------------------- devices, kernels and return codes of the runtime
 
@@ -1192,23 +1205,6 @@ transfer-memory:
     svm advise failed:-1 : 3 : No such process
   source: sg#10748 (inferred)
 
-transfer-engine:
-  title: the transfer engine could not be initialised
-  role: cause
-  guess: true
-  meaning: >-
-    mostly the rank did not reach the MemFabric store at ASCEND_MF_STORE_URL: the prefill group with the store does not
-    run, or the address or port is wrong. If the error came at once and not after two minutes, the lines of MemFabric
-    before it have another reason
-  remedy: >-
-    check that ASCEND_MF_STORE_URL has the address of the first prefill node and a free port, that rank 0 of the first
-    prefill group runs, and that this node can reach its store port (`glm-agent doctor`); restart that group before this one
-  finds: |
-    Transfer Engine initialization failed
-  samples: |
-    [2026-05-06 07:08:09 DP0 TP1 EP1] Ascend Transfer Engine initialization failed.
-  source: sg#22840 (confirmed)
-
 worker-ports:
   title: rank 0 did not send its ports
   role: witness
@@ -1397,9 +1393,10 @@ operator-abi:
   finds: |
     atb … undefined symbol
     nnal … undefined symbol
+    undefined symbol … AsdOps
   samples: |
     OSError: /usr/local/Ascend/nnal/atb/latest/atb/cxx_abi_0/lib/libatb.so: undefined symbol: _ZN3atb
-  source: Ascend/pytorch#99 (advised)
+  source: Ascend/pytorch#99, va#1144 (advised)
 
 compiler-version:
   title: the compiler of CANN does not fit triton-ascend
@@ -1462,7 +1459,7 @@ software:
       remedy: install a build for this system, or put a newer libstdc++ first in LD_LIBRARY_PATH
     - when: text = undefined symbol
       outlook: needsOtherNode
-      meaning: the library was built for another version of a library that it uses, such as PyTorch or CANN
+      meaning: the library was built for another version of a library that it uses, such as PyTorch, CANN or the driver
       remedy: >-
         install versions that belong together, as the profile names them. Check that LD_LIBRARY_PATH has only one
         version of each
@@ -1485,6 +1482,25 @@ software:
     - when: text = cannot import name
       meaning: the package in the frame expects another version of the package that the line names
       remedy: install versions of these two packages that fit together
+
+# The line gives no reason, so every other cause of the start stands before it.
+transfer-engine:
+  title: the transfer engine could not be initialised
+  role: cause
+  guess: true
+  meaning: >-
+    mostly the rank did not reach the MemFabric store at ASCEND_MF_STORE_URL: the prefill group with the store does not
+    run, or the address or port is wrong. If the error came at once and not after two minutes, the lines of MemFabric
+    before it have another reason
+  remedy: >-
+    read the lines before it. If they give no other reason, check that ASCEND_MF_STORE_URL has the address of the first
+    prefill node and a free port, that rank 0 of the first prefill group runs, and that this node can reach its store
+    port (`glm-agent doctor`); restart that group before this one
+  finds: |
+    Transfer Engine initialization failed
+  samples: |
+    [2026-05-06 07:08:09 DP0 TP1 EP1] Ascend Transfer Engine initialization failed.
+  source: sg#22840 (confirmed)
 
 # ---------------------------------------------------------------- an engine that runs and does not answer
 
@@ -1549,9 +1565,11 @@ cache-transfer:
   finds: |
     KVTransferError
     KVPoll.WaitingForInput
+    Transport::startTransfer encountered
+    Failed to connect to target
   samples: |
     [2026-05-06 07:08:09 TP0] KVTransferError(bootstrap_room=7): Request 7 timed out after 300.0s in KVPoll.WaitingForInput
-  source: sg#11648 (advised)
+  source: sg#11648 (advised), va#4103, va#5635, va#16847
 
 cache-transfer-corrupted:
   title: buffers of the KV cache transfer were mixed up
@@ -2008,11 +2026,12 @@ error-line:
 exception:
   title: the engine raised an exception
   role: unknown
+  alive: true
   meaning: glm-agent does not know this exception. Its message and its frame are the best information
   remedy: >-
     act on the message. If it names no setting or file, search the issues of the package in the frame for it, and
     compare the version of that package with the profile
-  source: Python
+  source: Python; llm-d/llm-d#1430, IBM/vllm#34, va#7538, va#477, sg#7670 (inferred)
   variants:
     - when: text = Input/output error | Stale file handle | Transport endpoint is not connected
       title: a file could not be read or written
@@ -2022,6 +2041,10 @@ exception:
       guess: true
       meaning: the engine cannot write a cache. Probably its user has no home directory, so HOME is /
       remedy: set HOME to a directory that this user may write
+    - when: text = FileNotFoundError … triton/cache
+      guess: true
+      meaning: probably several ranks compiled into one cache at the same time, and one removed a file of another
+      remedy: start the group again. If the error returns, move TRITON_CACHE_DIR to a local disk, or update Triton
     - when: text = FileNotFoundError | PermissionError | Read-only file system
       meaning: the file or program in the message is missing, or the engine may not use it
       remedy: check that path on this node, as the user of the engine and inside its container
@@ -2031,12 +2054,14 @@ exception:
         the engine tried to download a file. It does so if a path is no local directory, or if the directory lacks the
         file
       remedy: check the paths of the model, the draft model and the tokenizer on this node
-    - when: text = unexpected keyword argument | positional argument | module … has no attribute
+    - when: >-
+        text = unexpected keyword argument | positional argument | incompatible function arguments
+        | module … has no attribute | operator … does not exist
       guess: true
       meaning: >-
-        the package in the frame calls code that has changed, so two packages probably have versions that do not fit
-        together. Or it has a bug
-      remedy: compare the versions of that package and of the one that it calls with the profile
+        one package calls code of another that has changed, so their versions probably do not fit together. Or the
+        caller has a bug
+      remedy: compare the versions of PyTorch and of the packages in the message and the frame with the profile
     - when: text = not compiled with CUDA | no NVIDIA driver | No CUDA | NotImplementedError
       guess: true
       meaning: >-

@@ -131,9 +131,9 @@ import Testing
         #expect(failure.diagnosis?.kind == (first == 1 ? "agent-away" : kind))
     }
 
-    @Test(arguments: [(2, false), (3, true)])
-    func `an error that a serving engine repeats is a note for a while`(
-        count: Int, isNote: Bool
+    @Test(arguments: [("error-line", 2, false), ("error-line", 3, true), ("exception", 1, true)])
+    func `an exception of a serving engine, or an error that it repeats, is a note for a while`(
+        kind: String, count: Int, isNote: Bool
     ) throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
@@ -141,13 +141,13 @@ import Testing
         let process = try #require(cluster.processes(of: "prefill-0").first)
         let index = cluster.index(process.node)
         let time = finding("exception", cluster, on: index).time
-        let found = LogFinding(kind: "exception", line: "KeyError: 7", time: time, count: count)
+        let found = LogFinding(kind: kind, line: "KeyError: 7", time: time, count: count)
         cluster.simulation.give(.logFound(process.shard, [found]), to: index)
         cluster.pass(.seconds(2))
         let leader = try #require(cluster.leader)
         func isShown(on node: Int) throws -> Bool {
             let inRank = try cluster.group("prefill-0", by: node).ranks.contains {
-                $0.why.contains("3 times: KeyError: 7")
+                $0.why.contains("\(count == 1 ? "once" : "\(count) times"): KeyError: 7")
             }
             #expect(
                 try cluster.status(node).notes.contains { $0.contains("KeyError: 7") } == inRank)

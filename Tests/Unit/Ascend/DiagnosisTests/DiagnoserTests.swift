@@ -33,6 +33,18 @@ import Testing
         return judged
     }
 
+    @Test(arguments: [("transfer-engine", ["error-line of 0"]), ("space", [])])
+    func `a cause is shown with the errors before it only if it is a guess`(
+        kind: String, nearby: [String]
+    ) {
+        #expect(judge([said(0, "error-line", 100), said(0, kind, 200)])?.context.nearby == nearby)
+    }
+
+    @Test func `a cause with a reason counts before the failure of the transfer engine`() {
+        let judged = judge([said(0, "software", 100), said(0, "transfer-engine", 100)])
+        #expect(judged?.kind == "software")
+    }
+
     @Test func `without any finding there is no diagnosis`() {
         #expect(judge([]) == nil)
     }
