@@ -18,9 +18,11 @@ struct HostFacts: Sendable {
     /// A kill explains a failure within this time, in microseconds.
     private static let killWindow: Int64 = 120_000_000
     private static let littleSpaceBytes: UInt = 32 << 20
-    private static let networkTypes = ["nfs", "cifs", "smb", "ceph", "lustre", "gpfs", "beegfs", "fuse.", "dpc"]
+    private static let networkTypes = [
+        "nfs", "cifs", "smb", "ceph", "lustre", "gpfs", "beegfs", "fuse.", "dpc",
+    ]
 
-    /// - Parameter root: the directory above `proc`.
+    /// `root` is the directory above `proc`.
     init(modelPath: String?, directories: [String], isRunning: Bool, root: String = "") {
         (self.root, self.modelPath, self.directories) = (root, modelPath, directories)
         kills = isRunning ? killCount : nil

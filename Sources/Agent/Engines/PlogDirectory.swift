@@ -128,7 +128,8 @@ struct PlogDirectory: Hashable, Sendable {
         let accusing = all.filter { findings[$0].accused != nil }.prefix(Recogniser.limit / 2)
         let others = all.filter { !accusing.contains($0) }
         let causes = others.filter { ![.consequence, .hint].contains(findings[$0].role) }
-        let kept = (accusing + causes + others.filter { !causes.contains($0) }).prefix(Recogniser.limit)
+        let kept = (accusing + causes + others.filter { !causes.contains($0) }).prefix(
+            Recogniser.limit)
         return kept.sorted().map { findings[$0] }
     }
 

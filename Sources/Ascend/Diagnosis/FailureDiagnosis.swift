@@ -113,6 +113,17 @@ public struct FailureDiagnosis: Hashable, Sendable {
         return known.isGuess || context.phase == .ready ? .mayHeal : known.outlook
     }
 
+    /// Whether the failure came from outside of the engine, so that it says nothing about the next start. A kill for lack
+    /// of memory is no accident.
+    public var isAccident: Bool {
+        let outside: [FailureKind] = [
+            .ended, .ended(bySignal: 9), .named("child-killed"), .stopped, .schedulerLost,
+            .nodeLost, .agentAway, .notServing,
+        ]
+        return outside.contains { $0.id == kind }
+            && !context.host.contains { $0.hasPrefix("The kernel has killed") }
+    }
+
     /// Whether two generations show the same failure. Times, pids, addresses, ranks and nodes do not count.
     public func isSameFailure(as other: FailureDiagnosis) -> Bool {
         guard kind == other.kind else { return false }
@@ -138,6 +149,9 @@ public struct FailureDiagnosis: Hashable, Sendable {
     public var caveat: String {
         guard !tiedRanks.isEmpty else { return "" }
         let others = tiedRanks.map { "rank \($0)" }.joined(separator: " or ")
+        guard marginMilliseconds < 3_600_000 else {
+            return " (or \(others): the lines have no times)"
+        }
         return " (or \(others): the times are known only within "
             + "±\(marginMilliseconds) ms)"
     }

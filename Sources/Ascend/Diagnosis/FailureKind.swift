@@ -94,9 +94,11 @@ public struct FailureKind: Hashable, Sendable {
         func holds(for text: String, phase: LoadingProgress.Phase?) -> Bool {
             switch self {
             case .number(let number, let ranges):
-                number.value(in: text).map { value in ranges.contains { $0.contains(value) } } ?? false
+                number.value(in: text).map { value in ranges.contains { $0.contains(value) } }
+                    ?? false
             case .phase(let phases): phases.contains { $0 == phase }
-            case .text(let parts): PatternSet(parts.map { ($0, true) }).first(in: Array(text.utf8)) != nil
+            case .text(let parts):
+                PatternSet(parts.map { ($0, true) }).first(in: Array(text.utf8)) != nil
             }
         }
     }

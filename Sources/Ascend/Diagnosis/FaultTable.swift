@@ -92,13 +92,15 @@ extension FailureKind {
                 $0.choice(of: Fact.allCases.map(\.rawValue))
             } ?? []
         variants =
-            model?.variants ?? fields["variants"]?.list(of: "variants")?.compactMap(Variant.init) ?? []
+            model?.variants ?? fields["variants"]?.list(of: "variants")?.compactMap(Variant.init)
+            ?? []
     }
 }
 
 extension FailureKind.Variant {
     fileprivate init?(_ reader: YAMLReader) {
-        guard let fields = reader.fields(["when", "title", "meaning", "remedy", "guess", "outlook"]),
+        guard
+            let fields = reader.fields(["when", "title", "meaning", "remedy", "guess", "outlook"]),
             let texts = fields.required("when")?.string()?.split(separator: " & "),
             let meaning = fields.required("meaning")?.string(),
             let remedy = fields.required("remedy")?.string()
@@ -107,12 +109,15 @@ extension FailureKind.Variant {
         guard conditions.count == texts.count else {
             let names = LogNumber.allCases.map(\.rawValue).joined(separator: ", ")
             reader.report(
-                "expected \"text = A | B\", \"phase = A | B\" or \"NUMBER = FROM-TO\", where NUMBER is one of \(names)")
+                "expected \"text = A | B\", \"phase = A | B\" or \"NUMBER = FROM-TO\", where NUMBER is one of \(names)"
+            )
             return nil
         }
         self.init(
-            conditions: conditions, title: fields["title"]?.string(), meaning: meaning, remedy: remedy,
-            outlook: fields["outlook"]?.outlook ?? .mayHeal, isGuess: fields["guess"]?.boolean() ?? false)
+            conditions: conditions, title: fields["title"]?.string(), meaning: meaning,
+            remedy: remedy,
+            outlook: fields["outlook"]?.outlook ?? .mayHeal,
+            isGuess: fields["guess"]?.boolean() ?? false)
     }
 }
 

@@ -15,6 +15,7 @@ public struct LogExplanation: Sendable {
 
     /// - Parameter logs: the name and the content of each log.
     public init(_ logs: [(name: String, text: [UInt8])]) {
+        let logs = logs.map { (name: $0.name, text: Self.withoutCollector($0.text)) }
         let nodes = logs.map { NodeID($0.name) }
         var found: [RankFinding] = []
         var ends: [RankFinding] = []
@@ -33,16 +34,36 @@ public struct LogExplanation: Sendable {
             let own = reading.recogniser.findings.map { seen($0, on: rank) }
             found += own
             // A log without an error may just stop, while its process waits.
-            if own.contains(where: { $0.role != .hint }) { ends.append(end(of: rank, at: reading.end)) }
+            if own.contains(where: { $0.role != .hint }) {
+                ends.append(end(of: rank, at: reading.end))
+            }
         }
         let hint = found.filter { $0.role == .hint }.max { Self.weight($0) < Self.weight($1) }
         // Engines survive some errors. Those explain a failure only if they are close to the end of the log.
-        first = [found + ends, found, hint.map { [$0, end(of: $0.rank, at: $0.time.latest)] } ?? []]
-            .compactMap { Diagnoser.diagnose($0 + facts, nodes: nodes) }
-            .first { $0.kind != FailureKind.exited.id }
+        first = [
+            found + ends, found, hint.map { [$0, end(of: $0.rank, at: $0.time.latest)] } ?? [],
+        ]
+        .compactMap { Diagnoser.diagnose($0 + facts, nodes: nodes) }
+        .first { $0.kind != FailureKind.exited.id }
         let told = [first?.line] + (first?.context.nearby ?? [])
         others = found.filter { $0.role != .consequence && !told.contains($0.finding.line) }
         if found.isEmpty { mentions = logs.flatMap { Self.mentions(in: $0.text) } }
+    }
+
+    /// Takes away what Docker or the journal has added to the lines, if the first lines show that.
+    private static func withoutCollector(_ text: [UInt8]) -> [UInt8] {
+        let margin =
+            #/\d{4}-\d\d-\d\dT[\d:]+\.\d{9}Z |[A-Z][a-z]{2} [ \d]\d [\d:]{8} \S+ \S+\[\d+\]: /#
+        func inner(_ line: ArraySlice<UInt8>) -> [UInt8]? {
+            if line.first == UInt8(ascii: "{") {
+                return (try? JSONValue(parsing: line))?["log"]?.stringValue.map { Array($0.utf8) }
+            }
+            let start = String(decoding: line.prefix(200), as: UTF8.self)
+            return start.prefixMatch(of: margin).map { Array(line.dropFirst($0.output.utf8.count)) }
+        }
+        let lines = text.split(separator: 0x0a)
+        guard lines.prefix(2).contains(where: { inner($0) != nil }) else { return text }
+        return lines.flatMap { (inner($0) ?? Array($0)) + [0x0a] }
     }
 
     private static func weight(_ hint: RankFinding) -> (Int, Int) {

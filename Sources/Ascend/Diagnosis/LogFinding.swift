@@ -25,7 +25,8 @@ public struct LogFinding: Hashable, Sendable {
 
     public init(
         kind: String, line: String, time: TimeSpan, worldRank: Int? = nil, die: Int? = nil,
-        accused: Accused? = nil, context: LogContext = LogContext(), position: Int = 0, count: Int = 1
+        accused: Accused? = nil, context: LogContext = LogContext(), position: Int = 0,
+        count: Int = 1
     ) {
         self.kind = kind
         self.line = line.shortened(to: Self.lineLimit)

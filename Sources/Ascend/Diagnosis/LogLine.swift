@@ -26,10 +26,13 @@ public struct LogLine: Hashable, Sendable {
             return cursor.rest.prefix(behind.index - cursor.index)
         }
         if whole.contains(UInt8(ascii: "%")) {
-            _ = skip { ($0.seek("it/s]") || $0.seek("s/it]")) && $0.rest.contains(where: \.isLetter) }
+            _ = skip {
+                ($0.seek("it/s]") || $0.seek("s/it]")) && $0.rest.contains(where: \.isLetter)
+            }
         }
         let process = skip { $0.take("(") && $0.seek("pid=") && $0.number() != nil && $0.seek(")") }
-        hasErrorLevel = skip { $0.take("ERROR ") && $0.digits(2) != nil && $0.take("-") && $0.seek("]") } != nil
+        hasErrorLevel =
+            skip { $0.take("ERROR ") && $0.digits(2) != nil && $0.take("-") && $0.seek("]") } != nil
         var number: Int?
         let rank = skip {
             number = $0.take("[rank") ? $0.number() : nil

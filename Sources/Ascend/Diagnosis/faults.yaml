@@ -1740,8 +1740,10 @@ child-killed:
     xit code: -9
     exit code -9
     terminated with -9
+    : line … Killed
   samples: |
     RuntimeError: Rank 2 scheduler died during initialization (exit code: -9).
+    start.sh: line 4: 123 Killed  python3 -m sglang.launch_server
   source: SGLang
   variants:
     - when: text = The kernel has killed

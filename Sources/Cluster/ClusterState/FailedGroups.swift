@@ -30,7 +30,8 @@ extension ReplicatedState {
             record.failedStarts = FailedStarts()
             let node = record.lastFailure.flatMap { cause.faultyNode(after: $0.cause) }
             if let node, isEngine { avoid([node]) }
-        } else if cause.isFailure {
+        } else if cause.isFailure, record.revision == revision {
+            // The failure of a revision that was replaced or undone says nothing about the next start.
             record.failedStarts.add(cause, isEngine: isEngine)
         }
     }
@@ -49,8 +50,9 @@ extension ReplicatedState {
     /// An operator says that the node is repaired.
     mutating func stopAvoiding(_ node: NodeID) {
         avoidedNodes.removeAll { $0 == node }
-        for index in groups.indices { groups[index].failedStarts.forget(node) }
-        reconsiderFailed()
+        for index in groups.indices where groups[index].failedStarts.suspects.contains(node) {
+            groups[index].revive()
+        }
     }
 
     mutating func giveUp(_ command: Command, _ id: GenerationID) -> CommandRefusal? {

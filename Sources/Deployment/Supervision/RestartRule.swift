@@ -57,12 +57,6 @@ public struct FailedStarts: Hashable, Sendable {
         self = FailedStarts(count: max(count - 1, 0), causes: causes.dropLast())
     }
 
-    /// Forgets the failures that were blamed on a node.
-    public mutating func forget(_ node: NodeID) {
-        let kept = causes.filter { $0.faultyNode != node }
-        self = FailedStarts(count: count - (causes.count - kept.count), causes: kept)
-    }
-
     /// The nodes that are probably at fault.
     public var suspects: [NodeID] { causes.compactMap(suspect) }
 
@@ -110,13 +104,6 @@ extension EndCause {
         return faultyNode
     }
 
-    /// These kinds come from outside of the engine, so they say nothing about its next start.
-    private static let accidents = Set(
-        [
-            FailureKind.ended, .ended(bySignal: 9), .named("child-killed"), .stopped,
-            .schedulerLost, .nodeLost, .agentAway, .notServing,
-        ].map(\.id))
-
     fileprivate var withoutLog: EndCause { EndCause(reason, diagnosis: diagnosis) }
     fileprivate var outlook: FailureKind.Outlook { diagnosis?.outlook ?? .mayHeal }
 
@@ -125,11 +112,7 @@ extension EndCause {
         guard let diagnosis, let second = other.diagnosis else {
             return diagnosis == other.diagnosis
         }
-        let ranOutOfMemory = [diagnosis, second].allSatisfy {
-            $0.context.host.contains { $0.hasPrefix("The kernel has killed") }
-        }
-        return (ranOutOfMemory || !Self.accidents.contains(diagnosis.kind))
-            && diagnosis.isSameFailure(as: second)
+        return !diagnosis.isAccident && !second.isAccident && diagnosis.isSameFailure(as: second)
     }
 
     /// The node that the failure belongs to. Nil if other nodes show it too, or if the rank only waited for another one.

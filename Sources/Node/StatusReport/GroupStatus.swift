@@ -118,8 +118,10 @@ extension StatusReport {
 
     /// The note of a node about errors in the log of a shard that serves.
     private func loggedError(of shard: ShardID, on node: NodeID) -> String? {
-        notes(of: node).first { if case .loggedError(shard, _, _, _, _) = $0 { true } else { false } }?
-            .text(on: node)
+        notes(of: node).first {
+            if case .loggedError(shard, _, _, _, _) = $0 { true } else { false }
+        }?
+        .text(on: node)
     }
 
     /// Whether this node knows what runs on another node now.

@@ -99,6 +99,9 @@ extension EndToEnd {
                         $0["seconds"]?["weights"]?.numberValue ?? 0 >= 2.9
                     }
             }
+            try cluster.wait(for: "the inventories", on: asked) { status in
+                status.json.elements("members").allSatisfy { $0["inventory"] != .null }
+            }
             let path = "\(cluster.directory)/bundle"
             let command = try cluster.begin(
                 ["why", "mixed-0", "--output", path, "--socket", asked.socket])

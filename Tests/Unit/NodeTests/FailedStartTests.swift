@@ -85,6 +85,33 @@ import WireProtocol
         #expect(try !cluster.nodes(of: "decode-0").contains(5))
     }
 
+    @Test func `the failure of an undone revision does not count against the one in force`() throws
+    {
+        var state = try settledState()
+        var changed = try #require(state.deployment)
+        changed.modelPath = "/other"
+        let time = WallTime(millisecondsSinceEpoch: 0)
+        let (record, crash) = (
+            state.record(of: decode),
+            EndReason.loadStalled(
+                RankPlace(.master, on: NodeID("node-3")), nil, nil, for: .seconds(1))
+        )
+        let launch = Command.Action.launch(try #require(record.launched), record.nextGeneration)
+        for action in [
+            .restart(decode, .atOnce), launch, .apply(changed),
+            .end(decode, record.nextGeneration, EndCause(crash)),
+        ] {
+            #expect(state.apply(Command(action, at: time)) == nil)
+        }
+        #expect(state.record(of: decode).failedStarts == FailedStarts())
+    }
+
+    private func settledState() throws -> ReplicatedState {
+        var cluster = try Cluster(.onePrefill, nodes: 4)
+        cluster.settle()
+        return try cluster.machine(0).state
+    }
+
     @Test func `a group that has served restarts however often it fails`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 5) { $0.restartBudget = 1 }
         cluster.settle()

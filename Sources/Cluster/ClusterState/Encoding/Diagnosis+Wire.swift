@@ -52,7 +52,8 @@ extension Accused: CBORRecord {
 extension FailureDiagnosis: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
-            kind, rank, node, worldRank, die, line, time, accuser, tiedRanks, otherFindings, context)
+            kind, rank, node, worldRank, die, line, time, accuser, tiedRanks, otherFindings, context
+        )
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {

@@ -19,6 +19,10 @@ func explainError(_ invocation: Invocation) throws -> ExitCode {
             throw CommandFailure("\(path) cannot be read: \(error.message)", exitCode: .usage)
         }
     }
+    for log in logs where log.text.isEmpty || log.text.starts(with: [0x1f, 0x8b]) {
+        let fault = log.text.isEmpty ? "is empty" : "is compressed: unpack it with gunzip"
+        throw CommandFailure("\(log.name) \(fault)", exitCode: .usage)
+    }
     let explanation = LogExplanation(logs)
     return invocation.show(explanation.document) {
         explanation.text(isOne: logs.count == 1, screen: $0)
@@ -47,7 +51,8 @@ private func explain(_ text: String, _ invocation: Invocation) throws -> ExitCod
 
 extension FailureKind {
     fileprivate var advice: [String] {
-        [role.advice, "Why\(isGuess ? " (a guess)" : ""): \(meaning).", "What to do: \(remedy)."].compactMap { $0 }
+        [role.advice, "Why\(isGuess ? " (a guess)" : ""): \(meaning).", "What to do: \(remedy)."]
+            .compactMap { $0 }
     }
 }
 
@@ -70,7 +75,8 @@ extension LogExplanation {
     fileprivate func text(isOne: Bool, screen: Screen) -> String {
         guard let first else {
             guard !mentions.isEmpty else { return "No line of this log mentions an error.\n" }
-            let head = "glm-agent finds no failure. Lines that mention an error: \(mentions.count). The last ones:"
+            let head =
+                "glm-agent finds no failure. Lines that mention an error: \(mentions.count). The last ones:"
             return ([head] + mentions.suffix(5).map { "  | \($0.printable)" }).text
         }
         let known = ClusterStatus.Diagnosis(first)
@@ -86,7 +92,9 @@ extension LogExplanation {
         }
         for other in others {
             let (kind, count) = (other.finding.known, other.finding.count)
-            lines.append("\(isOne ? "" : "\(other.node): ")\(kind.title) (\(kind.id))" + (count > 1 ? ", \(count) times" : ""))
+            lines.append(
+                "\(isOne ? "" : "\(other.node): ")\(kind.title) (\(kind.id))"
+                    + (count > 1 ? ", \(count) times" : ""))
             lines.append("  | \(other.finding.line.printable)")
         }
         if consequences > 0, known.role != .consequence {
@@ -105,9 +113,13 @@ extension LogExplanation {
 
     fileprivate var document: Document {
         Document(
-            first: first.map { Explained($0.known, log: $0.node, line: $0.line, context: $0.context) },
+            first: first.map {
+                Explained($0.known, log: $0.node, line: $0.line, context: $0.context)
+            },
             others: others.map {
-                Explained($0.finding.known, log: $0.node, line: $0.finding.line, context: $0.finding.context)
+                Explained(
+                    $0.finding.known, log: $0.node, line: $0.finding.line,
+                    context: $0.finding.context)
             }, consequences: consequences, mentions: mentions.count)
     }
 }
@@ -123,10 +135,12 @@ private struct Explained: Encodable {
     let guess: Bool
 
     enum CodingKeys: SparseKey {
- case log, line, phase, message, frames, origin, kind, title, role, codes, meaning, guess, remedy, source
- }
+        case log, line, phase, message, frames, origin, kind, title, role, codes, meaning, guess,
+            remedy, source
+    }
 
-    init(_ known: FailureKind, log: NodeID? = nil, line: String? = nil, context: LogContext? = nil) {
+    init(_ known: FailureKind, log: NodeID? = nil, line: String? = nil, context: LogContext? = nil)
+    {
         (phase, message, frames) = (context?.phase, context?.message, context?.frames)
         (origin, guess) = (context?.origin, known.isGuess)
         (self.log, self.line) = (log, line)

@@ -212,6 +212,19 @@ import Testing
         }
     }
 
+    @Test(arguments: [
+        ("2026-05-06T07:08:09.123456789Z ", ""), ("May  6 07:08:09 node-1 python3[7]: ", ""),
+        (#"{"log": ""#, #"\n", "stream": "stderr"}"#),
+    ])
+    func `what Docker or the journal adds to a line hides no traceback`(left: String, right: String)
+        throws
+    {
+        let lines = [
+            "Traceback (most recent call last):", "  File a.py, line 3, in f", "KeyError: 1",
+        ]
+        #expect(try first(lines.map { left + $0 + right }).line == "KeyError: 1")
+    }
+
     @Test func `a log that only mentions an error is not called free of errors`() {
         let explanation = LogExplanation([("a", Array("fine\nan error occurred\n".utf8))])
         #expect(explanation.first == nil && explanation.mentions == ["an error occurred"])

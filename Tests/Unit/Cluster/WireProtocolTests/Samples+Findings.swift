@@ -30,7 +30,9 @@ extension Sample {
                                         earliest: 1_795_547_128_119_000,
                                         latest: 1_795_547_128_119_999), worldRank: 0, die: 0,
                                     accused: Accused(worldRanks: [17, 18], nodeRank: 1, die: 1),
- context: LogContext(phase: .weights, message: ["a"], frames: ["b"], origin: "c", nearby: ["d"], host: ["e"]), position: 7, count: 2),
+                                    context: LogContext(
+                                        phase: .weights, message: ["a"], frames: ["b"], origin: "c",
+                                        nearby: ["d"], host: ["e"]), position: 7, count: 2),
                                 LogFinding(
                                     kind: "heartbeat-lost", line: "显存不足",
                                     time: TimeSpan(earliest: .min, latest: .max),
