@@ -87,7 +87,10 @@ public enum ExecStage {
     }
 
     private static func apply(_ launch: ShardLaunch) -> String {
-        set(launch.environment)
+        set(
+            launch.environment.compactMap { variable in
+                variable.resolved(inheriting: getenv(variable.name).map { String(cString: $0) })
+            })
         if let cache = launch.compileCache, cache.allowsLibraries {
             set(cache.variables { getenv($0) != nil || launch.spec.removed.contains($0) })
         }

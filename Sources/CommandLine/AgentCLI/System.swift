@@ -70,7 +70,10 @@ func findSGLang(for profile: Profile, in container: Container?, environment: [St
     let loop = try Loop()
     defer { loop.close() }
     return try loop.result { done in
-        SGLangFinder(loop, environment: environment, in: container).find(
+        SGLangFinder(
+            loop, environment: environment, unset: profile.unset, searchPaths: profile.searchPaths,
+            in: container
+        ).find(
             python: profile.command.first ?? "python3", source: profile.source,
             within: .seconds(30)
         ) { done($0.map(\.sglang)) }

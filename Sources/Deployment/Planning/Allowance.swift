@@ -141,8 +141,10 @@ extension Profile {
     fileprivate func uses(modelPath: String) -> [Allowance.Use] {
         let commands = [command, router?.command, store?.command].compactMap { $0 }
         let variables = roles.flatMap(environment(of:))
+        // An inherited value is unknown here, so the paths that are made from it cannot be checked.
         let settings = variables.filter { variable in
-            Int16(variable.value) == nil
+            if variable.inherits { return true }
+            return Int16(variable.value) == nil
                 && !Self.variableFamilies.contains { variable.name.hasPrefix($0) }
         }.map { "\($0.name)=\($0.value)" }
         let arguments = roles.flatMap(arguments(of:)) + (router?.arguments ?? [])

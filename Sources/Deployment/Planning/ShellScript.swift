@@ -5,20 +5,6 @@ import Ascend
 import Base
 import Profiles
 
-/// Quotes a word for bash.
-public func shellQuoted(_ word: String) -> String {
-    let safe = word.unicodeScalars.allSatisfy { scalar in
-        ("a"..."z").contains(scalar) || ("A"..."Z").contains(scalar)
-            || ("0"..."9").contains(scalar) || "_@%+=:,./-".unicodeScalars.contains(scalar)
-    }
-    if safe, !word.isEmpty { return word }
-    var quoted = "'"
-    for scalar in word.unicodeScalars {
-        if scalar == "'" { quoted += "'\\''" } else { quoted.unicodeScalars.append(scalar) }
-    }
-    return quoted + "'"
-}
-
 struct ShellScript {
     let profile: String
     let node: NodeID
@@ -82,9 +68,7 @@ struct ShellScript {
             for file in spec.source { lines += sourcing(file) }
             lines.append("    set -eu")
         }
-        for variable in spec.environment {
-            lines.append("    export \(variable.name)=\(shellQuoted(variable.value))")
-        }
+        lines += spec.environment.map { "    \($0.shellExport)" }
         lines.append("    exec \(command(spec.argv))")
         return lines + ["}", ""]
     }

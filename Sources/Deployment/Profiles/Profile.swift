@@ -225,6 +225,13 @@ extension Profile {
         environment.overridden(by: role.environment) { $0.name }
     }
 
+    /// The search paths of the first role, for a question to the engines' Python that needs no plan.
+    public var searchPaths: [NamedValue] {
+        roles.prefix(1).flatMap(environment(of:)).searchPaths.map {
+            NamedValue($0.name, Template($0.value).expanded(paths.byName))
+        }
+    }
+
     /// The arguments of a role's engines. The arguments of the role override the common ones.
     public func arguments(of role: RoleProfile) -> [Argument] {
         arguments.overridden(by: role.arguments) { $0.flag }

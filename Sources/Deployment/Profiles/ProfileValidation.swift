@@ -121,14 +121,30 @@ struct ProfileValidation {
         let workers = profile.role(.mixed) == nil ? ["prefill_url", "decode_url"] : ["mixed_url"]
         check([], profile.router?.arguments ?? [], in: ["router"], Placeholder.router + workers, [])
         check([], profile.benchmark?.arguments ?? [], in: ["benchmark"], Placeholder.benchmark, [])
+        let literal: [(path: [String], words: [String]?)] = [
+            (["command"], profile.command), (["source"], profile.source),
+            (["paths"], profile.paths.map(\.value)),
+            (["host", "sysctl"], profile.sysctl.map(\.value)),
+            (["router", "command"], profile.router?.command),
+            (["store", "command"], profile.store?.command),
+            (["benchmark", "command"], profile.benchmark?.command),
+        ]
+        for (path, words) in literal
+        where (words ?? []).contains(where: { NamedValue("", $0).inherits }) {
+            report(path, Self.misplacedInherited)
+        }
     }
+
+    private static let misplacedInherited = "expected {inherited} only in a value of environment"
 
     private func check(
         _ environment: [NamedValue], _ arguments: [Argument], in part: [String], _ known: [String],
         _ roles: [RoleProfile]
     ) {
         for variable in environment {
-            check(variable.value, at: part + ["environment", variable.name], known, roles)
+            check(
+                variable.value, at: part + ["environment", variable.name],
+                known + [NamedValue.inherited], roles)
         }
         for argument in arguments {
             check(argument.text, at: part + ["arguments", argument.flag], known, roles)
@@ -138,7 +154,9 @@ struct ProfileValidation {
     private func check(_ text: String, at path: [String], _ known: [String], _ roles: [RoleProfile])
     {
         for name in Template(text).placeholders where profile.paths[name] == nil {
-            if !known.contains(name) {
+            if name == NamedValue.inherited, !known.contains(name) {
+                report(path, Self.misplacedInherited)
+            } else if !known.contains(name) {
                 let nearest = suggestion(for: name, in: known + profile.paths.map(\.name))
                 report(path, "unknown placeholder {\(name)}\(nearest)")
             }

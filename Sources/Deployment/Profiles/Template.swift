@@ -54,5 +54,8 @@ enum Placeholder {
         "model", "address", "router_host", "router_port", "bootstrap_port", "served_model",
     ]
     static let benchmark = ["model", "service_host", "service_port"]
-    static let all = engine + router + benchmark + ["prefill_url", "decode_url", "mixed_url"]
+    static let all =
+        engine + router + benchmark + [
+            NamedValue.inherited, "prefill_url", "decode_url", "mixed_url",
+        ]
 }

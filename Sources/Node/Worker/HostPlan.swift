@@ -27,6 +27,8 @@ public struct HostPlan: Sendable {
     public var engines: [LaunchSpec] = []
     /// Whether the launch gate makes a preflight.
     public var hasPreflight = false
+    /// The search paths that the profile sets for the engines.
+    public var searchPaths: [NamedValue] = []
 }
 
 /// A shard that the plan assigns to this node.
@@ -71,7 +73,8 @@ extension Worker {
             engines: own.isEmpty
                 ? plannedShards(of: examples, as: .master, sglang: sglang).map(\.spec) : own,
             hasPreflight: wanted.engine.isSGLang && wanted.policy.hasPreflight
-                && wanted.policy.launchGate != .off)
+                && wanted.policy.launchGate != .off,
+            searchPaths: own.first?.environment.searchPaths ?? wanted.profile.searchPaths)
     }
 
     private func plannedShards(of groups: [Assignment], as rank: NodeRank? = nil, sglang: Version?)

@@ -101,6 +101,7 @@ public final class NodeExaminer {
             weights: plan.modelPath, python: plan.python,
             sources: sourcesScripts ? plan.sources : [], scope: scope)
         request.image = plan.engine.image
+        request.searchPaths = plan.searchPaths
         return request
     }
 

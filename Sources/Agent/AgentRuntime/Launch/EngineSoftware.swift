@@ -114,7 +114,9 @@ final class EngineSoftware {
         guard engine.isSGLang else { return completion(InstalledSoftware()) }
         let (environment, source) = beginning(of: spec, engine)
         let finder = SGLangFinder(
-            loop, environment: environment, in: engine.image.map { Container($0, root: root) })
+            loop, environment: environment, unset: spec.removed,
+            searchPaths: spec.environment.searchPaths,
+            in: engine.image.map { Container($0, root: root) })
         if spec.role.isEngine {
             let python = spec.argv.first ?? "python3"
             finder.find(python: python, source: source, within: Self.searchLimit) {
@@ -163,12 +165,17 @@ final class EngineSoftware {
         completion: @escaping (Fact<[SoftwareFault]>) -> Void
     ) {
         var (environment, source) = beginning(of: spec, engine)
-        for name in spec.removed { environment[name] = nil }
-        for variable in spec.environment { environment[variable.name] = variable.value }
+        // The other variables may be secret, so they do not stand in the command line.
+        let searchPaths = spec.environment.searchPaths
+        let others = spec.environment.filter { !$0.inherits && !searchPaths.contains($0) }
+        let unset = spec.removed.filter { others[$0] == nil }
+        for variable in others { environment[variable.name] = variable.value }
         var container = engine.image.map { Container($0, root: root) }
-        container?.options += spec.environment.map { "--env=\($0.name)" }
+        container?.options += others.map { "--env=\($0.name)" }
         container?.shareExisting(spec.argv.dropFirst())
-        SGLangFinder(loop, environment: environment, in: container).preflight(
+        SGLangFinder(
+            loop, environment: environment, unset: unset, searchPaths: searchPaths, in: container
+        ).preflight(
             spec.words.open, source: source, within: Self.preflightLimit, completion: completion)
     }
 }

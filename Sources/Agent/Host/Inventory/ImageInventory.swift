@@ -51,7 +51,7 @@ extension InventoryCollector {
         let command =
             container.shareProgram(program) + [
                 "image-inventory", request.weights ?? "", request.python,
-            ] + request.sources
+            ] + request.sources + request.searchPaths.map { "\($0.name)=\($0.value)" }
         let format = #"{"id":{{json .ID}},"layers":{{json .RootFS.Layers}}}"#
         struct Identity: Decodable, Hashable {
             let id: String

@@ -2,7 +2,7 @@
 // children. A missing fact becomes a gap in the result. The collection does not change the node.
 
 public import Ascend
-import Base
+public import Base
 public import EventLoop
 
 /// What to collect.
@@ -15,6 +15,8 @@ public struct InventoryRequest: Hashable, Sendable {
     public var sources: [String]
     /// The image in which software, environment and limits are read; nil reads them on the host.
     public var image: ContainerImage?
+    /// The variables that are set after the scripts, before Python is asked.
+    public var searchPaths: [NamedValue] = []
     /// How old a cached answer of npu-smi may be.
     public var maxAge: Duration
     /// How much to collect.
@@ -98,7 +100,9 @@ public final class InventoryCollector {
             // use.
             let next = join.awaiting { [self] (made: Fact<EngineEnvironment>) in
                 environment = made.map(\.snapshot)
-                askPython(request.python, made.value?.byName, join.awaiting { python = $0 })
+                let variables = request.searchPaths.applied(
+                    to: made.value?.byName ?? runner.environment)
+                askPython(request.python, variables, join.awaiting { python = $0 })
                 readFiles(made.value?.byName)
             }
             engines.make(from: request.sources, completion: next)

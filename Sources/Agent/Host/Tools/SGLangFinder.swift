@@ -9,10 +9,17 @@ public import EventLoop
 public final class SGLangFinder {
     let runner: CommandRunner
     private let container: Container?
+    private let unset: [String]
+    private let searchPaths: [NamedValue]
 
     /// `environment` is the whole environment before the scripts are sourced. With a container, every question is
-    /// asked in its image.
-    public init(_ loop: Loop, environment: [String: String], in container: Container? = nil) {
+    /// asked in its image. `unset` and `searchPaths` are those of ``SourcedCommand``.
+    public init(
+        _ loop: Loop, environment: [String: String], unset: [String] = [],
+        searchPaths: [NamedValue] = [], in container: Container? = nil
+    ) {
+        self.unset = unset
+        self.searchPaths = searchPaths
         self.container = container
         runner = CommandRunner(loop, root: HostRoot(), environment: environment)
     }
@@ -77,7 +84,9 @@ public final class SGLangFinder {
         _ words: [String], _ source: [String], _ limit: Duration,
         completion: @escaping (Result<CommandResult, Gap>) -> Void
     ) {
-        let command = SourcedCommand(words, source: source, in: container, within: limit)
+        let command = SourcedCommand(
+            words, source: source, unset: unset, searchPaths: searchPaths, in: container,
+            within: limit)
         runner.run(command.executable, command.arguments, within: limit) { [self] result in
             // The caller may drop this object at once, but the runner must live until here.
             _ = runner

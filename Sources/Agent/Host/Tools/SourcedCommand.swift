@@ -2,6 +2,7 @@
 // exit codes of the scripts are ignored, and the scripts do not see the command's arguments.
 
 import Ascend
+public import Base
 
 /// A command that sources shell scripts and then runs another command.
 public struct SourcedCommand: Hashable, Sendable {
@@ -12,28 +13,33 @@ public struct SourcedCommand: Hashable, Sendable {
     ///   - command: the words of the command. The first is a path, or a name on the `PATH` of the sourced environment.
     ///     If there is no such program, the exit code is 127.
     ///   - source: the shell scripts.
+    ///   - unset: the variables that are removed before the scripts.
+    ///   - searchPaths: the variables that are set after the scripts.
     ///   - container: where the scripts and the command are; nil for the host.
     ///   - limit: the time after which the container ends; zero for no limit.
     public init(
-        _ command: [String], source: [String], in container: Container? = nil,
-        within limit: Duration = .zero
+        _ command: [String], source: [String], unset: [String] = [], searchPaths: [NamedValue] = [],
+        in container: Container? = nil, within limit: Duration = .zero
     ) {
         // The layout of CANN in an image is not known here. Both are tried, and the named one takes effect last.
         let source =
             container == nil ? source : source.flatMap { VendorScripts.places(of: $0).reversed() }
+        let lines =
+            unset.map { "unset -v \(shellQuoted($0))" } + [Self.sourcing]
+            + searchPaths.map(\.shellExport) + [#"exec "${glm_command[@]}""#]
+        let script = lines.joined(separator: "\n")
         let shell =
-            ["/bin/bash", "-c", Self.script, "bash", String(source.count)] + source + command
+            ["/bin/bash", "-c", script, "bash", String(source.count)] + source + command
         let words = container?.running(shell, within: limit) ?? shell
         executable = words[0]
         arguments = Array(words.dropFirst())
     }
 
-    private static let script = """
+    private static let sourcing = """
         files=("${@:2:$1}")
         glm_command=("${@:$1 + 2}")
         set --
         for file in "${files[@]}"; do source "$file" >/dev/null 2>&1; done
         unset files file
-        exec "${glm_command[@]}"
         """
 }

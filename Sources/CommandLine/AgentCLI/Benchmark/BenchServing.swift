@@ -49,7 +49,8 @@ struct BenchServing {
     private func wait(keepsOutput: Bool) throws(UVError) -> ChildExit {
         let loop = try Loop()
         defer { loop.close() }
-        let command = SourcedCommand(argv, source: profile.source, in: container)
+        let command = SourcedCommand(
+            argv, source: profile.source, searchPaths: profile.searchPaths, in: container)
         let output = keepsOutput ? STDERR_FILENO : STDOUT_FILENO
         var environment = Self.environment(for: profile)
         if let key { environment[Self.keyVariable] = key }

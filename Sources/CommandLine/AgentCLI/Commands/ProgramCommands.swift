@@ -17,12 +17,17 @@ func runShimStage(_ invocation: Invocation) -> ExitCode {
     exit(ExecStage.run(arguments: invocation.arguments.positionals))
 }
 
-/// `image-inventory WEIGHTS PYTHON SCRIPT…`
+/// `image-inventory WEIGHTS PYTHON SCRIPT… NAME=VALUE…`
 func showImageInventory(_ invocation: Invocation) throws -> ExitCode {
     let words = invocation.arguments.positionals
     guard words.count >= 2 else { throw invocation.misuse("expected WEIGHTS PYTHON SCRIPT…") }
-    let request = InventoryRequest(
-        weights: words[0], python: words[1], sources: Array(words[2...]), scope: .image)
+    let sources = Array(words[2...].prefix { $0.hasPrefix("/") || !$0.contains("=") })
+    var request = InventoryRequest(
+        weights: words[0], python: words[1], sources: sources, scope: .image)
+    request.searchPaths = words.dropFirst(2 + sources.count).map { word in
+        let name = word.prefix { $0 != "=" }
+        return NamedValue(String(name), String(word.dropFirst(name.count + 1)))
+    }
     let loop = try Loop()
     let collector = InventoryCollector(loop, environment: currentEnvironment())
     let routers = SGLang.known.routers.map { (name: $0.name, isModule: $0.isModule) }

@@ -1,5 +1,6 @@
 // The program, its unit and its manual for a node. They come from an archive, or else from the running program.
 
+import Base
 import EventLoop
 import Planning
 

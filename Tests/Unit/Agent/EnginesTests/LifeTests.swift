@@ -199,6 +199,20 @@ extension EnginesTests {
                     ])
         }
 
+        @Test func `an engine is found on a search path that extends the sourced one`() throws {
+            let bench = try Workbench()
+            let sourced = bench.state + "/set_env.sh"
+            try writeText("export PATH=/sourced; unset EMPTY", to: sourced)
+            let spec = bench.spec(
+                ["sh", "-c", "echo $PATH $EMPTY"],
+                environment: [
+                    NamedValue("PATH", "{inherited}:/bin"), NamedValue("EMPTY", "/a:{inherited}"),
+                ], source: [sourced])
+            bench.host.launch(bench.shard, spec, .sglang)
+            #expect(bench.runToEnd())
+            #expect(bench.end == .exited(.code(0), logTail: ["/sourced:/bin /a"]))
+        }
+
         @Test func `the engine inherits no open file of the shim`() throws {
             let bench = try Workbench()
             bench.launch(script: "exec ls -1 /proc/self/fd")

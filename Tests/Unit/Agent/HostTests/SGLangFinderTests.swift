@@ -45,6 +45,37 @@ import Testing
         #expect(answer == ["0.5.23", memfabric])
     }
 
+    @Test(
+        arguments: [
+            ("/a:{inherited}", "/x:/y", "/a:/x:/y"), ("/a:{inherited}", nil, "/a"),
+            ("{inherited}:/a", "", "/a"), ("/a:{inherited}:/b", nil, "/a:/b"),
+            ("/it's:{inherited}:$b", "/x *", "/it's:/x *:$b"), ("{inherited}", nil, nil),
+            ("/a", "/x", "/a"),
+        ] as [(String, String?, String?)])
+    func `bash and the agent extend a search path alike`(
+        value: String, inherited: String?, expected: String?
+    ) throws {
+        let file = "/tmp/glm-finder-\(getpid())-\(UInt64.random(in: 0...UInt64.max))"
+        defer { unlink(file) }
+        // The function replaces the `exec` of the interpreter.
+        let script = #"exec() { /usr/bin/printenv PYTHONPATH || echo unset; }"#
+        let setting = inherited.map { "export PYTHONPATH=\(shellQuoted($0))\n" } ?? ""
+        try Files.replace(file, with: Array((setting + script).utf8))
+        let variable = NamedValue("PYTHONPATH", value)
+        let loop = try Loop()
+        var answer: Result<String, PlainError>?
+        SGLangFinder(
+            loop, environment: ["PATH": "/usr/bin:/bin", "PYTHONPATH": "/removed"],
+            unset: ["PYTHONPATH"],
+            searchPaths: [variable]
+        ).find(python: "python3", source: [file], within: .seconds(20)) {
+            answer = $0.map(\.sglang)
+        }
+        #expect(loop.run(within: .seconds(30)) { answer != nil })
+        #expect(try answer?.get() == (expected ?? "unset"))
+        #expect(variable.resolved(inheriting: inherited)?.value == expected)
+    }
+
     @Test func `a failure of the interpreter is reported with its exit code`() throws {
         guard case .failure(let failure) = try answer(of: "false") else {
             Issue.record("a version of nothing")

@@ -69,6 +69,8 @@ import Testing
             .directories, "/tmp"
         ),
         (variable("ASCEND_CUSTOM_OPP_PATH", "/data/glm/a:/tmp/b"), .directories, "/tmp/b"),
+        (variable("PATH", "{model}:{inherited}"), .settings, "PATH"),
+        (variable("ASCEND_OPP_PATH", "tmp{inherited}"), .settings, "ASCEND_OPP_PATH"),
         (variable("LD_PRELOAD", "x.so"), .settings, "LD_PRELOAD"),
         (variable("PYTHONPATH", "{model}"), .settings, "PYTHONPATH"),
         (

@@ -68,6 +68,14 @@ struct Mistake: Sendable, CustomTestStringConvertible {
 }
 
 @Suite struct ProfileValidationTests {
+    @Test func `only a value of the environment may inherit`() {
+        #expect(messages(correct.replacing("tcp://{store}", with: "/ours:{inherited}")) == [])
+        for word in ["\"{decode_url}\"", "python3"] {
+            let found = messages(correct.replacing(word, with: "\"{inherited}\""))
+            #expect(found.contains { $0.hasSuffix("{inherited} only in a value of environment") })
+        }
+    }
+
     @Test func `the small profile is correct`() {
         #expect(messages(correct) == [])
     }
