@@ -230,7 +230,7 @@ let tests: [Target] = [
         path: "Tests/Support/EnginesTestHelper", swiftSettings: strict),
     // Everything that reads foreign bytes, for the fuzzers.
     .target(
-        name: "Fuzz", dependencies: fuzzed, path: "Tests/System/Fuzz", exclude: ["run", "Recipes"],
+        name: "Fuzz", dependencies: fuzzed, path: "Tests/System/Fuzz", exclude: ["run"],
         swiftSettings: whole),
     .testTarget(
         name: "FuzzTests", dependencies: ["Fuzz"] + fuzzed, path: "Tests/System/FuzzTests",

@@ -4,7 +4,7 @@
 # What building and running glm-agent needs.
 # shellcheck disable=SC2034  # for whoever sources this
 build_packages=(
-    libuv1-dev libcbor-dev libyaml-dev libmicrohttpd-dev libssl-dev libcurl4-openssl-dev pkg-config
+    libuv1-dev libcbor-dev libyaml-dev libmicrohttpd-dev libssl-dev libcurl4-openssl-dev pkg-config bubblewrap
 )
 
 # Debian's names of the architectures.

@@ -59,3 +59,8 @@ enum Placeholder {
             NamedValue.inherited, "prefill_url", "decode_url", "mixed_url",
         ]
 }
+
+extension Character {
+    /// Whether the names of shell variables can have this character.
+    public var isNameCharacter: Bool { isASCII && (isLetter || isNumber || self == "_") }
+}

@@ -10,7 +10,7 @@ struct FuzzTarget: Sendable {
     let name: String
     let decoders: [FuzzedDecoder]
 
-    static let all = [frames, logFiles, yaml, http, toolOutput, engineLogs, recipes]
+    static let all = [frames, logFiles, yaml, http, toolOutput, engineLogs]
 }
 
 /// Production code that reads bytes, with the code that uses the result.

@@ -1,4 +1,4 @@
-// Configuration files, profiles and imported recipes, through validation, planning and rendering.
+// Configuration files and profiles, through validation, planning and rendering.
 
 import Base
 import Planning
@@ -19,23 +19,6 @@ extension FuzzTarget {
                         + ProfileCatalog.published.prefix(3).map(\.yaml)
                         + [Repository.text("Tests/System/Page/profile.yaml")]
                 }, read: readProfile),
-        ])
-
-    static let recipes = FuzzTarget(
-        name: "recipes",
-        decoders: [
-            FuzzedDecoder(
-                "recipe",
-                texts: {
-                    try ["mixed.sh", "disaggregated.md"].map {
-                        try Repository.text("Tests/System/Fuzz/Recipes/\($0)")
-                    }
-                }
-            ) {
-                let profile = try Profile.importing(
-                    $0, file: "recipe", name: "imported", remarks: DiagnosticLog())
-                try readProfile(profile.yaml)
-            }
         ])
 }
 

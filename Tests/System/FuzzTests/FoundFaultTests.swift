@@ -239,24 +239,4 @@ private func repeated(_ text: String, _ count: Int) -> String {
         let name = repeated("a", 100_000)
         #expect(nearestName(to: name + "b", in: [name + "c"]) == nil)
     }
-
-    // MARK: Recipes
-
-    private let engine = "\npython -m sglang.launch_server --model-path /w\n"
-
-    @Test(arguments: 0..<3)
-    func `a deeply nested recipe does not exhaust the stack`(kind: Int) {
-        let scripts = [
-            repeated("if a; then\n", 20_000), "A=$((\(repeated("1+", 20_000))1))",
-            "if [ \(repeated("! ", 20_000)) a ]; then b; fi",
-        ]
-        try? read("recipe", scripts[kind] + engine)
-    }
-
-    @Test(arguments: ["A=$A$A", "A=(${A[@]} ${A[@]})"])
-    func `a recipe that doubles a variable in a loop is refused`(step: String) {
-        let script = "A=a\nfor i in \(repeated("1 ", 64)); do \(step); done" + engine
-        let error = #expect(throws: ConfigurationError.self) { try read("recipe", script) }
-        #expect(error?.description.contains("too much") == true)
-    }
 }

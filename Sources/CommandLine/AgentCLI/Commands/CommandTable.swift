@@ -212,17 +212,24 @@ extension CommandSpec {
 
     static let profilesImport = CommandSpec(
         name: "profiles import", run: importProfile,
-        summary: "make a profile from a published shell recipe",
+        summary: "make a profile from launch scripts, or from a page with them",
         discussion: """
-            The recipe is one deployment of a page, with the commands of prefill, decode or mixed engines, the
-            router and the benchmark. Nothing in it is run. The profile goes to standard output. Standard error
-            has the lines that were not understood, and what the profile has in addition.
+            bash runs each script in a sandbox, once for each node address that it names. Nothing takes effect. The
+            profile goes to standard output. Standard error names each line that import has left out or had to
+            guess. The exit code is 2 if the profile starts something else than the scripts.
             """,
-        options: [.profileName],
-        positionals: [PositionalSpec("FILE", completion: .file, "the recipe")], canFail: false,
+        options: [.profileName, .deploymentNumber],
+        positionals: [
+            PositionalSpec(
+                "FILE", repeats: true, completion: .file,
+                "a file of the deployment, or a call in quotation marks: \"VARIABLE=VALUE FILE ARGUMENT\""
+            )
+        ], canFail: false,
         examples: [
-            "glm-agent profiles import recipe.sh --name our-model > our-model.yaml":
-                "begin a profile for another model"
+            "glm-agent profiles import prefill.sh decode.sh router.sh > our-model.yaml":
+                "begin a profile for another model",
+            "glm-agent profiles import \"run.sh prefill\" \"run.sh decode\"":
+                "give a script its arguments",
         ])
 
     static let render = CommandSpec(

@@ -43,6 +43,8 @@ extension OptionSpec {
         "your own profile instead of a published one")
     static let profileName = OptionSpec(
         "name", value: "NAME", "the name of the new profile (default: that of the file)")
+    static let deploymentNumber = OptionSpec(
+        "deployment", value: "NUMBER", "which deployment of a page with several")
     static let nodes = OptionSpec(
         "nodes", value: "A,B,…",
         "addresses or NAME=ADDRESS, in the published order: prefill nodes first")

@@ -16,14 +16,17 @@ func listProfiles(_ invocation: Invocation) throws -> ExitCode {
         return .success
     }
     struct Report: Encodable { let profiles: [ProfileRow] }
-    let newest = ProfileCatalog.published.compactMap { $0.published?.date }.max()
+    func newest(_ model: String) -> String? {
+        ProfileCatalog.published.filter { $0.model == model }.compactMap { $0.published?.date }
+            .max()
+    }
     let rows = ProfileCatalog.published.map {
         ProfileRow(
             name: $0.name, model: $0.model, hardware: $0.hardware, cards: $0.cards,
             nodes: $0.nodesNeeded, topology: $0.topology, category: $0.published?.category,
             deployMode: $0.published?.deployMode, dataset: $0.published?.dataset,
             tpot: $0.published?.tpot, quantization: $0.quantization, sglang: $0.sglang?.description,
-            date: $0.published?.date, current: $0.published?.date == newest)
+            date: $0.published?.date, current: $0.published?.date == newest($0.model))
     }
     var table = Table("PROFILE", "CARDS#", "NODES#", "MODE", "DATASET", "TPOT#", "PAGE")
     for row in rows {
@@ -104,39 +107,6 @@ func validateProfile(_ invocation: Invocation) throws -> ExitCode {
     }
 }
 
-// MARK: - Importing
-
-func importProfile(_ invocation: Invocation) throws -> ExitCode {
-    let path = invocation.subject
-    let text = try fileText(path, advice: "Name the file of a published recipe.")
-    let console = invocation.console
-    let remarks = DiagnosticLog()
-    let name = invocation.arguments[.profileName] ?? profileName(ofFile: path)
-    let profile = try Profile.importing(text, file: path, name: name, remarks: remarks)
-    for remark in remarks.warnings { console.complain("\(remark)") }
-    for deviation in profile.deviations {
-        let change =
-            deviation.published == Deviation.absent ? "added" : "instead of \(deviation.published)"
-        console.complain("\(deviation.place): \(deviation.ours), \(change). \(deviation.why)")
-    }
-    console.outRaw(profile.yaml)
-    // The profile is printed even with errors, so that a person can correct them.
-    _ = try Profile.parse(profile.yaml, file: "\(name).yaml", suspicions: DiagnosticLog())
-    return .success
-}
-
-/// The name of the file without its directory and ending, in the characters that a profile name can have.
-private func profileName(ofFile path: String) -> String {
-    let file = path.split(separator: "/").last ?? ""
-    let end = file.lastIndex(of: ".") ?? file.endIndex
-    let name = file[..<end].lowercased().map { character in
-        character.isASCII && (character.isLetter || character.isNumber || ".-_".contains(character))
-            ? character : "-"
-    }
-    let trimmed = name.drop { "-._".contains($0) }.prefix(128)
-    return trimmed.isEmpty ? "imported" : String(trimmed)
-}
-
 // MARK: - Finding the profile
 
 extension Invocation {
@@ -172,7 +142,7 @@ private func profileText(_ path: String) throws -> String {
 }
 
 /// The text of a file of at most 1 MiB. The error has the advice if there is no such file.
-private func fileText(_ path: String, advice: String) throws -> String {
+func fileText(_ path: String, advice: String) throws -> String {
     do throws(UVError) {
         return try Files.text(path, limitBytes: 1 << 20)
     } catch {

@@ -33,6 +33,7 @@ final class ShellJob {
         child = try withExtendedLifetime(reader) { try ChildProcess(loop, specification) { _ in } }
     }
 
+    var processID: Int32 { child.pid }
     var hasEnded: Bool { child.exit != nil }
 
     /// Waits until the command has ended.

@@ -3,22 +3,25 @@
 // reason.
 
 import Base
+import YAML
 
 struct ImportedRole {
     let role: Role
-    /// The commands of all nodes, those of the first group first.
-    let commands: [FoundCommand]
+    /// The commands of each group.
+    let recorded: [[FoundCommand]]
     /// The profile that gets the role, with its deviations, directories and transfer store.
     var profile: Profile
 
-    private var nodes: Int { max(1, commands[0].number(["--nnodes"]) ?? 1) }
-    private var groups: Int { (commands.count + nodes - 1) / nodes }
+    private var commands: [FoundCommand] { recorded.flatMap { $0 } }
+    private var nodes: Int { example.nodes }
+    private var groups: Int { recorded.count }
     /// The last rank of the first group. Its own address and the address of rank 0 are different.
-    private var example: FoundCommand { commands[min(nodes, commands.count) - 1] }
+    private var example: FoundCommand { recorded[0][recorded[0].count - 1] }
 
+    static let ownAddresses = ["HCCL_IF_IP", "SGLANG_HOST_IP"]
     private static let bootstrap = "--disaggregation-bootstrap-port"
     private static let visibleDevices = "ASCEND_RT_VISIBLE_DEVICES"
-    private static let storeURL = "ASCEND_MF_STORE_URL"
+    static let storeURL = "ASCEND_MF_STORE_URL"
 
     /// The arguments whose value the plan knows.
     private static let planned = [
@@ -33,7 +36,20 @@ struct ImportedRole {
         let environment = self.environment()
         let settings = Self.settings(environment, arguments)
         for setting in settings where setting.value.isOpen || setting.value.names(oneOf: hosts) {
-            report(example.line, "\(setting.name) needs your own value: \(setting.value)")
+            report(example.place, "\(setting.name) needs your own value: \(setting.value)")
+        }
+        for setting in settings
+        where example.address == example.master && setting.value.contains("{master}") {
+            report(
+                example.place,
+                "\(setting.name) has the address of rank 0; if each node needs its own, write {address}"
+            )
+        }
+        if arguments.named(["--config"]) != nil {
+            report(
+                example.place,
+                "--config names a file that import cannot read; write its arguments into the profile, and set `devices`"
+            )
         }
         checkAgreement(settings, report)
         if arguments.named(["--enable-metrics"]) == nil {
@@ -62,14 +78,17 @@ struct ImportedRole {
 
     /// A profile has the same settings for all nodes of a role, except for placeholders.
     private func checkAgreement(_ settings: [NamedValue], _ report: RecipeReport) {
-        let fixed = settings.filter { Template($0.value).placeholders.isEmpty }
+        let fixed = settings.filter {
+            Template($0.value).placeholders.allSatisfy { $0 == "inherited" }
+        }
         for command in commands {
             let own = Self.settings(command.environment, command.arguments)
             let more = own.filter { setting in !settings.contains { $0.name == setting.name } }
             for setting in fixed.filter({ !own.contains($0) }) + more {
                 report(
-                    command.line,
-                    "\(setting.name) is not the same on all \(role) nodes; check it in the profile")
+                    command.place,
+                    "\(setting.name) is not the same on all \(role) nodes: it is \(own[setting.name] ?? "absent") here, "
+                        + "and \(settings[setting.name] ?? "absent") in the profile")
             }
         }
     }
@@ -166,6 +185,7 @@ struct ImportedRole {
         let value = variable.value
         switch variable.name {
         case Self.visibleDevices: return "{devices}"
+        case let name where Self.ownAddresses.contains(name): return "{address}"
         case Self.storeURL where role != .mixed:
             profile.store = profile.store ?? StoreProfile(port: value.port ?? 24670)
             return "tcp://{store}"
@@ -195,9 +215,11 @@ struct ImportedRole {
     /// Replaces the addresses of the group and the directory of the weights.
     private func fill(_ text: String) -> String {
         let address = "{address}"
-        let master = example.value(Flag.distInit).map { String($0.prefix { $0 != ":" }) }
-        var places = [(ScriptReader.ownAddress, address)]
-        if let host = example.host, host != master || nodes == 1 { places.append((host, address)) }
+        let master = example.master
+        var places: [(String, String)] = []
+        if let host = example.address, host != master || nodes == 1 {
+            places.append((host, address))
+        }
         if let master, nodes > 1 { places.append((master, "{master}")) }
         if let model = example.value(Flag.model), model.contains("/") {
             places.append((model, "{model}"))
@@ -222,7 +244,7 @@ extension String {
     }
 
     /// Replaces a name or an address where it is not a part of a longer one: `10.0.0.1`, but not `10.0.0.12`.
-    func replacing(whole name: String, with replacement: String) -> String {
+    public func replacing(whole name: String, with replacement: String) -> String {
         func continues(_ character: Character?) -> Bool {
             character.map { $0.isLetter || $0.isNumber || $0 == "-" || $0 == "_" } ?? false
         }

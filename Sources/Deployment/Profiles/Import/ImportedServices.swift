@@ -1,20 +1,47 @@
 // Makes the router and the benchmark of a profile from the commands of a recipe.
 
 import Base
+import YAML
 
 extension Profile {
     mutating func addServices(_ findings: ScriptFindings, _ report: RecipeReport) {
         for command in findings.commands {
             switch command.program {
             case .engine: continue
-            case .router where router == nil: router = router(command, findings)
+            case .router where router == nil:
+                router = router(command, findings)
+                checkWorkers(of: command, report)
+                let own = command.environment.filter { variable in
+                    variable.inherits
+                        || !findings.commands.contains {
+                            $0.program == .engine && $0.environment[variable.name] != nil
+                        }
+                }
+                for variable in own {
+                    report(
+                        command.place,
+                        "the router of a profile gets no variables, so \(variable.name) is left out"
+                    )
+                }
             case .benchmark where benchmark == nil:
                 benchmark = BenchmarkProfile(
                     command: command.command, arguments: arguments(of: command, findings, "service")
                 )
-            case .router: report(command.line, "left out: a profile has one router")
-            case .benchmark: report(command.line, "left out: a profile has one benchmark")
+            case .router: report(command.place, "left out: a profile has one router")
+            case .benchmark: report(command.place, "left out: a profile has one benchmark")
             }
+        }
+    }
+
+    /// A script for one node does not show how many nodes run it, but the router may.
+    private func checkWorkers(of router: FoundCommand, _ report: RecipeReport) {
+        for role in roles {
+            let named = router.allArguments.count { $0.flag == "--\(role.role)" }
+            guard named > 0, named != role.groups else { continue }
+            report(
+                router.place,
+                "the router has \(named) \(role.role) workers, and the profile has \(role.groups); check `groups`"
+            )
         }
     }
 

@@ -1,79 +1,71 @@
-// Reads a published recipe and makes a profile that starts the same commands. The recipe is data: nothing in it takes
-// effect. Protocols/profile.md describes the result.
+// Makes a profile that starts the commands that a recipe would start.
 
-import Base
+public import Base
 public import YAML
 
+/// Receives a line of a recipe and why a person must look at it.
+public typealias RecipeReport = (_ place: SourceLocation, _ message: String) -> Void
+
+/// What the scripts of one deployment set and start on all nodes together.
+public struct ScriptFindings {
+    let commands: [FoundCommand]
+    /// What the page says, such as `Model` and `Cards`.
+    let facts: [String: String]
+    public var governor: String?
+    public var sysctl: [NamedValue] = []
+    public var unset: [String] = []
+    /// The addresses of the nodes.
+    public var hosts: [String] = []
+
+    public init(commands: [FoundCommand], facts: [String: String]) {
+        (self.commands, self.facts) = (commands, facts)
+    }
+}
+
 extension Profile {
-    /// Makes a profile from a published page or script.
+    /// The profile of a recipe. Its deviations are the differences from the recipe.
     ///
     /// - Parameters:
-    ///   - recipe: the text of the page.
-    ///   - file: the file name for messages.
+    ///   - findings: the commands. At least one is an engine.
     ///   - name: the name of the new profile.
-    ///   - remarks: receives the lines that were not understood, and what a person must complete.
-    /// - Returns: the profile. Its deviations are the differences from the recipe.
-    /// - Throws: an error if the recipe starts no engine, or if the page has several deployments.
-    public static func importing(
-        _ recipe: String, file: String, name: String, remarks: DiagnosticLog
-    ) throws(ConfigurationError) -> Profile {
-        let page = RecipePage(recipe)
-        func report(_ line: Int, _ message: String) {
-            let text = page.lines.indices.contains(line - 1) ? page.lines[line - 1] : ""
-            let words = text.prefix(400).split(whereSeparator: \.isWhitespace).joined(
-                separator: " ")
-            remarks.report(
-                "\(message): \(words.prefix(80))",
-                at: SourceLocation(file: file, line: line, column: 1), as: .warning)
-        }
-        let findings = ScriptFindings(page, report: report)
-        guard !findings.budget.isUsedUp else {
-            remarks.report(
-                "this script does too much to be followed: copy the commands of one deployment into a file, "
-                    + "and import that file",
-                at: SourceLocation(file: file, line: 1, column: 1))
-            return try remarks.result(nil)
-        }
-        guard let engine = findings.commands.first(where: { $0.program == .engine }) else {
-            remarks.report(
-                "there is no command that starts SGLang, such as python3 -m sglang.launch_server",
-                at: SourceLocation(file: file, line: 1, column: 1))
-            return try remarks.result(nil)
-        }
-        let starts = page.deploymentLines(findings)
-        guard starts.count == 1 else {
-            let lines = starts.map(String.init).joined(separator: ", ")
-            remarks.report(
-                "this page has \(starts.count) deployments, at the lines \(lines). A profile describes one "
-                    + "deployment: copy its section into a file, and import that file",
-                at: SourceLocation(file: file, line: starts[1], column: 1))
-            return try remarks.result(nil)
-        }
-        let hardware = page.facts["Hardware"] ?? "Atlas 800I A3"
+    ///   - report: receives what a person must complete.
+    public init(importing findings: ScriptFindings, name: String, report: RecipeReport) {
+        let engines = findings.commands.filter { $0.program == .engine }
+        let (engine, facts) = (engines[0], findings.facts)
+        let hardware = facts["Hardware"] ?? "Atlas 800I A3"
         let hasSingleDie = !hardware.contains("A3") && hardware.contains(/A2|950/)
-        var profile = Profile(
-            name: name, model: page.facts["Model"] ?? engine.value(["--served-model-name"]) ?? name,
+        self.init(
+            name: name, model: facts["Model"] ?? engine.value(["--served-model-name"]) ?? name,
             hardware: hardware, cards: 1, devicesPerCard: hasSingleDie ? 1 : 2,
-            quantization: page.facts["Quantization"], command: engine.command,
+            quantization: facts["Quantization"], command: engine.command,
             sysctl: findings.sysctl, governor: findings.governor, unset: findings.unset,
-            source: findings.source)
-        profile.addRoles(findings, report)
-        profile.addServices(findings, report)
-        profile.cards = profile.cardsInUse
-        if let cards = page.facts["Cards"].flatMap({ Int($0) }), cards != profile.cards {
-            report(engine.line, "this takes \(profile.cards) cards; the page says \(cards)")
+            source: engines.flatMap(\.source).uniqued)
+        for other in engines where other.command != command {
+            report(
+                other.place,
+                "command is the same for all engines of a profile: \(command.joined(separator: " "))"
+            )
         }
-        profile.sglang = profile.versionsOfArguments
-        profile.spreadGenerations()
-        return profile
+        for other in engines where other.source != source {
+            report(
+                other.place,
+                "source is the same for all engines of a profile: \(source.joined(separator: " "))")
+        }
+        addRoles(findings, report)
+        addServices(findings, report)
+        cards = cardsInUse
+        if let stated = facts["Cards"].flatMap({ Int($0) }), stated != cards {
+            report(engine.place, "this takes \(cards) cards; the page says \(stated)")
+        }
+        sglang = versionsOfArguments
+        spreadGenerations()
     }
 
     private mutating func addRoles(_ findings: ScriptFindings, _ report: RecipeReport) {
-        let engines = findings.commands.filter { $0.program == .engine }
         for role in [Role.prefill, .decode, .mixed] {
-            let commands = engines.filter { $0.role == role }
-            if commands.isEmpty { continue }
-            var imported = ImportedRole(role: role, commands: commands, profile: self)
+            let groups = findings.commands.groups(of: role)
+            if groups.isEmpty { continue }
+            var imported = ImportedRole(role: role, recorded: groups, profile: self)
             imported.add(hosts: findings.hosts, report: report)
             self = imported.profile
         }
@@ -129,15 +121,5 @@ extension Profile {
             let isFree = !taken.contains(where: needed.contains)
             roles[index].ports.turns = isFree ? turns : 1
         }
-    }
-}
-
-extension RecipePage {
-    /// One line of each deployment on the page. Mixed engines are never in one deployment with prefill or decode.
-    fileprivate func deploymentLines(_ findings: ScriptFindings) -> [Int] {
-        let engines = findings.commands.filter { $0.program == .engine }
-        let sections = engines.map { engine in modelLines.last { $0 < engine.line } ?? 1 }.uniqued
-        if sections.count > 1 { return sections.sorted() }
-        return engines.grouped { $0.role == .mixed }.map { $0.members[0].line }.sorted()
     }
 }

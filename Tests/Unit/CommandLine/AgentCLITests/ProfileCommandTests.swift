@@ -80,7 +80,7 @@ private let suspicious = """
         let (code, printed) = runLine("profiles import \(recipe)")
         #expect(code == .success)
         #expect(printed.out.hasPrefix("profile: our-model\n"))
-        #expect(printed.complaints.contains("\(recipe):1:1: not understood: unheard --of\n"))
+        #expect(printed.complaints.contains("\(recipe):1:1: unheard is left out; "))
         #expect(printed.complaints.contains("--host: {address}, instead of 127.0.0.1"))
         let profile = try directory.write("mine.yaml", printed.out)
         #expect(runLine("profiles validate --strict \(profile)").0 == .success)

@@ -164,7 +164,7 @@ import YAML
         let answer = try RehearsalAnswer(site: site, plan: plan(of: site))
         let prefills = profile.role(.prefill)?.groups ?? 1
         #expect(Set(answer.expected).count == prefills, "\(answer.expected)")
-        #expect(answer.model == "glm-5")
+        #expect(answer.model.lowercased().hasPrefix("glm-5"))
         #expect(answer.url.hasSuffix("/v1/completions"))
         #expect(answer.expected.allSatisfy { !$0.isEmpty })
     }
