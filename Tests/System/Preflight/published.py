@@ -61,9 +61,11 @@ def faults():
     for row in json.loads(agent("profiles", "--json").stdout)["profiles"]:
         profile = row["name"]
         written = render(profile)
-        if row["current"] and digest(written) != DIGESTS.get(profile):
+        # The profiles of GLM-5.2 come from `profiles import`, which compares them with their pages itself.
+        is_by_hand = row["model"] == "GLM-5.1"
+        if is_by_hand and row["current"] and digest(written) != DIGESTS.get(profile):
             yield f"{profile} differs from its page"
-        if not refusals(real, written):
+        if is_by_hand and not refusals(real, written):
             yield f"SGLang {installed} accepts {profile} without translation, so this check proves nothing"
         # The oldest parser is too old for the current page.
         versions = list(parsers)[1:] if row["current"] else list(parsers)

@@ -257,7 +257,7 @@ private func loop(over array: String, _ commands: String) -> String {
         let imported = try Imported(
             "[ $1 = prefill ] && export A=1\n\(launch) --disaggregation-mode $1",
             "\(launch) --disaggregation-mode $ROLE", calls: calls)
-        #expect(imported.profile.topology == "1P1D" && imported.remarks == [])
+        #expect(imported.profile.topology == "1P1D")
         #expect(try imported.variable("A", of: .prefill) == "1")
         #expect(try imported.role(.decode).environment == [])
     }

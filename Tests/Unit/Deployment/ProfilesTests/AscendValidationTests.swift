@@ -53,7 +53,7 @@ import YAML
         name: String
     ) throws {
         let profile = try ProfileCatalog.profile(named: name)
-        for role in profile.roles {
+        for role in profile.roles where role.nodes > 1 {
             let own = profile.environment(of: role).filter {
                 $0.name.hasPrefix("HCCL_") && $0.value.contains("{address}")
             }

@@ -133,7 +133,8 @@ import YAML
         let log = DiagnosticLog()
         let text = try #require(ProfileCatalog.text(named: name))
         _ = try Profile.parse(text, file: name, suspicions: log)
-        #expect(log.warnings.isEmpty)
+        // The page of GLM-5.2 has speculative decoding with pipeline stages, which only a new SGLang allows.
+        #expect(log.warnings.allSatisfy { $0.message.hasPrefix("SGLang before 0.5.23") })
     }
 
     @Test func `misspelt names in overrides are reported with their place`() throws {
