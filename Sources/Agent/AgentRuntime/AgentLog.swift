@@ -16,7 +16,8 @@ struct AgentLog {
 
     func callAsFunction(_ level: LogLevel, _ text: String) {
         let padded = level.rawValue + String(repeating: " ", count: 7 - level.rawValue.count)
-        let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
+        // Orders, other nodes and engines choose parts of the text. It must not control a terminal or forge a line.
+        let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(\.printable)
         var line = Array("\(Loop.wallTime) \(padded) \(lines.joined(separator: "\n    "))\n".utf8)
         Self.recent.withLock { $0.append(line) }
         // A log that cannot be written must not end the agent.
