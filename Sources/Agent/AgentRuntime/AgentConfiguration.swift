@@ -108,6 +108,8 @@ public struct FileReadError: Error, Hashable, Sendable, CustomStringConvertible 
         case missing
         /// This user may not read the file, or may not see whether it exists.
         case forbidden
+        /// Other users can change the file.
+        case unprotected
         case other
     }
 
@@ -121,7 +123,9 @@ public struct FileReadError: Error, Hashable, Sendable, CustomStringConvertible 
         kind == .forbidden ? "run this as root, or as a user who may read it" : nil
     }
 
-    public var description: String { "cannot read \(path): \(reason)" }
+    public var description: String {
+        kind == .unprotected ? reason : "cannot read \(path): \(reason)"
+    }
 }
 
 extension AgentConfiguration {
@@ -132,16 +136,17 @@ extension AgentConfiguration {
         _ path: String, needsSecret: Bool = true, ifMissing advice: String? = nil
     ) throws(ConfigurationError) -> AgentConfiguration {
         try parse(
-            text(of: path, ifMissing: advice), file: path, needsSecret: needsSecret,
-            reading: readConfigurationFile)
+            text(of: path, ifMissing: advice, reading: readTrustedFile), file: path,
+            needsSecret: needsSecret, reading: readTrustedFile)
     }
 
     /// The content of a file. `advice` is the remedy if the file is missing; nil for a file that `--config` names.
-    static func text(of path: String, ifMissing advice: String?) throws(ConfigurationError)
-        -> String
-    {
+    static func text(
+        of path: String, ifMissing advice: String?,
+        reading read: (String) throws(FileReadError) -> ConfigurationFile = readConfigurationFile
+    ) throws(ConfigurationError) -> String {
         do throws(FileReadError) {
-            return String(decoding: try readConfigurationFile(path).bytes, as: UTF8.self)
+            return String(decoding: try read(path).bytes, as: UTF8.self)
         } catch {
             let log = DiagnosticLog()
             let isMissing = error.kind == .missing
@@ -150,7 +155,7 @@ extension AgentConfiguration {
                 ?? (isMissing ? "create it with `glm-agent help agent.yaml > \(path)`, or " : "")
                 + "name another with --config"
             log.report(
-                "\(error.reason); \(advice)",
+                error.kind == .unprotected ? error.reason : "\(error.reason); \(advice)",
                 at: SourceLocation(file: path, line: 1, column: 1), field: "")
             return try log.result(nil)
         }
