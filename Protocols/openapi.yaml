@@ -440,8 +440,17 @@ components:
         preview: {$ref: "#/components/schemas/Preview", description: "Only if the order is refused because it would interrupt the service."}
     Members:
       type: object
-      required: [members, leader]
+      required: [members, leader, join_tokens]
       properties:
+        join_tokens:
+          description: The tokens with which a node can still join. The order `uninvite` withdraws one.
+          type: array
+          items:
+            type: object
+            required: [node, expires]
+            properties:
+              node: {type: string}
+              expires: {$ref: "status.schema.json#/$defs/time"}
         members: {type: array, items: {$ref: "status.schema.json#/$defs/member"}}
         leader: {type: [string, "null"]}
     Plan:
@@ -710,7 +719,7 @@ components:
       type: object
       required: [order, node]
       properties:
-        order: {enum: [add, remove, promote, demote, lead, invite, revoke]}
+        order: {enum: [add, remove, promote, demote, lead, invite, uninvite, revoke]}
         node: {type: string}
         address: {type: string, description: "An IPv4 or IPv6 address. `add` needs it, and `invite` for a new node."}
         super_pod: {type: string, description: "Only for `add` and `invite`."}

@@ -450,6 +450,7 @@ public struct NodeMachine: Sendable {
         case .remove(let node, _): propose(.removeNode(node), for: asker, by: requester)
         case .invite(let node, let token): propose(.invite(node, token), for: asker, by: requester)
         case .revoke(let node): propose(.revoke(node), for: asker, by: requester)
+        case .uninvite(let node): propose(.uninvite(node), for: asker, by: requester)
         case .promote(let node): propose(.setVoter(node, mayVote: true), for: asker, by: requester)
         case .demote(let node): propose(.setVoter(node, mayVote: false), for: asker, by: requester)
         case .lead(let node) where node == configuration.local:

@@ -11,6 +11,13 @@ public import Supervision
 public struct MembersAnswer: Codable, Sendable {
     public let members: [ClusterStatus.Member]
     public let leader: String?
+    /// The tokens with which a node can still join.
+    public var joinTokens: [OpenToken] = []
+
+    public struct OpenToken: Codable, Sendable {
+        public let node: NodeID
+        public let expires: WallTime
+    }
 }
 
 /// `GET /v1/plan`.
@@ -163,7 +170,7 @@ public struct MembersBody: Codable, Sendable {
     public var lifetimeSeconds: Int64?
 
     public enum Order: String, Codable, Sendable {
-        case add, remove, promote, demote, lead, invite, revoke
+        case add, remove, promote, demote, lead, invite, uninvite, revoke
     }
 
     public init(order: Order, node: String, address: String?, superPod: String?, force: Bool?) {

@@ -56,6 +56,7 @@ extension ControlServer {
             let expires = loop.wallTime + .seconds(body.lifetimeSeconds ?? 3600)
             let token = JoinToken(using: &entropy, expires: expires)
             order = .invite(try known ?? configuredNode(body, help), token)
+        case .uninvite: order = .uninvite(node)
         case .revoke: order = .revoke(node)
         case .remove: order = .remove(node, isForced: body.force ?? false)
         case .promote: order = .promote(node)

@@ -79,6 +79,8 @@ public struct Command: Hashable, Sendable {
         case identify([KeyedNode])
         /// The operator lets a node join with a token. A node that is not in the roster is added.
         case invite(ConfiguredNode, JoinToken)
+        /// The operator withdraws the unused token of a node.
+        case uninvite(NodeID)
         /// The operator removes a node, and its key never counts again.
         case revoke(NodeID)
         /// The service has another level or cause since that time.

@@ -39,6 +39,9 @@ extension JoinToken {
 
     mutating func expire() { expires = WallTime(millisecondsSinceEpoch: 0) }
 
+    /// Whether the token is neither used nor withdrawn. Its time may have passed.
+    var isPending: Bool { !isUsed && expires.millisecondsSinceEpoch > 0 }
+
     /// Never contains the secret text.
     public var description: String { "a join token that expires at \(expires)" }
 }

@@ -43,6 +43,7 @@ public struct LedgerEvent: Hashable, Sendable {
         case voterSet(NodeID, mayVote: Bool)
         case recovered(NodeID)
         case invited(NodeID, expires: WallTime)
+        case uninvited(NodeID)
         case identified(KeyedNode)
         case revoked(NodeID)
         case ordered(RecordedOrder)
@@ -82,8 +83,8 @@ public struct LedgerEvent: Hashable, Sendable {
         case recovered
         /// The operator gave an order that changes no replicated state.
         case ordered
-        /// The operator made a join token, a node joined with it, or the operator revoked the key of a node.
-        case invited, identified, revoked
+        /// The operator made or withdrew a join token, a node joined with it, or the operator revoked the key of a node.
+        case invited, uninvited, identified, revoked
         /// A committed entry could not be applied.
         case skipped
 
@@ -134,6 +135,7 @@ public struct LedgerEvent: Hashable, Sendable {
         case .voterSet(_, let mayVote): mayVote ? .promoted : .demoted
         case .recovered: .recovered
         case .invited: .invited
+        case .uninvited: .uninvited
         case .identified: .identified
         case .revoked: .revoked
         case .ordered: .ordered
@@ -152,7 +154,8 @@ public struct LedgerEvent: Hashable, Sendable {
         case .diagnosed(_, _, let diagnosis): diagnosis.node
         case .joined(let nodes), .lost(let nodes): nodes.count == 1 ? nodes[0] : nil
         case .elected(let node, _, _), .cordoned(let node, _), .removed(let node),
-            .voterSet(let node, _), .recovered(let node), .invited(let node, _), .revoked(let node):
+            .voterSet(let node, _), .recovered(let node), .invited(let node, _), .revoked(let node),
+            .uninvited(let node):
             node
         case .added(let new): new.node
         case .identified(let keyed): keyed.node

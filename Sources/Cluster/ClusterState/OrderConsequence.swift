@@ -16,6 +16,7 @@ public enum OrderConsequence: Codable, Hashable, Sendable {
         case removed(NodeID)
         case setVoter(NodeID, mayVote: Bool)
         case leader(NodeID)
+        case noToken(NodeID)
     }
 
     /// There is nothing more to tell.
@@ -34,6 +35,7 @@ public enum OrderConsequence: Codable, Hashable, Sendable {
     case removeNode(NodeID)
     case setVoter(NodeID, mayVote: Bool)
     case invite(NodeID, expires: WallTime)
+    case uninvite(NodeID)
     case revoke(NodeID)
     case handedOver
 }
@@ -57,6 +59,7 @@ extension ReplicatedState {
         case .removeNode(let node): .removeNode(node)
         case .setVoter(let node, let mayVote): .setVoter(node, mayVote: mayVote)
         case .invite(let node, let token): .invite(node.node, expires: token.expires)
+        case .uninvite(let node): .uninvite(node)
         case .revoke(let node): .revoke(node)
         case .seed, .plan, .launch, .adopt, .end, .settle, .elected, .joined, .lost, .serves,
             .amend, .giveUp,
@@ -86,6 +89,8 @@ extension ReplicatedState {
             .removed(node)
         case .setVoter(let node, let mayVote) where roster.entry(of: node)?.mayVote == mayVote:
             .setVoter(node, mayVote: mayVote)
+        case .uninvite(let node) where roster.credentials[node]?.token?.isPending != true:
+            .noToken(node)
         default: nil
         }
     }

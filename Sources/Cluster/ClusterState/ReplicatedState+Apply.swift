@@ -67,6 +67,7 @@ extension ReplicatedState {
         case .uncordon(let node): return uncordon(command, node)
         case .identify(let nodes): return identify(command, nodes)
         case .invite(let node, let token): return invite(command, node, token)
+        case .uninvite(let node): return uninvite(command, node)
         case .revoke(let node): return revoke(command, node)
         case .service(let new, let capacity, let since):
             return recordService(command, new, capacity, since: since)

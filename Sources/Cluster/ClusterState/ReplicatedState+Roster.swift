@@ -97,6 +97,20 @@ extension ReplicatedState {
         return nil
     }
 
+    /// The token expires. Without a token, the secret of the cluster would admit the node.
+    mutating func uninvite(_ command: Command, _ node: NodeID) -> CommandRefusal? {
+        guard holds(command.action) == nil else { return .redundant }
+        for index in roster.entries.indices where roster.entries[index].node.node == node {
+            roster.entries[index].credential.token?.expire()
+        }
+        for index in roster.departures.indices where roster.departures[index].node.node == node {
+            roster.departures[index].credential.token?.expire()
+        }
+        roster.serial += 1
+        note(command, .uninvited(node))
+        return nil
+    }
+
     mutating func revoke(_ command: Command, _ node: NodeID) -> CommandRefusal? {
         if roster.contains(node), let refusal = removeNode(command, node) { return refusal }
         guard let index = roster.departures.firstIndex(where: { $0.node.node == node }) else {

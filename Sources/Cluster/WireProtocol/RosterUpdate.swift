@@ -44,6 +44,7 @@ public enum MembersOrder: Hashable, Sendable {
     /// The node must become the leader.
     case lead(NodeID)
     case invite(ConfiguredNode, JoinToken)
+    case uninvite(NodeID)
     case revoke(NodeID)
 }
 
@@ -57,6 +58,7 @@ extension MembersOrder: CBORRecord {
         case .lead(let node): output.record(5, node)
         case .invite(let node, let token): output.record(6, node, token)
         case .revoke(let node): output.record(7, node)
+        case .uninvite(let node): output.record(8, node)
         }
     }
 
@@ -69,6 +71,7 @@ extension MembersOrder: CBORRecord {
         case 5: self = try .lead(fields.next())
         case 6: self = try .invite(fields.next(), fields.next())
         case 7: self = try .revoke(fields.next())
+        case 8: self = try .uninvite(fields.next())
         default: throw fields.invalid(Self.self)
         }
     }

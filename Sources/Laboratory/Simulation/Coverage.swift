@@ -32,7 +32,7 @@ public struct Coverage: Sendable {
         states += [MemberState.alive, .suspect, .dead, .left].map { "member \($0.rawValue)" }
         // In a simulation, operators never recover a cluster or use the control API. Nodes have no keys and never lie.
         let unreached: [LedgerEvent.Kind] = [
-            .recovered, .ordered, .invited, .identified, .revoked, .skipped,
+            .recovered, .ordered, .invited, .uninvited, .identified, .revoked, .skipped,
         ]
         states += LedgerEvent.Kind.allCases.filter { !unreached.contains($0) }.map {
             "ledger \($0.rawValue)"

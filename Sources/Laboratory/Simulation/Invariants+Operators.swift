@@ -110,6 +110,7 @@ extension MembersOrder {
         case .promote(let node): .setVoter(node, mayVote: true)
         case .demote(let node): .setVoter(node, mayVote: false)
         case .invite(let node, let token): .invite(node, token)
+        case .uninvite(let node): .uninvite(node)
         case .revoke(let node): .revoke(node)
         case .lead: nil
         }

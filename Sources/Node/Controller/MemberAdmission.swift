@@ -27,7 +27,7 @@ struct MemberAdmission: ClusterReader {
             return state.reasonNotToAdmit(node).map { .state($0) }
         case .invite(let node, _):
             return state.reasonNotToAdmit(node, hasToken: true).map { .state($0) }
-        case .revoke(let node):
+        case .revoke(let node), .uninvite(let node):
             guard state.roster.knownNode(node) == nil else { return nil }
             return Refusal(unknown: node, among: known)
         case .remove(let node, let isForced):

@@ -70,7 +70,7 @@ extension Roster {
             else { continue }
             switch command.action {
             case .initializeRoster, .admit, .removeNode, .setVoter, .recoverAlone, .identify,
-                .invite, .revoke:
+                .invite, .uninvite, .revoke:
                 state.apply(command)
             default: break
             }

@@ -57,6 +57,7 @@ extension LedgerEvent.Content: CBORRecord {
         case .recovered(let node): output.record(19, node)
         case .invited(let node, let expires): output.record(20, node, expires)
         case .identified(let node): output.record(21, node)
+        case .uninvited(let node): output.record(35, node)
         case .revoked(let node): output.record(22, node)
         case .ordered(let order): output.record(23, order)
         case .skipped(let error, let leader): output.record(24, error, leader)
@@ -97,6 +98,7 @@ extension LedgerEvent.Content: CBORRecord {
         case 19: self = try .recovered(fields.next())
         case 20: self = try .invited(fields.next(), expires: fields.next())
         case 21: self = try .identified(fields.next())
+        case 35: self = try .uninvited(fields.next())
         case 22: self = try .revoked(fields.next())
         case 23: self = try .ordered(fields.next())
         case 30:

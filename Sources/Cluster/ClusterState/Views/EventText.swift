@@ -61,6 +61,7 @@ extension LedgerEvent {
             "the operator made \(node) the only voter; what it lacked is lost, and every other node is removed"
         case .invited(let node, let expires):
             "the operator gave \(node) a join token that expires at \(expires)"
+        case .uninvited(let node): "the operator withdrew the join token of \(node)"
         case .identified(let keyed): "\(keyed.node) joined with a token and key \(keyed.key)"
         case .revoked(let node): "the operator revoked the key of \(node)"
         case .ordered(.lead(let node)): "the operator orders that \(node) leads"

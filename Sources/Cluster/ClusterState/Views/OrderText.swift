@@ -41,6 +41,8 @@ extension OrderConsequence {
         case .invite(let node, let expires):
             "\(node): may join once with this token, until \(expires). Write the token into "
                 + "its secret file, and start its agent. A new node also needs `join: true` in its file"
+        case .uninvite(let node):
+            "\(node): its join token is withdrawn. If the node will not come: glm-agent members remove \(node)"
         case .revoke(let node):
             "\(node): revoked and removed; its engines are not stopped. A group with a rank on it ends, and "
                 + "waits for a spare. See what it has ordered: glm-agent events"
@@ -62,6 +64,7 @@ extension OrderConsequence.Fact {
         case .removed(let node): "\(node) was removed already"
         case .setVoter(let node, let mayVote):
             "\(node) \(mayVote ? "may vote" : "is a learner") already"
+        case .noToken(let node): "\(node) has no open join token"
         case .leader(let node): "\(node) leads already"
         }
     }

@@ -13,7 +13,7 @@ extension ArgumentParser {
             ],
             "Maintain the nodes": [
                 .maintain, .drain, .cordon, .uncordon, .members, .membersAdd, .membersJoinToken,
-                .membersRemove,
+                .membersWithdrawToken, .membersRemove,
                 .membersRevoke, .membersPromote, .membersDemote, .membersLead, .recover,
             ],
             "Set up": [

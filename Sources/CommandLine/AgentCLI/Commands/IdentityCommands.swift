@@ -1,4 +1,4 @@
-// `glm-agent members join-token` and `glm-agent members revoke`: which keys the cluster accepts.
+// `glm-agent members join-token`, `withdraw-token` and `revoke`: which keys the cluster accepts.
 
 import Base
 import ControlAPI
@@ -16,6 +16,12 @@ private func makeJoinToken(_ invocation: Invocation) throws -> ExitCode {
     let answer: OrderAnswer = try invocation.control.post("/v1/members", body)
     if !invocation.isJSON { invocation.console.complain(answer.text) }
     return invocation.show(answer) { _ in (answer.token ?? "") + "\n" }
+}
+
+private func withdrawToken(_ invocation: Invocation) throws -> ExitCode {
+    let body = MembersBody(
+        order: .uninvite, node: invocation.subject, address: nil, superPod: nil, force: nil)
+    return try invocation.give("/v1/members", body)
 }
 
 private func revokeNode(_ invocation: Invocation) throws -> ExitCode {
@@ -59,6 +65,13 @@ extension CommandSpec {
             "glm-agent members join-token node-5 10.0.0.5": "add node-5",
             "glm-agent members join-token node-3": "after node-3 was reinstalled",
         ])
+
+    static let membersWithdrawToken = CommandSpec(
+        name: "members withdraw-token", run: withdrawToken,
+        summary: "withdraw the unused join token of a node",
+        discussion: "`glm-agent members` lists the open tokens. The node stays in the cluster.",
+        options: [.socket, .json], positionals: [.member],
+        examples: ["glm-agent members withdraw-token node-5": "if its token was disclosed"])
 
     static let membersRevoke = CommandSpec(
         name: "members revoke", run: revokeNode, summary: "revoke a node that was taken over",

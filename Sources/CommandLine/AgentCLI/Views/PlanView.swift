@@ -57,7 +57,10 @@ struct MembersView {
             text, members in
             text.map { "\(members.map(\.node).joined(separator: ", ")): \($0.printable)" }
         }
-        return (screen.lines(table) + differences).text
+        let tokens = answer.joinTokens.map {
+            "\($0.node) has an open join token until \($0.expires). To withdraw it: glm-agent members withdraw-token \($0.node)"
+        }
+        return (screen.lines(table) + differences + tokens).text
     }
 
     private func dies(_ dies: [DieID]?) -> String {

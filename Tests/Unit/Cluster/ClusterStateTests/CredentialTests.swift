@@ -71,6 +71,17 @@ import Testing
         #expect(objection(to: Self.new, token: true) == .expiredToken)
     }
 
+    @Test(arguments: [false, true])
+    mutating func `a withdrawn token admits nobody, and neither does the secret`(isRemoved: Bool) {
+        state.take(.invite(node, token()))
+        if isRemoved { state.take(.removeNode(node.node)) }
+        state.take(.uninvite(node.node))
+        #expect(state.ledger.last?.kind == .uninvited)
+        #expect(objection(to: Self.new, token: true) == .expiredToken)
+        #expect(objection(to: Self.new, secret: true) == .unknownToken)
+        #expect(refusal(.uninvite(node.node)) == .redundant)
+    }
+
     @Test mutating func `no event contains a token`() {
         let token = token()
         state.take(.invite(node, token))

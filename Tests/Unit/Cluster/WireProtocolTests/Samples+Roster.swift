@@ -99,6 +99,10 @@ extension Sample {
                 "request to revoke a node", .request(RequestID(1), .members(.revoke(first.node)))),
             Sample("identify a node", .identify([KeyedNode(first.node, key: key)])),
             Sample("invite a node", .invite(second, token)),
+            Sample("withdraw a token", Command.Action.uninvite(second.node)),
+            Sample(
+                "request to withdraw a token",
+                .request(RequestID(1), .members(.uninvite(second.node)))),
             Sample(
                 "record the service",
                 .service(

@@ -282,6 +282,7 @@ extension Sample {
             .cordoned(node, .drain), .added(ConfiguredNode(node: node, address: "10.0.0.2")),
             .removed(node), .voterSet(node, mayVote: true), .recovered(node),
             .invited(node, expires: time), .identified(KeyedNode(node, key: NodeKey("ab"))),
+            .uninvited(node),
             .revoked(node), .ordered(.lead(node)), .ordered(.external("the upgrade to 1.2")),
         ]
         let skipped = ValidationError.allCases.map { LedgerEvent.Content.skipped($0, leader: nil) }
