@@ -114,10 +114,12 @@ model_path: /data/glm-5.1-w4a8
 # events), read (logs, doctor and inventory), change (all orders). On the control socket, root may change, and
 # other users need an entry. On the HTTP port, a client without a token may view from this host, and monitor
 # from other hosts. The field anonymous sets one role for both. `glm-agent token` makes a token and its entry.
+# Without a token, a host name with a dot works only if it is this host's name, or in nodes or host_names.
 # access:
 #   groups: {wheel: change}
 #   users: {alice: read}
 #   anonymous: view
+#   host_names: [node-1.example.com]
 #   tokens:
 #     - {name: ci, role: change, sha256: "…"}
 

@@ -40,6 +40,12 @@ struct AppliedLog: Sendable {
     /// after a crash, it might not know why a shard runs.
     var isDurable: Bool { knowledge <= lastPersisted }
 
+    var withoutEngineText: AppliedLog {
+        var log = self
+        log.state = state.withoutEngineText
+        return log
+    }
+
     mutating func writes(_ token: PersistToken) { lastWrite = token }
 
     mutating func persisted(_ token: PersistToken) { lastPersisted = max(lastPersisted, token) }

@@ -77,10 +77,12 @@ extension NodeMachine {
     var report: StatusReport { report(at: now, wall: wall) }
 
     /// The status of the cluster as this node knows it now.
-    public func status(at now: Instant, wall: WallTime, agent: AgentFacts = AgentFacts())
-        -> ClusterStatus
-    {
-        report(at: now, wall: wall, agent: agent).status
+    public func status(
+        at now: Instant, wall: WallTime, agent: AgentFacts = AgentFacts(),
+        withEngineText: Bool = true
+    ) -> ClusterStatus {
+        let report = report(at: now, wall: wall, agent: agent)
+        return (withEngineText ? report : report.withoutEngineText).status
     }
 
     /// Why there is no plan, or why a new one cannot be made. Empty if there is nothing to report.

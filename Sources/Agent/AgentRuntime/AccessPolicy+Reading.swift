@@ -7,11 +7,21 @@ import YAML
 
 extension AccessPolicy {
     /// Reads the field, and reports its mistakes.
-    init(_ reader: YAMLReader?) {
+    init(_ reader: YAMLReader?, nodes: [String]) {
         self.init()
-        guard let fields = reader?.fields(["anonymous", "users", "groups", "tokens"]) else {
+        var name = [CChar](repeating: 0, count: 256)
+        gethostname(&name, name.count - 1)
+        hostNames =
+            nodes + [
+                String(
+                    decoding: name.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) },
+                    as: UTF8.self)
+            ]
+        guard let fields = reader?.fields(["anonymous", "users", "groups", "tokens", "host_names"])
+        else {
             return
         }
+        hostNames += fields["host_names"]?.list(of: "host names")?.compactMap { $0.string() } ?? []
         anonymous = fields["anonymous"].flatMap { Self.role($0, upTo: .read) }
         users = Self.roles(fields["users"], of: "user") { getpwnam($0)?.pointee.pw_uid }
         groups = Self.roles(fields["groups"], of: "group") { getgrnam($0)?.pointee.gr_gid }

@@ -224,7 +224,8 @@ public final class Agent {
     }
 
     private func publish(_ event: LedgerEvent, isNew: Bool, isOwn: Bool) {
-        if isOwn { notifier?.post(Notice(EventDocument(event))) }
+        // A message leaves the cluster, and the agent does not know who reads it.
+        if isOwn { notifier?.post(Notice(EventDocument(event.withoutEngineText))) }
         control.ledgerGrew()
         loads.update()
         guard isNew else { return }
@@ -251,7 +252,7 @@ public final class Agent {
 }
 
 extension Agent: ControlSource {
-    public var status: ClusterStatus {
+    public func status(for role: AccessRole) -> ClusterStatus {
         var facts = AgentFacts()
         facts.page = configuration.pageURL(ownAddress: own.address)
         facts.hasStream = peers.transport?.connected.isEmpty == false
@@ -259,7 +260,9 @@ extension Agent: ControlSource {
         facts.duplicates = peers.transport?.duplicates ?? []
         facts.rejectingSecret = peers.transport?.refusing ?? []
         facts.distrust = distrust
-        return driver.machine.status(at: driver.loop.now, wall: driver.loop.wallTime, agent: facts)
+        return driver.machine.status(
+            at: driver.loop.now, wall: driver.loop.wallTime, agent: facts,
+            withEngineText: role.seesEngineText)
     }
 
     public var distrust: [String] { (peers.transport?.distrust ?? []).map(\.printable) }

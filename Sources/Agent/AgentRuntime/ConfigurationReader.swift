@@ -41,7 +41,7 @@ struct ConfigurationReader: SettingsReader {
         let webhooks = fields["notify"].map(Webhook.list) ?? []
         let allowed = allowed(fields["allow"])
         let secretPath = fields["secret_file"].flatMap(path) ?? ""
-        let access = AccessPolicy(fields["access"])
+        let access = AccessPolicy(fields["access"], nodes: nodes?.map(\.node.name) ?? [])
         let warmsWeights = fields["warm_weights"]?.boolean() ?? true
         let joins = fields["join"]?.boolean() ?? false
         let interface = fields["interface"].flatMap(self.interface)

@@ -12,12 +12,14 @@ import HTTP
 public enum AccessRole: String, CaseIterable, Comparable, Sendable {
     /// Probes, metrics and the addresses of the nodes.
     case monitor
-    /// The page, the status and the events. They quote a few log lines of a failed engine.
+    /// The page, the status and the events. They have no text that an engine has written.
     case view
     /// The logs, which may contain prompts, and the examinations, which make all nodes work.
     case read
     /// All orders, and the deployment with its secrets.
     case change
+
+    public var seesEngineText: Bool { self >= .read }
 
     public static func < (left: AccessRole, right: AccessRole) -> Bool {
         allCases.prefix { $0 != right }.contains(left)
@@ -33,6 +35,8 @@ public struct AccessPolicy: Sendable {
     public var groups: [UInt32: AccessRole] = [:]
     /// The tokens by their SHA-256.
     public var tokens: [String: (name: String, role: AccessRole)] = [:]
+    /// The names with a dot under which a client without a token may ask.
+    public var hostNames: [String] = []
 
     public init() {}
 
@@ -56,8 +60,14 @@ public struct AccessPolicy: Sendable {
     private func caller(isLocal: Bool, _ headers: HTTPHeaders) -> Caller {
         let credential = headers["Authorization"].flatMap(Credential.init)
         guard let credential, let token = tokens[sha256(credential.token)] else {
-            let isDirect = Self.isBeyondDNSRebinding(headers["Host"] ?? "")
-            let role = isDirect ? anonymous ?? (isLocal ? .view : .monitor) : .monitor
+            guard isBeyondDNSRebinding(headers["Host"] ?? "") else {
+                return Caller(
+                    role: .monitor,
+                    remedy: "use the address of the node, add the host name to `access.host_names` "
+                        + "in agent.yaml, or send a token",
+                    usesForeignName: true)
+            }
+            let role = anonymous ?? (isLocal ? .view : .monitor)
             let remedy =
                 credential == nil
                 ? "send a token; `glm-agent token --help` explains it"
@@ -80,9 +90,12 @@ public struct AccessPolicy: Sendable {
     }
 
     /// In DNS rebinding, a web site points its own host name at this agent to read the answers. Such a name has a dot.
-    private static func isBeyondDNSRebinding(_ authority: String) -> Bool {
+    private func isBeyondDNSRebinding(_ authority: String) -> Bool {
         let host = String(authority.prefix { $0 != ":" })
         return host.hasPrefix("[") || !host.contains(".")
+            || hostNames.contains {
+                [$0, $0 + "."].map { $0.lowercased() }.contains(host.lowercased())
+            }
             || (try? Endpoint(host: host, port: 0).canonical()) != nil
     }
 }
@@ -98,6 +111,13 @@ struct Caller {
     var identity: Identity?
     /// How the client can get a higher role.
     var remedy: String
+    /// Whether the client has no token, and asks under a host name that a foreign web site may own.
+    var usesForeignName = false
+
+    func requireKnownName() throws(Rejection) {
+        guard usesForeignName else { return }
+        throw Rejection(.unauthorized, "this agent does not know the host name in the URL", remedy)
+    }
 
     /// - Throws: the rejection if the client lacks that role.
     func require(_ needed: AccessRole) throws(Rejection) {

@@ -101,7 +101,7 @@ extension ControlServer {
 
     /// Why the node's agent is absent. Nil if it may answer.
     private func absence(of node: NodeID) -> String? {
-        switch source.status.members.first(where: { $0.node == node.name })?.state {
+        switch source.status(for: .read).members.first(where: { $0.node == node.name })?.state {
         case .dead: "is dead"
         case .left: "was stopped"
         default: nil

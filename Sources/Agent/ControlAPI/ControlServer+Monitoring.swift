@@ -39,7 +39,7 @@ extension ControlServer {
         guard let port = source.httpPort else {
             throw Rejection(.notFound, "this agent has no HTTP port", "set `http_listen`")
         }
-        let status = source.status
+        let status = source.status(for: exchange.role)
         exchange.answer(
             status.members.map {
                 ScrapeTarget(

@@ -154,7 +154,7 @@ extension ControlServer {
     }
 
     private func agentFault(_ body: DrillBody) throws -> (NodeID, InjectedFault) {
-        let known = source.status.members.map(\.node)
+        let known = source.status(for: .read).members.map(\.node)
         guard known.contains(body.target) else {
             let text = unknown("node", body.target, known: known)
             throw Rejection(.notFound, text, Advice.nodes, isUnknownName: true)
@@ -187,7 +187,8 @@ extension ControlServer {
     /// Converts the time of the fault to the leader's clock, because the events use that clock. If the clocks were not
     /// compared, the time stays the same.
     private func leaderTime(of time: WallTime, _ node: NodeID) -> WallTime {
-        guard let leader = source.status.leader, let ahead = source.clockAhead(of: node),
+        guard let leader = source.status(for: .read).leader,
+            let ahead = source.clockAhead(of: node),
             let leaderAhead = source.clockAhead(of: NodeID(leader))
         else { return time }
         return time + (leaderAhead - ahead)

@@ -29,10 +29,9 @@ extension ControlServer {
 
     /// Shows whether clients should send requests. It asks no other node, so it answers at once.
     func readiness(_ exchange: Exchange) throws {
-        let status = source.status
+        let status = source.status(for: exchange.role)
         // Without a leader, the state of the engines is unknown. They still serve, so they must keep their traffic.
         guard status.serving ?? !status.groups.isEmpty else {
-            // A reason may quote a log.
             let reason = exchange.caller.role >= .view ? status.reasons.first : nil
             throw Rejection(
                 .serviceUnavailable, reason ?? "the cluster does not serve",

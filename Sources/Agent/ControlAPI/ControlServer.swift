@@ -137,6 +137,8 @@ public final class ControlServer {
                     .notFound, "no \(path) here", "there are \(paths.joined(separator: ", "))")
         }
         try exchange.caller.require(question.value.role)
+        // A load balancer may send any name with its probes, and their answers tell nothing.
+        if !["/healthz", "/readyz"].contains(path) { try exchange.caller.requireKnownName() }
         guard exchange["confirmed"] == "true" else { return try question.value.answer(exchange) }
         try exchange.caller.require(.view)
         operate(.confirm, for: exchange) { answer in
@@ -168,32 +170,43 @@ public final class ControlServer {
 
     // MARK: - Questions
 
-    private func status(_ exchange: Exchange) { exchange.answer(source.status) }
+    private func status(_ exchange: Exchange) { exchange.answer(source.status(for: exchange.role)) }
 
     private func problems(_ exchange: Exchange) {
-        exchange.answer(ProblemsAnswer(source.status, distrust: source.distrust))
+        let revoked = source.state.roster.departures.filter(\.credential.isRevoked)
+        exchange.answer(
+            ProblemsAnswer(
+                source.status(for: exchange.role), distrust: source.distrust,
+                revoked: revoked.map(\.node.node)))
     }
 
     private func restarts(_ exchange: Exchange) {
-        exchange.answer(RestartsAnswer(source.state.restartLedger))
+        exchange.answer(RestartsAnswer(source.state(for: exchange.role).restartLedger))
     }
 
     private func metrics(_ exchange: Exchange) {
-        let body = Array(Metrics(source.status, source.state, source.webhooks).text.utf8)
+        let (status, state) = (source.status(for: exchange.role), source.state(for: exchange.role))
+        let body = Array(Metrics(status, state, source.webhooks).text.utf8)
         exchange.responder.respond(
             HTTPResponse(.ok, headers: ["Content-Type": Metrics.contentType], body: body))
     }
 
     private func members(_ exchange: Exchange) {
-        let status = source.status
-        exchange.answer(MembersAnswer(members: status.members, leader: status.leader))
+        let status = source.status(for: exchange.role)
+        var answer = MembersAnswer(members: status.members, leader: status.leader)
+        for (node, credential) in source.state.roster.credentials.sorted(by: { $0.key < $1.key }) {
+            guard let token = credential.token, !token.isUsed, loop.wallTime < token.expires
+            else { continue }
+            answer.joinTokens.append(.init(node: node, expires: token.expires))
+        }
+        exchange.answer(answer)
     }
 
     private func plan(_ exchange: Exchange) {
         exchange.answer(
             PlanAnswer(
                 source.state, notes: source.planNotes, explanation: source.planExplanation,
-                members: source.status.members))
+                members: source.status(for: exchange.role).members))
     }
 
     /// The last inventory that a node has sent to the leader.
@@ -211,7 +224,7 @@ public final class ControlServer {
         guard let group = exchange["group"] else {
             throw Rejection(.badRequest, "group=NAME is missing", Advice.groups)
         }
-        let status = source.status
+        let status = source.status(for: exchange.role)
         guard let found = status.allGroups.first(where: { $0.name == group }) else {
             let known = (source.state.plan?.names ?? []).map(\.name)
             throw Rejection(
@@ -266,7 +279,7 @@ public final class ControlServer {
         guard let after = UInt64(text) else {
             throw Rejection(.badRequest, "after=\(text) is no sequence number")
         }
-        var follower = EventFollower(stream: exchange.lines(), after: after)
+        var follower = EventFollower(stream: exchange.lines(), role: exchange.role, after: after)
         follower.send(source.state)
         guard exchange["follow"] == "1" else { return follower.stream.finish() }
         followers.removeAll { $0.stream.isClosed }
@@ -298,12 +311,14 @@ public final class ControlServer {
 /// A client that follows the events.
 private struct EventFollower {
     let stream: HTTPStream
+    let role: AccessRole
     var after: UInt64
 
     mutating func send(_ state: ReplicatedState) {
         for event in state.ledger where event.sequence > after {
             after = event.sequence
-            stream.write(EventLine(event).json.compact + "\n")
+            let shown = role.seesEngineText ? event : event.withoutEngineText
+            stream.write(EventLine(shown).json.compact + "\n")
         }
     }
 }

@@ -21,7 +21,9 @@ public struct DoctorOptions: Hashable, Sendable {
 
 /// The agent, as the control API sees it. All calls happen on the thread of the event loop.
 public protocol ControlSource: AnyObject {
-    var status: ClusterStatus { get }
+    /// The status as a client with that role may see it.
+    func status(for role: AccessRole) -> ClusterStatus
+    /// It has the text of engines. An answer to a lower role than `read` takes ``state(for:)``.
     var state: ReplicatedState { get }
     /// Why this node and other nodes do not accept each other, with the remedies.
     var distrust: [String] { get }
@@ -48,6 +50,12 @@ public protocol ControlSource: AnyObject {
     func diagnose(
         _ options: DoctorOptions, onProgress: @escaping (String) -> Void,
         completion: @escaping (DoctorReport) -> Void)
+}
+
+extension ControlSource {
+    func state(for role: AccessRole) -> ReplicatedState {
+        role.seesEngineText ? state : state.withoutEngineText
+    }
 }
 
 extension PlanAnswer {

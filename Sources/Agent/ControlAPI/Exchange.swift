@@ -45,6 +45,8 @@ struct Exchange {
     let responder: HTTPResponder
     let caller: Caller
 
+    var role: AccessRole { caller.role }
+
     /// The value of a query parameter.
     subscript(name: String) -> String? { request.parameter(name) }
 

@@ -14,10 +14,19 @@ public struct ProblemsAnswer: Codable, Sendable {
     /// Errors come first.
     public let problems: [Problem]
 
-    init(_ status: ClusterStatus, distrust: [String] = []) {
+    init(_ status: ClusterStatus, distrust: [String] = [], revoked: [NodeID] = []) {
         // A refused node looks like one that is stopped or cut off, so this comes first.
-        var all = distrust.map {
-            Problem(severity: .error, title: "A node is refused", sentences: [$0])
+        var all = distrust.map { words in
+            let node = revoked.first { Credential.Objection.revoked.text(about: $0) == words }
+            guard let node, node.name != status.node else {
+                return Problem(severity: .error, title: "A node is refused", sentences: [words])
+            }
+            return Problem(
+                severity: .warning, title: "The agent of the revoked node \(node) still runs",
+                sentences: [
+                    "The cluster refuses it, as an operator has ordered.",
+                    "What to do: switch \(node) off, or reinstall it.",
+                ])
         }
         all += Problem.ofCluster(status)
         let lacksEngine = status.groups.contains { $0.availability.serving == false }

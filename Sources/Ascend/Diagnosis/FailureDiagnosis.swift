@@ -4,6 +4,9 @@
 
 public import Base
 
+/// What a reader who may not see the logs gets in place of a text of an engine.
+public let hiddenEngineText = "<needs the role read>"
+
 /// A log finding of one rank, with its time converted to the leader's clock.
 public struct RankFinding: Hashable, Sendable {
     public let rank: NodeRank
@@ -48,6 +51,8 @@ public struct FailureDiagnosis: Hashable, Sendable {
     /// The findings of the other ranks, sorted by time.
     public let otherFindings: [OtherFinding]
     public let context: LogContext
+    /// Set if the text that selects the meaning was removed.
+    private var selected: FailureKind?
 
     /// A finding of another rank.
     public struct OtherFinding: Hashable, Sendable {
@@ -92,7 +97,25 @@ public struct FailureDiagnosis: Hashable, Sendable {
     }
 
     /// The kind, with the meaning that the line and its context select.
-    public var known: FailureKind { .named(kind, saying: line, in: context) }
+    public var known: FailureKind { selected ?? .named(kind, saying: line, in: context) }
+
+    /// The same conclusion without the lines of the logs. The frames stay, because they only name code.
+    public var withoutEngineText: FailureDiagnosis {
+        func hidden(_ line: String, _ kind: String) -> String {
+            line.isEmpty || FailureKind.seenByAgents.contains(kind) ? "" : hiddenEngineText
+        }
+        var shown = FailureDiagnosis(
+            kind: kind, rank: rank, node: node, worldRank: worldRank, die: die,
+            line: hidden(line, kind), time: time, accuser: accuser, tiedRanks: tiedRanks,
+            otherFindings: otherFindings.map {
+                OtherFinding(
+                    rank: $0.rank, node: $0.node, kind: $0.kind, line: hidden($0.line, $0.kind),
+                    milliseconds: $0.milliseconds)
+            },
+            context: LogContext(phase: context.phase, frames: context.frames, host: context.host))
+        shown.selected = known
+        return shown
+    }
 
     /// The uncertainty of the time in milliseconds, in each direction.
     public var marginMilliseconds: Int64 {

@@ -29,7 +29,7 @@ public struct RestartRecord: Hashable, Sendable {
     /// The epoch of the plan with which the group was launched again; before that, the epoch when the old generation
     /// ended.
     public internal(set) var epoch: Epoch
-    public let reason: EndReason
+    public internal(set) var reason: EndReason
     /// The kind of failure and the die, according to the logs.
     public internal(set) var failure: String?
     public internal(set) var die: Int?

@@ -164,7 +164,7 @@ public struct GroupSummary: Hashable, Sendable {
     public var generation = Generation.none
     public let condition: GroupCondition
     /// Nil if the condition says enough.
-    public let reason: GroupReason?
+    public var reason: GroupReason?
     /// The latest findings of the launch gate. Those that block the launch come first.
     public let gate: [GateFinding]
     /// Whether the engine answers requests; nil if the leader does not know.

@@ -14,7 +14,7 @@ import WireProtocol
 
 /// All data of a node for one answer. It is read-only.
 struct StatusReport: NodePart {
-    let view: NodeView
+    var view: NodeView
     let consensus: Raft
     let membership: Swim
     /// The current report of this node. It is newer than the one that the leader has.

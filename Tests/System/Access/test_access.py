@@ -7,6 +7,7 @@ import http.client
 import json
 import os
 import pathlib
+import re
 import resource
 import shutil
 import signal
@@ -15,10 +16,22 @@ import sys
 import unittest
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Monitoring"))
-from lab import NODES, PROGRAM, Lab, isolate, wait_for
+from lab import NODES, PROGRAM, ROOT, Lab, isolate, wait_for
 
 # The agents take this address for that of another host. It exists only in the network of this test.
 ELSEWHERE = "192.0.2.1"
+
+FAILURE = """Traceback (most recent call last):
+  File "/lib/sglang/srt/client.py", line 3, in connect
+ConnectionError: no login with the password PLANTED-1
+
+During handling of the above exception, another exception occurred:
+
+Traceback (most recent call last):
+  File "/lib/sglang/srt/manager.py", line 7, in tokenize
+RuntimeError: NPU out of memory. The prompt was PLANTED-2
+and continued with PLANTED-3
+"""
 
 
 class Cluster(Lab):
@@ -51,12 +64,15 @@ class Roles(Cluster):
     def test_the_port_gives_each_client_its_role_and_records_the_token(self):
         subprocess.run(["ip", "address", "replace", ELSEWHERE, "dev", "lo"], check=True)
         reader, changer = self.token("alice", "read"), self.token("ci", "change")
+        self.settings["access"]["host_names"] = ["node-1.example"]
         self.form()
         password = "Basic " + base64.b64encode(f"any:{changer}".encode()).decode()
         table = [
             ({}, [200, 200, 401, 401]),
             ({"source": ELSEWHERE}, [200, 401, 401, 401]),
-            ({"Host": "rebound.example:7601"}, [200, 401, 401, 401]),
+            ({"Host": "rebound.example:7601"}, [401, 401, 401, 401]),
+            ({"Host": "node-1.example:7601", "source": ELSEWHERE}, [200, 401, 401, 401]),
+            ({"Host": "proxy.example", "Authorization": f"Bearer {reader}"}, [200, 200, 200, 403]),
             ({"Authorization": "Bearer wrong"}, [200, 200, 401, 401]),
             ({"Authorization": f"Bearer {reader}", "source": ELSEWHERE}, [200, 200, 200, 403]),
             ({"Authorization": password}, [200, 200, 200, 403]),
@@ -66,8 +82,17 @@ class Roles(Cluster):
         for client, expected in table:
             found = [self.code(path, **client) for path in ["/metrics", "/", "/v1/logs?shard=router"]]
             self.assertEqual(found + [self.code("/v1/start", method="POST", **client)], expected, client)
-        for path in "/healthz", "/readyz", "/v1/targets":
-            self.assertEqual(self.code(path, ELSEWHERE), 200)
+        for path, rebound in ("/healthz", 200), ("/readyz", 200), ("/v1/targets", 401):
+            self.assertEqual([self.code(path, ELSEWHERE), self.code(path, Host="rebound.example")], [200, rebound])
+
+        invitation = self.command("members join-token node-9 127.0.78.9").stdout
+        listed = self.command("members").stdout + self.command("members --json").stdout
+        self.assertIn("node-9 has an open join token", listed)
+        self.assertNotIn(re.search("glm-join-(.{16})", invitation)[1], listed)
+        for answer in "its join token is withdrawn", "has no open join token":
+            self.assertIn(answer, self.command("members withdraw-token node-9").stdout)
+        self.assertEqual(json.loads(self.command("members --json --confirmed").stdout)["join_tokens"], [])
+        self.assertEqual(self.command("members remove node-9").returncode, 0)
 
         follower = next(node for node in self.nodes if node != self.status()["leader"])
         url = f"http://{NODES[follower]}:7601/"
@@ -78,7 +103,8 @@ class Roles(Cluster):
         events = self.command("events", follower).stdout
         for text in "cordons node-4", "the drill kill-shard decode-0/1", f"that {follower} leads":
             self.assertRegex(events, rf"{text}.* \(asked by token ci on {follower}\)")
-        self.assertEqual(events.count("asked by"), 4, events)
+        self.assertIn("withdrew the join token of node-9", events)
+        self.assertEqual(events.count("asked by token"), 4, events)
 
         self.assertEqual(self.command("stop --yes").returncode, 0)
         for source, reason in (ELSEWHERE, "the cluster does not serve"), ("127.0.0.1", "stopped"):
@@ -86,6 +112,45 @@ class Roles(Cluster):
             with contextlib.closing(connection):
                 connection.request("GET", "/readyz")
                 self.assertIn(reason, connection.getresponse().read().decode())
+
+    def test_the_role_view_gets_no_text_of_a_log_and_the_agents_log_no_escape(self):
+        reader, changer = self.token("alice", "read"), self.token("ci", "change")
+        self.receive(8080)
+        self.settings["notify"] = [{"url": "http://127.0.0.1:8080/all"}]
+        self.form()
+        paths = re.findall(r"^  (/\S*):\n    get:", (ROOT / "Protocols/openapi.yaml").read_text(), re.MULTILINE)
+
+        def ask(node, path, body=None, token=""):
+            connection = http.client.HTTPConnection(NODES[node], 7601, timeout=60, source_address=("127.0.0.1", 0))
+            with contextlib.closing(connection):
+                connection.request("POST" if body else "GET", path, body, {"Authorization": f"Bearer {token}"})
+                return connection.getresponse().read().decode()
+
+        def check(*telling):
+            for path in telling:
+                wait_for(f"the text in {path}", lambda: "PLANTED" in ask("node-1", f"{path}?group=decode-0", token=reader))
+            answers = {(node, path): ask(node, f"{path}?group=decode-0&shard=decode-0/1") for node in self.nodes for path in paths}
+            self.assertEqual([place for place, text in answers.items() if "PLANTED" in text], [])
+            return answers
+
+        for log in self.directory.glob("node-?/shards/decode-0*/log/engine.log"):
+            with log.open("a") as file:
+                file.write(FAILURE * 3)
+        self.assertRegex(check("/v1/status", "/v1/why", "/v1/problems")["node-1", "/v1/status"], "times: .*tokenize")
+        self.assertEqual(self.command("drill kill-shard decode-0/1 --yes").returncode, 0)
+        wait_for("the restart", lambda: self.received("all", kind="ready", group="decode-0", generation=2))
+        shown = json.loads(check("/v1/status", "/v1/why", "/v1/events")["node-1", "/v1/why"])["last_failure"]["diagnosis"]
+        whole = json.loads(ask("node-1", "/v1/why?group=decode-0", token=reader))["last_failure"]["diagnosis"]
+        self.assertIn("PLANTED", whole["line"])
+        for name in "kind", "title", "meaning", "remedy", "phase", "node", "rank", "frames":
+            self.assertEqual(shown[name], whole[name])
+        self.assertNotIn("PLANTED", str(self.messages))
+
+        ask("node-1", "/v1/record", json.dumps({"text": "a\x1b[2J\x9b\r\n2030 error forged"}), changer)
+        for node in self.nodes:
+            log = self.directory / f"{node}.log"
+            wait_for("the order in the log", lambda: b"forged" in log.read_bytes())
+            self.assertNotRegex(log.read_bytes().decode(), "[\x1b\x9b\r]|\n2030")
 
     def test_the_socket_gives_each_user_its_role_and_records_the_user(self):
         if len(pathlib.Path("/proc/self/uid_map").read_text().split()[2]) < 5:

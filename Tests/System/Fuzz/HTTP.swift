@@ -132,7 +132,10 @@ private final class SimulatedAgent: ControlSource {
     var isUntouched: Bool {
         machine.appliedIndex == (try? ServingCluster.start.machine(1))?.appliedIndex
     }
-    var status: ClusterStatus { machine.status(at: cluster.simulation.now, wall: machine.wall) }
+    func status(for role: AccessRole) -> ClusterStatus {
+        machine.status(
+            at: cluster.simulation.now, wall: machine.wall, withEngineText: role.seesEngineText)
+    }
     var state: ReplicatedState { machine.state }
     var planNotes: [String] { machine.planNotes }
     func starts(of group: GroupName) -> StartComparison {

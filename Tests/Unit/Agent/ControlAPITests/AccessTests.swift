@@ -62,6 +62,32 @@ import WireProtocol
         }
     }
 
+    @Test func `a name with a dot is foreign, unless the operator has listed it`() {
+        var policy = policy
+        policy.hostNames = ["Node-1.example"]
+        let table: KeyValuePairs<String, Bool> = [
+            "node-1.example:7601": false, "NODE-1.example.": false, "10.0.0.1:7601": false,
+            "node-1.example.evil.example": true, "evil.node-1.example": true,
+        ]
+        for (host, isForeign) in table {
+            let caller = policy.caller(Self.elsewhere, ["Host": host])
+            #expect(caller.usesForeignName == isForeign, "\(host)")
+        }
+    }
+
+    @Test func `the refusal of a revoked node is no error, except on that node`() {
+        let status = RememberingAgent().status(for: .view)
+        let table: KeyValuePairs<String, Problem.Severity> = [
+            "node-4": .warning, "node-3": .error, status.node: .error,
+        ]
+        for (node, severity) in table {
+            let answer = ProblemsAnswer(
+                status, distrust: [Credential.Objection.revoked.text(about: NodeID(node))],
+                revoked: [NodeID("node-4"), NodeID(status.node)])
+            #expect(answer.problems.map(\.severity) == [severity], "\(node)")
+        }
+    }
+
     @Test func `the password of a browser changes nothing, and a foreign page cannot use it`() {
         // This is "u:c" in Base64.
         var headers: HTTPHeaders = ["Authorization": "Basic dTpj"]

@@ -130,7 +130,7 @@ final class RememberingAgent: ControlSource {
         }
     }
 
-    var status: ClusterStatus {
+    func status(for role: AccessRole) -> ClusterStatus {
         var status = ClusterStatus(
             node: "node-1", cluster: "c", version: "0", term: 1, leader: leader,
             quorum: .init(have: 1, need: 2, voters: 3, ok: false), ageSeconds: nil, epoch: 0,

@@ -1,0 +1,76 @@
+// The state and its events without the text that engines have written, for readers who may not see the logs.
+
+import Base
+import Diagnosis
+import Supervision
+
+extension ReplicatedState {
+    /// Only for views. No decision may be based on it.
+    public var withoutEngineText: ReplicatedState {
+        var state = self
+        state.groups = groups.map(\.withoutEngineText)
+        state.predecessors = predecessors.map(\.withoutEngineText)
+        state.ledger = ledger.map(\.withoutEngineText)
+        state.restartLedger.records = restartLedger.records.map(\.withoutEngineText)
+        state.revisions = revisions.map { revision in
+            guard case .undo(let failed, let id, let reason) = revision.author else {
+                return revision
+            }
+            return Revision(
+                number: revision.number, time: revision.time,
+                author: .undo(of: failed, id, reason.withoutEngineText),
+                deployment: revision.deployment)
+        }
+        return state
+    }
+}
+
+extension GroupRecord {
+    /// `failedStarts` stays, because the restart rule compares its lines. No view shows them.
+    fileprivate var withoutEngineText: GroupRecord {
+        var record = self
+        record.retirement = retirement?.withoutEngineText
+        record.pairing.dueEnd = pairing.dueEnd?.withoutEngineText
+        if let cause = lastFailure?.cause { record.lastFailure?.cause = cause.withoutEngineText }
+        switch phase {
+        case .ended(let cause): record.phase = .ended(cause.withoutEngineText)
+        case .failed(let cause): record.phase = .failed(cause.withoutEngineText)
+        case .idle, .running: break
+        }
+        return record
+    }
+}
+
+extension RestartRecord {
+    fileprivate var withoutEngineText: RestartRecord {
+        var record = self
+        record.reason = reason.withoutEngineText
+        return record
+    }
+}
+
+extension LedgerEvent {
+    public var withoutEngineText: LedgerEvent {
+        let shown: Content =
+            switch content {
+            case .undone(let revision, let proven, let id, let reason):
+                .undone(revision: revision, returnsTo: proven, id, reason.withoutEngineText)
+            case .retired(let id, let reason): .retired(id, reason.withoutEngineText)
+            case .launched(let group, let generation, let end):
+                .launched(group, generation, after: end?.withoutEngineText)
+            case .ended(let group, let generation, let cause):
+                .ended(group, generation, cause.withoutEngineText)
+            case .gaveUp(let id, let cause, let rule): .gaveUp(id, cause.withoutEngineText, rule)
+            case .diagnosed(let group, let generation, let diagnosis):
+                .diagnosed(group, generation, diagnosis.withoutEngineText)
+            case .ready(let group, let generation, let load, let restart):
+                .ready(group, generation, load: load, restart: restart?.withoutEngineText)
+            case .deployed, .rolloutAtOnce, .fellBack, .traffic, .reinstated, .planned, .adopted,
+                .settled, .wanted, .restarted, .elected, .joined, .lost, .cordoned, .added,
+                .removed, .voterSet, .recovered, .invited, .uninvited, .identified, .revoked,
+                .ordered, .skipped, .notServing, .reduced, .serving, .restored:
+                content
+            }
+        return LedgerEvent(sequence: sequence, time: time, content: shown, askedBy: askedBy)
+    }
+}
