@@ -12,7 +12,7 @@ struct SenderRules: Sendable {
         case accept
         /// The message may be right, but nothing confirms it yet.
         case hold
-        /// A removed node sends such messages until it knows of its removal.
+        /// A removed or accused node sends such messages until it knows of its removal.
         case ignore
         case drop(Violation)
     }
@@ -54,6 +54,9 @@ struct SenderRules: Sendable {
     ) -> Verdict {
         let isRemoved = !directory.nodes.contacts.contains(sender)
         switch message {
+        // The accusation may be false, so a leader still counts the answers of that node.
+        case .raft(let raft) where directory.distrusts(sender):
+            return consensus.role == .leader && raft.term == consensus.term ? .accept : .ignore
         // A node that replays the log may apply an old removal of its leader before the entry that added it again.
         case .raft
         where isRemoved && sender == consensus.leader && directory.view.agreed.term < consensus.term:
@@ -123,13 +126,12 @@ struct SenderRules: Sendable {
     ) -> (confirmed: [Held], refuted: [Held]) {
         var (confirmed, refuted, waiting): ([Held], [Held], [Held]) = ([], [], [])
         for item in held {
-            if verdict(on: item.message, from: item.sender, consensus, directory, at: now) != .hold
-            {
-                confirmed.append(item)
-            } else if consensus.leader != nil, now - item.since >= Self.timeout {
+            switch verdict(on: item.message, from: item.sender, consensus, directory, at: now) {
+            case .accept: confirmed.append(item)
+            case .hold where consensus.leader != nil && now - item.since >= Self.timeout:
                 refuted.append(item)
-            } else {
-                waiting.append(item)
+            case .hold: waiting.append(item)
+            case .ignore, .drop: break
             }
         }
         held = waiting

@@ -60,8 +60,7 @@ final class PeerNetwork {
 
     func close() { transport.take()?.close() }
 
-    /// Updates the peers after the nodes of the cluster have changed. Their addresses were checked when they were
-    /// added.
+    /// Updates the peers after the nodes of the cluster have changed.
     func connect(to contacts: [ConfiguredNode], accepting departed: [ConfiguredNode]) {
         transport?.setCredentials(driver.machine.credentials)
         do {
@@ -75,7 +74,8 @@ final class PeerNetwork {
         let pairs = nodes.filter { $0.node != own.node }.map {
             ($0.node, Endpoint(host: $0.address, port: configuration.peerPort))
         }
-        return Dictionary(pairs) { first, _ in first }
+        // An invalid address in a forged roster must not block the changes of all other peers.
+        return Dictionary(pairs.filter { (try? $0.1.canonical()) != nil }) { first, _ in first }
     }
 
     private func handle(_ event: PeerEvent, _ onFailure: (AgentError) -> Void) {

@@ -11,6 +11,8 @@ struct CommandFailure: Error, Hashable, CustomStringConvertible {
     let request: RequestOutcome?
     /// Whether the cluster could not decide now, for example because it has no leader.
     var isUnavailable = false
+    /// Whether the cluster did not decide in time. It may still do so.
+    var isUndecided = false
 
     enum RequestOutcome {
         case unanswered, refused

@@ -122,7 +122,9 @@ extension ClusterSimulation {
     ) {
         let dialled = Set(contacts.compactMap { indexOfNode[$0.node] })
         hosts[index].dialled = dialled
+        let revoked = machines[index]?.credentials.filter(\.value.isRevoked) ?? [:]
         hosts[index].admitted = dialled.union(departed.compactMap { indexOfNode[$0.node] })
+            .subtracting(revoked.keys.compactMap { indexOfNode[$0] })
         for other in nodes.indices where other != index {
             let pair = SimulatedNetwork.Pair(index, other)
             if network[pair].isOpen, !hosts[index].admitted.contains(other) {

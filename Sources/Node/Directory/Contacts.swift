@@ -1,4 +1,4 @@
-// The nodes that this node communicates with: the nodes of the newest known roster, and removed nodes that still
+// The nodes that this node communicates with: the nodes of the roster, and removed nodes that still
 // participate in the log. The roster comes from the agreed state. Until this node has applied the log on its disk, the
 // roster on disk counts, committed or not. Before any roster exists, the configuration file counts.
 
@@ -21,17 +21,18 @@ struct Contacts: Equatable, Sendable {
     private let memberNames: Set<NodeID>
     private let allNames: Set<NodeID>
 
-    /// Uses the newest known roster, or the configuration file if there is none.
+    /// Uses the roster, or the configuration file if there is none. A newer roster of another node only adds nodes.
     init(
         file: [ConfiguredNode], roster: Roster, update: RosterUpdate?, participants: [Participants]
     ) {
-        let isUpdateNewer = update.map { $0.serial > roster.serial } ?? false
-        members =
-            isUpdateNewer ? update?.nodes ?? [] : roster.isAgreed ? roster.nodes : file
+        members = roster.isAgreed ? roster.nodes : file
         credentials = roster.credentials
-        if isUpdateNewer, let update {
-            credentials.merge(update.credentials) { own, newer in
-                own.key == newer.key && !newer.isRevoked ? own : newer
+        if let update, update.serial > roster.serial {
+            var names = Set(members.map(\.node))
+            for added in update.nodes where names.insert(added.node).inserted {
+                let removed = roster.knownNode(added.node)
+                members.append(removed ?? added)
+                if removed == nil { credentials[added.node] = update.credentials[added.node] }
             }
         }
         memberNames = Set(members.map(\.node))
@@ -49,6 +50,12 @@ struct Contacts: Equatable, Sendable {
         everyone = known
         allNames = names
         departed = roster.departures.map(\.node).filter { !names.contains($0.node) }
+    }
+
+    /// Takes the addresses and keys of that roster. A revoked key stays revoked.
+    mutating func prefer(_ other: RosterUpdate) {
+        everyone = everyone.map { own in other.nodes.first { $0.node == own.node } ?? own }
+        credentials.merge(other.credentials) { own, newer in own.key == newer.key ? own : newer }
     }
 
     func contains(_ node: NodeID) -> Bool { allNames.contains(node) }

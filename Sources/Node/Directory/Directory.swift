@@ -57,8 +57,10 @@ struct Directory: NodePart, Sendable {
 
     /// The data from which the contacts were last computed.
     var sources: Sources?
-    /// The revocations that are not in the log yet, by the node that began each.
-    var pendingRevocations: [NodeID: PendingRevocation] = [:]
+    /// The revocation that an operator has begun on this node.
+    var ownRevocation: PendingRevocation?
+    /// The revocations that other nodes have asked for, in the order of their turns. Each stays for the pause after it.
+    var askedRevocations: [PendingRevocation] = []
 
     /// How the deployment in this node's file differs from the agreed one. Nil if they are the same.
     var deploymentDifference: NodeNote?
@@ -139,7 +141,10 @@ struct Directory: NodePart, Sendable {
     }
 
     /// Whether the passing of time changes nothing outside of SWIM.
-    var isIdle: Bool { view.leader != nil && supersededSince == nil && pendingRevocations.isEmpty }
+    var isIdle: Bool {
+        view.leader != nil && supersededSince == nil && ownRevocation == nil
+            && askedRevocations.isEmpty && nodes.roster.trial == nil
+    }
 
     var nextDeadline: Instant? {
         earlier(nodes.isRemoved ? nil : membership.nextDeadline, resetDeadline)

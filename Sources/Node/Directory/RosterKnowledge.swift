@@ -1,9 +1,9 @@
 // Nodes send one another the roster. A node that was absent learns the changes from any other node. Otherwise it might
 // not know the node that leads now.
 //
-// These messages decide nothing. They only tell a node which nodes to connect to. A node that learns of its removal
-// declares no other node dead, and ends the shards that are over. Only the log makes a node a member or removes its
-// vote.
+// These messages decide nothing. They may be forged, so they only add contacts, and never close a stream. A node that
+// learns of its removal declares no other node dead, and ends the shards that are over. Only the log makes a node a
+// member or removes its vote.
 
 import Base
 import ClusterState
@@ -18,10 +18,18 @@ struct RosterKnowledge: Equatable, Sendable {
         let sender: NodeID
     }
 
+    /// The addresses and keys that a received roster has for the nodes that this node did not reach.
+    struct Trial: Equatable, Sendable {
+        let roster: RosterUpdate
+        let until: Instant
+    }
+
     /// The roster on disk at the start, committed or not. Nil once this node has caught up.
     var onDisk: Roster?
     /// The newest roster received from another node, if it is newer than the applied one.
     var update: Received?
+    /// The last trial. It stays for the pause after it.
+    var trial: Trial?
     /// The newest received roster that does not contain this node.
     var removal: Received?
     /// The last generation of each group that is over, according to other nodes.
@@ -38,13 +46,14 @@ extension Directory {
         let participants: Participants
         let agreedParticipants: Participants
         let update: RosterUpdate?
+        let trial: RosterUpdate?
         /// The term in which this node leads. Nil if another node leads.
         let leads: Term?
-        let revokedNodes: Set<NodeID>
+        let shutOut: NodeID?
     }
 
     /// The newest roster in this node's own log.
-    private var ownRoster: Roster {
+    var ownRoster: Roster {
         guard let onDisk = nodes.roster.onDisk, onDisk.serial > state.roster.serial else {
             return state.roster
         }
@@ -54,14 +63,16 @@ extension Directory {
     /// Computes the contacts again if their sources have changed.
     mutating func refreshContacts() {
         if view.agreed.isCaughtUp { nodes.roster.onDisk = nil }
+        forgetOldRevocations()
         forgetOldUpdates()
-        forgetCommittedRevocations()
+        let update = nodes.roster.update.flatMap { isSuspect($0.sender) ? nil : $0.roster }
+        let trial = advanceTrial(of: update)
         let current = Sources(
             serial: state.roster.serial, serialOnDisk: nodes.roster.onDisk?.serial,
             participants: view.participants, agreedParticipants: view.agreedParticipants,
-            update: nodes.roster.update?.roster,
+            update: update, trial: trial,
             leads: view.leader.flatMap { $0.node == local ? $0.term : nil },
-            revokedNodes: Set(pendingRevocations.values.map(\.node)))
+            shutOut: ownRevocation?.node)
         guard current != sources else { return }
         let isFirst = sources == nil
         if current.serial != sources?.serial { nodesDifference = compareNodes() }
@@ -70,7 +81,8 @@ extension Directory {
         nodes.contacts = Contacts(
             file: configuration.nodes, roster: ownRoster, update: current.update,
             participants: [current.participants, current.agreedParticipants])
-        for node in current.revokedNodes {
+        if let trial { nodes.contacts.prefer(trial) }
+        if let node = current.shutOut {
             nodes.contacts.credentials[node] = Credential(isRevoked: true)
         }
         if nodes.contacts != before || isFirst {
@@ -83,6 +95,27 @@ extension Directory {
         guard current.leads == nil else { return broadcastRoster() }
         // An added node accepts no stream from a leader that its file does not name, until it has the roster.
         for node in otherNames where !before.contains(node) { sendRoster(to: node) }
+    }
+
+    /// The leader may have got another address or key during the absence of this node. So a node without a leader tries
+    /// those of a newer roster for one turn. In the pause after it, the true nodes connect if that roster was forged.
+    /// - Returns: the addresses and keys that count now.
+    private mutating func advanceTrial(of update: RosterUpdate?) -> RosterUpdate? {
+        if let trial = nodes.roster.trial, trial.until + Turn.pause <= now {
+            nodes.roster.trial = nil
+        }
+        guard let update, update.serial > ownRoster.serial else { return nil }
+        if nodes.roster.trial == nil, view.leader == nil {
+            let reached = Set(logSurvey.reported.keys).union([local])
+            var roster = RosterUpdate(
+                serial: update.serial, nodes: update.nodes.filter { !reached.contains($0.node) },
+                fences: [])
+            roster.credentials = update.credentials.filter {
+                !reached.contains($0.key) && !$0.value.isRevoked
+            }
+            nodes.roster.trial = .init(roster: roster, until: now + Turn.duration)
+        }
+        return nodes.roster.trial.flatMap { now < $0.until ? $0.roster : nil }
     }
 
     /// The nodes that this node connects to and accepts streams from.
@@ -149,6 +182,13 @@ extension Directory {
         if let removal = nodes.roster.removal, update.serial > removal.roster.serial {
             nodes.roster.removal = nil
         }
+        // A node that was revoked during the absence of this node must not keep it from the leader.
+        for node in ownRoster.nodes.map(\.node)
+        where view.leader == nil && update.serial > ownRoster.serial
+            && update.credentials[node]?.isRevoked == true
+        {
+            revoke(node, by: sender)
+        }
         guard update.serial > max(state.roster.serial, nodes.roster.update?.roster.serial ?? 0)
         else {
             return
@@ -177,14 +217,22 @@ extension Directory {
 
     /// Whether a roster from that node no longer counts. It may be forged, with a serial that the log never reaches.
     private func isIgnored(_ sender: NodeID) -> Bool {
-        let followsAnother = view.leader.map { $0.node != sender && $0.term == view.agreed.term }
-        return followsAnother == true || pendingRevocations.values.contains { $0.node == sender }
+        followsAnother(than: sender) || isSuspect(sender)
+    }
+
+    private func followsAnother(than node: NodeID) -> Bool {
+        view.leader.map { $0.node != node && $0.term == view.agreed.term } == true
+    }
+
+    /// Whether the node is accused, or may be an invention of the accused node.
+    private func isSuspect(_ node: NodeID) -> Bool {
+        accused.map { $0 == node || !ownRoster.contains(node) } == true
     }
 
     /// Discards received rosters once the log has the same or a newer one.
     private mutating func forgetOldUpdates() {
         if let update = nodes.roster.update,
-            update.roster.serial <= state.roster.serial || isIgnored(update.sender)
+            update.roster.serial <= state.roster.serial || followsAnother(than: update.sender)
         {
             nodes.roster.update = nil
         }

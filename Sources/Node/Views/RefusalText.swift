@@ -109,7 +109,7 @@ extension Refusal {
         case .notAllowed: "push the present file with this entry, and then repeat this command"
         case .rosterFull: "give the node the name of a removed node"
         case .votesNeeded(_, _, _, isRevocation: true):
-            "bring the missing voters back, or see `glm-agent recover --help`"
+            "the cluster has too few other voters: see `glm-agent recover --help`"
         case .noEngine: "`glm-agent status` shows what runs"
         case .neverStarted: "`glm-agent status` shows what it waits for"
         default: nil

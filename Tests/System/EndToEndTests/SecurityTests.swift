@@ -139,6 +139,45 @@ extension EndToEnd {
             }
         }
 
+        @Test func `one of three nodes cannot part the others to prevent its revocation`() throws {
+            try TestCluster.run(ClusterSettings(topology: .mixed, spares: 1)) { cluster in
+                let before = try cluster.waitUntilReady()
+                let (honest, taken) = (cluster.nodes.prefix(2), cluster.nodes[2])
+                try cluster.end(taken, signal: SIGTERM)
+                try cluster.wait(for: "a leader") { $0.isReady && $0.leader != taken.name }
+                let intruder = try Intruder(as: taken, in: cluster, hasKey: true)
+                try cluster.wait(for: "its streams") { intruder.connected.count == 2 }
+                let nodes = cluster.nodes.map {
+                    ConfiguredNode(node: NodeID($0.name), address: $0.address)
+                }
+                var roster = RosterUpdate(serial: .max, nodes: nodes, fences: [])
+                for node in honest {
+                    roster.credentials[NodeID(node.name)] = Credential(isRevoked: true)
+                }
+                func lie() {
+                    for node in honest { intruder.send(.revoke(NodeID(node.name))) }
+                    intruder.send(.roster(roster))
+                }
+                try cluster.wait(for: "both to hear the lie") {
+                    lie()
+                    return honest.allSatisfy { cluster.agentLog($0).contains("node-3 revokes") }
+                }
+                let revoke = try cluster.begin([
+                    "members", "revoke", taken.name, "--socket", honest[0].socket,
+                ])
+                try cluster.wait(for: "the end of its streams") {
+                    lie()
+                    return intruder.connected.isEmpty
+                }
+                #expect(try revoke.exitCode() == 0, "\(revoke.errorOutput)")
+                for node in honest {
+                    #expect(try cluster.waitUntilReady(on: node).launches == before.launches)
+                    #expect(!cluster.agentLog(node).contains("node-1 is revoked"))
+                    #expect(!cluster.agentLog(node).contains("node-2 is revoked"))
+                }
+            }
+        }
+
         @Test func `a revoked leader is replaced, and comes back with a new key and a token`()
             throws
         {

@@ -40,9 +40,26 @@ import WireProtocol
     }
 
     @Test mutating func `a node without a leader accepts a newer roster from any other node`() {
-        #expect(
-            dials(after: roster(["node-1", "node-2", "node-9"], serial: 5)) == ["node-2", "node-9"])
+        let dialled = dials(after: roster(["node-1", "node-2", "node-9"], serial: 5))
+        #expect(dialled == ["node-2", "node-3", "node-4", "node-9"])
         #expect(!directory.nodes.isRemoved)
+    }
+
+    /// The leader may have been reinstalled during the absence of this node.
+    @Test mutating func `the key and the address of a newer roster are tried in turns`() {
+        let node = NodeID("node-3")
+        log.agree(.initializeRoster(log.configuration.nodes))
+        log.agree(.identify([KeyedNode(node, key: NodeKey("old"))]))
+        let moved = ConfiguredNode(node: node, address: "10.9.9.9")
+        var update = RosterUpdate(
+            serial: 9, nodes: [log.configuration.nodes[0], moved], fences: [])
+        update.credentials = [node: Credential(key: NodeKey("new"))]
+        for (wait, key) in [(.zero, "new"), (Turn.duration, "old"), (Turn.pause, "new")] {
+            log.pass(wait)
+            _ = dials(after: .roster(update, from: NodeID("node-2")))
+            #expect(directory.nodes.contacts.credentials[node]?.key == NodeKey(key))
+            #expect(directory.others.contains(moved) == (key == "new"))
+        }
     }
 
     /// The added node may not know the leader, and then accepts no stream from it.

@@ -90,14 +90,6 @@ import WireProtocol
         #expect(try cluster.machine(victim).credentials.isEmpty)
     }
 
-    @Test mutating func `a node that is revoked can no longer keep another node out`() throws {
-        let honest = NodeID(cluster.name(leader))
-        cluster.simulation.give(.frame(WireMessage.revoke(honest).frame, from: liar), to: victim)
-        #expect(try Array(cluster.machine(victim).credentials.keys) == [honest])
-        cluster.simulation.give(.operate(RequestID(1), .members(.revoke(liar))), to: victim)
-        #expect(try Array(cluster.machine(victim).credentials.keys) == [liar])
-    }
-
     @Test mutating func `a node cannot ask for a command that only the leader decides on`() throws {
         let end = Command.Action.removeNode(NodeID(cluster.name(victim)))
         lie(.request(RequestID(1), .propose(Command(end, at: time))), to: [leader])

@@ -2,7 +2,6 @@
 
 import Base
 import ControlAPI
-import Glibc
 import YAML
 
 private func makeJoinToken(_ invocation: Invocation) throws -> ExitCode {
@@ -31,15 +30,15 @@ private func revokeNode(_ invocation: Invocation) throws -> ExitCode {
         "\(invocation.subject) will be refused until it is reinstalled, and its groups will end."
     guard try invocation.confirmsAtTerminal(warning) else { return .failure }
     // The first attempt shuts the node out. If it was the leader, the others need some seconds to elect a new one.
-    for attempt in 0..<120 {
+    return try patiently(for: .seconds(30)) {
         do {
             return try invocation.give("/v1/members", body)
-        } catch let failure as CommandFailure where failure.isUnavailable {
-            if attempt == 20 { invocation.console.warn(["still trying: \(failure)"]) }
-            usleep(250_000)
+        } catch var failure as CommandFailure where failure.isUndecided {
+            // The node may have deposed the leader, and a second revocation does no harm.
+            failure.isUnavailable = true
+            throw failure
         }
     }
-    return try invocation.give("/v1/members", body)
 }
 
 extension OptionSpec {
@@ -76,7 +75,7 @@ extension CommandSpec {
     static let membersRevoke = CommandSpec(
         name: "members revoke", run: revokeNode, summary: "revoke a node that was taken over",
         discussion: """
-            All agents close their connections to the node at once, and never accept its key again. The node is
+            All agents close their connections to the node, and never accept its key again. The node is
             removed from the cluster. A group with a rank on it ends, and restarts when another node can take
             the rank. The engines on the node itself are not stopped. Run this command on a node that you trust.
             """,

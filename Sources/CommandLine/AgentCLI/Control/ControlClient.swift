@@ -179,6 +179,7 @@ struct ControlClient {
             exitCode: status == .badRequest || answer.unknownName ? .usage : .failure,
             request: .refused)
         error.isUnavailable = status == .serviceUnavailable
+        error.isUndecided = status == .gatewayTimeout
         return error
     }
 
