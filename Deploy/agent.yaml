@@ -83,14 +83,14 @@ model_path: /data/glm-5.1-w4a8
 #     host: 0.0.0.0
 
 # What the deployment of the cluster may use on this node. Always allowed is what this file and the published
-# profiles use, other tags of the same image, weights beside model_path, and the variables of SGLang and HCCL.
-# An entry of programs is the beginning of a command, a script, or sglang for SGLang without a container. The
-# list settings has names of other variables, names of kernel parameters, and docker_options.
+# profiles use, other tags of the same image, weights beside model_path, and harmless numbers, choices and switches.
+# An entry of programs is the beginning of a command, a script, or sglang for SGLang without a container. The list
+# settings has other flags, variables, kernel parameters, and docker_options. NAME allows every value, NAME=VALUE one.
 # allow:
 #   programs: [/opt/venv/bin/python3 -m sglang.launch_server]
 #   directories: [/mnt/weights]
 #   images: [registry.example/sglang]
-#   settings: [LD_PRELOAD, vm.max_map_count]
+#   settings: [LD_PRELOAD=/usr/lib64/libjemalloc.so.2, --log-requests, vm.max_map_count]
 
 # The environment of an engine, in addition to that of the profile. With source, it is what the set_env.sh
 # scripts of CANN set in a clean shell. With inherit, it is the environment of the agent, and each engine runs

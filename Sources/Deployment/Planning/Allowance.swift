@@ -1,5 +1,6 @@
 // A deployment decides which programs run on every node, as root. So each node limits it with its own configuration
-// file. Without any setting, a deployment may use what the file's own deployment and the published profiles use.
+// file. Without any setting, a deployment may use what the file's own deployment and the published profiles use,
+// and the settings that are known to be harmless.
 
 import Ascend
 public import Base
@@ -11,7 +12,11 @@ public struct Allowance: Sendable {
     /// One thing that a deployment uses.
     fileprivate struct Use: Hashable {
         let kind: AllowList
+        /// A command, a path, an image, or the name of a setting.
         let text: String
+        var values: [String] = []
+        /// What the command or the setting belongs to. The same words can mean something else in another part.
+        var part: HarmlessSettings.Part?
     }
 
     /// The deployment in the node's file.
@@ -39,8 +44,12 @@ public struct Allowance: Sendable {
         if let error = deployment.endpointError {
             return .invalidProfile(name: deployment.profile.name, error: error)
         }
+        if let name = lostProtection(in: profiles, modelPath: deployment.modelPath) {
+            return .unprotected(name, on: node)
+        }
         let uses =
-            deployment.engine.uses + profiles.flatMap { $0.uses(modelPath: deployment.modelPath) }
+            deployment.engine.uses
+            + profiles.flatMap { $0.uses(modelPath: deployment.modelPath, programs: programs) }
 
         // Other weights are usually in the same parent directory as the current ones.
         let parent = own.modelPath.split(separator: "/").dropLast()
@@ -48,69 +57,97 @@ public struct Allowance: Sendable {
             !parent.isEmpty && $0.split(separator: "/").dropLast() == parent
         }
         let directories = (lists[.directories] ?? []) + [own.modelPath] + weights
-        guard let use = unknown(among: uses.filter { !isListed($0, directories) }).first
-        else { return nil }
-        return .unlisted(use.shownText, in: use.kind, on: node)
+        let known = ownUses
+        func isAllowed(_ use: Use) -> Bool {
+            known.contains(use) || isListed(use, directories) || Self.published.contains(use)
+        }
+        let needs = uses.lazy.filter { !isAllowed($0) }.compactMap(\.need)
+        return needs.first { !isAllowed($0) }.map { .unlisted($0.entry, in: $0.kind, on: node) }
     }
 
-    /// The uses that neither the file's own deployment nor a published profile has.
-    private func unknown(among uses: [Use]) -> [Use] {
-        let commands = SGLang.known.routers.map(\.command) + [StoreProfile.standardCommand]
+    private var programs: [String] { lists[.programs] ?? [] }
+
+    private var ownUses: Set<Use> {
         // The rehearsal engine stands for SGLang on the host.
         let engine = own.engine == .rehearsal ? .sglang : own.engine
-        let common =
-            engine.uses + commands.map(Use.program) + [
-                .dockerOptions(own.engine.image?.dockerOptions)
-            ]
-        var unknown = uses.filter { !common.contains($0) }
-        let profiles = own.profiles + ProfileCatalog.published
-        for profile in profiles where !unknown.isEmpty {
-            unknown.removeAll(where: Set(profile.uses(modelPath: own.modelPath)).contains)
+        let uses = own.profiles.flatMap { $0.uses(modelPath: own.modelPath, programs: programs) }
+        return Set(uses + engine.uses + [.dockerOptions(own.engine.image?.dockerOptions)])
+    }
+
+    /// What the published profiles use, except the weights, and the commands that the agent adds to a profile.
+    private static let published: Set<Use> = {
+        let model = "{model}"
+        let uses = ProfileCatalog.published.flatMap { $0.uses(modelPath: model, programs: []) }
+        let routers = SGLang.known.routers.map { Use.program($0.command, of: .router) }
+        return Set(uses.filter { $0.text != model && $0.values != [model] })
+            .union(routers + [Use.program(StoreProfile.standardCommand)])
+    }()
+
+    /// The name of a key or certificate that the file gives to all engines or all routers, and that a profile does not
+    /// keep. The last of two flags wins, so every abbreviation counts as a change.
+    private func lostProtection(in profiles: [Profile], modelPath: String) -> String? {
+        for part in HarmlessSettings.Part.allCases {
+            let ours = own.profiles.flatMap {
+                $0.settings(of: part, modelPath: own.modelPath, programs: programs)
+            }
+            let theirs = profiles.flatMap {
+                $0.settings(of: part, modelPath: modelPath, programs: programs)
+            }
+            for name in HarmlessSettings.known.protections
+            where lists[.settings]?.contains(name) != true {
+                func protection(_ uses: [Use]) -> [Use] {
+                    uses.filter { part == .variable ? name == $0.text : name.hasPrefix($0.text) }
+                }
+                let kept = ours.map(protection)
+                if !kept.contains([]), !theirs.map(protection).allSatisfy(kept.contains) {
+                    return name
+                }
+            }
         }
-        return unknown
+        return nil
     }
 
     private func isListed(_ use: Use, _ directories: [String]) -> Bool {
         let list = lists[use.kind] ?? []
+        if list.contains(use.text) { return true }
         switch use.kind {
-        case .programs: return list.contains { "\(use.text) ".hasPrefix("\($0) ") }
-        case .images: return list.contains(use.text)
-        case .settings: return list.contains(use.shownText)
+        case .programs: return list.contains { use.text.hasPrefix("\($0) ") }
+        case .images: return false
+        case .settings: return list.contains("\(use.text)=\(use.values.joined(separator: " "))")
         case .directories:
             let parts = use.text.split(separator: "/")
-            // `//` begins the host of a URL. A placeholder could expand to `..` and leave the directory.
-            let isPlain =
-                !use.text.hasPrefix("//") && !use.text.contains("{") && !parts.contains("..")
-            return use.text.hasPrefix("/") && isPlain
+            // A placeholder could expand to `..`. The other signs end a path in a mount, a list or JSON.
+            let isPlain = !use.text.utf8.contains(where: "{:,\"".utf8.contains)
+            return use.text.hasPrefix("/") && isPlain && !parts.contains("..")
                 && directories.contains { parts.starts(with: $0.split(separator: "/")) }
         }
     }
 }
 
 extension Allowance.Use {
-    fileprivate static func program(_ words: [String]) -> Self {
-        Self(kind: .programs, text: words.joined(separator: " "))
+    fileprivate static func program(_ words: [String], of part: HarmlessSettings.Part? = nil)
+        -> Self
+    {
+        Self(kind: .programs, text: words.joined(separator: " "), part: part)
     }
 
     fileprivate static func dockerOptions(_ options: [String]?) -> Self {
-        Self(kind: .settings, text: "docker_options" + (options.map { "=\($0)" } ?? ""))
+        Self(kind: .settings, text: "docker_options", values: options.map { ["\($0)"] } ?? [])
     }
 
-    /// The paths in a value. A value may be a list of paths, or JSON.
-    fileprivate static func paths(in value: String) -> [Self] {
-        value.split { ":,;= \"'".contains($0) }.filter { $0.contains("/") }.map {
-            Self(kind: .directories, text: String($0))
+    /// What the file must allow for this use. Nil if it is harmless.
+    fileprivate var need: Self? {
+        guard kind == .settings, let part else { return self }
+        switch HarmlessSettings.known.verdict(on: text, values, in: part) {
+        case .harmless: return nil
+        case .needsEntry: return self
+        case .reads(let path): return Self(kind: .directories, text: path)
         }
     }
 
-    /// The text without secrets. A setting is shown without its value.
-    fileprivate var shownText: String {
-        guard kind != .settings else { return String(text.prefix { $0 != "=" }) }
-        // The rest of a URL may begin with a token.
-        if text.hasPrefix("//"), let at = text.lastIndex(of: "@") {
-            return "//\(hiddenSecret)\(text[at...])"
-        }
-        return text.split(separator: " ").map(String.init).masked.joined(separator: " ")
+    /// The entry that allows this use, without secrets.
+    fileprivate var entry: String {
+        text.split(separator: " ").map(String.init).masked.joined(separator: " ")
     }
 }
 
@@ -133,47 +170,74 @@ extension EngineKind {
 }
 
 extension Profile {
-    /// Variables with these prefixes may have any value. Others can make a shell, Python or the loader run code.
-    private static let variableFamilies = [
-        "SGLANG_", "HCCL_", "ASCEND_", "GLOO_", "GLM_REHEARSAL_",
-    ]
+    private typealias Use = Allowance.Use
 
-    fileprivate func uses(modelPath: String) -> [Allowance.Use] {
-        let commands = [command, router?.command, store?.command].compactMap { $0 }
-        let variables = roles.flatMap(environment(of:))
-        // An inherited value is unknown here, so the paths that are made from it cannot be checked.
-        let settings = variables.filter { variable in
-            if variable.inherits { return true }
-            return Int16(variable.value) == nil
-                && !Self.variableFamilies.contains { variable.name.hasPrefix($0) }
-        }.map { "\($0.name)=\($0.value)" }
-        let arguments = roles.flatMap(arguments(of:)) + (router?.arguments ?? [])
-        // A key in Base64 may contain slashes, but it is no path. A value that begins with a hyphen is another flag.
-        let words = arguments.filter { !$0.isModelName }.flatMap {
-            [$0.flag]
-                + ($0.flag.isSecretName ? Array($0.values.drop { !$0.hasPrefix("-") }) : $0.values)
-        }
-        let open = variables.filter { !$0.name.isSecretName }
-        let directories = directories(modelPath)
-        let values = (open.map(\.value) + words + [router?.host ?? ""]).map { text in
-            let template = Template(text)
-            let others = template.placeholders.map { ($0, "{\($0)}") }
-            return template.expanded(directories.merging(others) { path, _ in path })
-        }
-        var uses = (commands + source.map { [$0] }).map(Allowance.Use.program)
-        uses += (settings + sysctl.map(\.name)).map { .init(kind: .settings, text: $0) }
+    /// `programs` are the entries of `allow.programs`.
+    fileprivate func uses(modelPath: String, programs: [String]) -> [Allowance.Use] {
+        let parts = HarmlessSettings.Part.allCases
+        var uses = parts.compactMap { part in command(of: part).map { Use.program($0, of: part) } }
+        uses += source.map { Use.program([$0]) }
+        if let store { uses.append(.program(store.command)) }
         let files = [modelPath] + paths.map(\.value) + [routerKeyFile].compactMap { $0 }
-        uses += files.map { .init(kind: .directories, text: $0) }
-        return uses + values.flatMap(Allowance.Use.paths)
+        uses += files.map { Use(kind: .directories, text: $0) }
+        uses += sysctl.map {
+            Use(kind: .settings, text: $0.name, values: Int($0.value) == nil ? [$0.value] : [])
+        }
+        return uses
+            + parts.flatMap { settings(of: $0, modelPath: modelPath, programs: programs).joined() }
     }
-}
 
-extension Argument {
-    /// Whether this only names the model, as in `zai/glm-5`. That looks like a path, but is none.
-    fileprivate var isModelName: Bool {
-        flag == "--served-model-name" && values.count == 1
-            && values[0].split(separator: "/", omittingEmptySubsequences: false).allSatisfy {
-                String($0).isSafeName
+    private func command(of part: HarmlessSettings.Part) -> [String]? {
+        switch part {
+        case .engine: command
+        case .router: router?.command
+        case .benchmark: benchmark?.command
+        case .variable: nil
+        }
+    }
+
+    /// The settings of a part, with one list for each role. A missing router has an empty list.
+    fileprivate func settings(of part: HarmlessSettings.Part, modelPath: String, programs: [String])
+        -> [[Allowance.Use]]
+    {
+        var known = directories(modelPath)
+        known["served_model"] = Template(servedModel).expanded(known)
+        known["router_host"] = router?.host
+        func setting(_ name: String, _ values: [String]) -> Use {
+            // The agent finds the file of a key by the text as it is written.
+            let values = name.isSecretName ? values : values.map { Template($0).expanded(known) }
+            return Use(kind: .settings, text: name, values: values, part: part)
+        }
+        /// The flags among words that are no flags in the profile. Each keeps all the words, so it is never harmless.
+        func hidden(in words: [String], after name: String) -> [Use] {
+            let words = words.map { Template($0).expanded(known) }
+            // A plan can leave a placeholder empty.
+            let shortest = words.map(Template.init).map { template in
+                template.expanded(template.placeholders.reduce(into: [:]) { $0[$1] = "" })
             }
+            return Argument.list(shortest).map {
+                Use(kind: .settings, text: $0.flag, values: ["--", name] + words, part: part)
+            }
+        }
+        // An entry of `programs` allows only its own words, and not the flags that follow them.
+        let words = command(of: part) ?? []
+        let listed = words.indices.last { programs.contains(words[...$0].joined(separator: " ")) }
+        let appended = hidden(in: Array(words.dropFirst((listed ?? 0) + 1)), after: "")
+        func settings(_ arguments: [Argument]) -> [Use] {
+            appended
+                + arguments.flatMap {
+                    hidden(in: $0.values, after: $0.flag) + [setting($0.flag, $0.values)]
+                }
+        }
+        switch part {
+        case .engine: return roles.map { settings(arguments(of: $0)) }
+        case .router: return [settings(router?.arguments ?? [])]
+        case .benchmark: return [settings(benchmark?.arguments ?? [])]
+        case .variable:
+            return roles.map { role in
+                environment(of: role).map { setting($0.name, [$0.value]) }
+                    + unset.map { setting($0, []) }
+            }
+        }
     }
 }

@@ -8,10 +8,14 @@ public struct CommandGrammar: Sendable {
     struct Argument: Hashable, Sendable {
         /// All names of the argument.
         let names: [String]
+        /// The number of its values: `nothing`, `one`, `maybe`, `some` or `any`.
+        let count: String
         /// The type of its values: `int`, `float` or `text`.
         let type: String
         /// The allowed values. Empty if any value is allowed.
         let values: [String]
+
+        var takesList: Bool { count == "some" || count == "any" }
     }
 
     public let version: Version
@@ -35,7 +39,8 @@ public struct CommandGrammar: Sendable {
             // The words after `=` are the number of values, their type and the allowed values.
             let values = words.dropFirst(names.count + 3).first ?? ""
             return Argument(
-                names: names, type: words.dropFirst(names.count + 2).first ?? "text",
+                names: names, count: words.dropFirst(names.count + 1).first ?? "one",
+                type: words.dropFirst(names.count + 2).first ?? "text",
                 values: values.split(separator: ",").map(String.init))
         }
     }
@@ -44,18 +49,22 @@ public struct CommandGrammar: Sendable {
     public static let engines = sections(PackageResources.sglang_txt)
     public static let routers = sections(PackageResources.router_txt)
 
+    /// The argument with that name, or else all whose names begin with it.
+    func candidates(for name: String) -> [Argument] {
+        if let exact = arguments.first(where: { $0.names.contains(name) }) { return [exact] }
+        return arguments.filter { $0.names.contains { $0.hasPrefix(name) } }
+    }
+
     /// The argument that the parser takes a name for.
     func argument(named name: String) -> Argument? {
-        if let exact = arguments.first(where: { $0.names.contains(name) }) { return exact }
-        let meant = arguments.filter { $0.names.contains { $0.hasPrefix(name) } }
+        let meant = candidates(for: name)
         return meant.count == 1 ? meant[0] : nil
     }
 
     /// The error message of the parser for a name. Nil if the parser accepts the name. Like Python's argparse, the
     /// parser also accepts the beginning of a name if it is unique.
     public func refusal(of name: String) -> String? {
-        guard !arguments.contains(where: { $0.names.contains(name) }) else { return nil }
-        let meant = arguments.filter { $0.names.contains { $0.hasPrefix(name) } }
+        let meant = candidates(for: name)
         switch meant.count {
         case 0: return "unrecognized arguments: \(name)"
         case 1: return nil

@@ -13,6 +13,8 @@ public enum Objection: Codable, Hashable, Sendable {
     case unlisted(String, in: AllowList, on: NodeID)
     /// `error` is the diagnostic of the profile's reader.
     case invalidProfile(name: String, error: String)
+    /// The deployment removes or changes that key or certificate of the file.
+    case unprotected(String, on: NodeID)
 
     /// The reason and the remedy, for the operator.
     public var text: String {
@@ -21,6 +23,9 @@ public enum Objection: Codable, Hashable, Sendable {
             "the file of \(node) does not allow `\(entry)`. Add it to "
                 + "`allow.\(list.rawValue)` in the files of all nodes, with `glm-agent config push`"
         case .invalidProfile(let name, let error): "the profile \(name) cannot be read: \(error)"
+        case .unprotected(let name, let node):
+            "the deployment removes or changes the `\(name)` that the file of \(node) has. Keep it, "
+                + "or add `\(name)` to `allow.settings` in the files of all nodes"
         }
     }
 }

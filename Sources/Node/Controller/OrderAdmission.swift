@@ -38,8 +38,7 @@ struct OrderAdmission: ClusterReader {
         case .cordon(let node, _, _), .uncordon(let node): Refusal(unknown: node, among: members)
         case .scale(let counts, _):
             tooLarge(action, limitBytes: 2000) ?? state.refusal(toScale: counts).map { .state($0) }
-                ?? state.deployment(scaledTo: counts).flatMap(mismatch)
-
+                ?? state.deployment(scaledTo: counts).flatMap { notAllowed($0) ?? mismatch(of: $0) }
         case .apply(let deployment, _):
             tooLarge(action, limitBytes: 256 << 10) ?? notAllowed(deployment)
                 ?? mismatch(of: deployment)

@@ -13,7 +13,7 @@ extension EndToEnd {
                 decoding: try Files.read(cluster.nodes[0].configuration), as: UTF8.self)
             let changed = text.replacing(
                 "overrides:\n",
-                with: "overrides:\n  roles: {decode: {environment: {GLM_TEST_MARK: \"7\"}}}\n")
+                with: "overrides:\n  roles: {decode: {environment: {GLM_REHEARSAL_MARK: \"7\"}}}\n")
             try Files.replace(path, with: Array(changed.utf8))
             return path
         }
@@ -30,8 +30,8 @@ extension EndToEnd {
                 #expect(shown.code == 0, "\(shown.output)")
                 for part in [
                     "prefill-0 is unchanged", "decode-0 changes (generation 2)",
-                    "+ GLM_TEST_MARK=7",
-                    "roles.decode.environment.GLM_TEST_MARK: nothing -> 7",
+                    "+ GLM_REHEARSAL_MARK=7",
+                    "roles.decode.environment.GLM_REHEARSAL_MARK: nothing -> 7",
                     "decode-0 loads on node-3, node-4", "no router starts or ends",
                     "the time of 1 load",
 
@@ -63,7 +63,7 @@ extension EndToEnd {
                 let calm = try cluster.status(cluster.nodes[1])
                 #expect(calm.launches == after.launches)
                 #expect(calm.notes.contains { $0.contains("differs from revision 2") })
-                #expect(calm.notes.contains { $0.contains("GLM_TEST_MARK") }, "\(calm.notes)")
+                #expect(calm.notes.contains { $0.contains("GLM_REHEARSAL_MARK") }, "\(calm.notes)")
                 let again = try cluster.ask(cluster.nodes[1], ["plan", "--diff", file])
                 #expect(again.output.contains("no group starts or ends"))
 
@@ -73,7 +73,7 @@ extension EndToEnd {
                 #expect(back.group("decode-0")?.generation == 3)
                 #expect(back.group("prefill-0") == before.group("prefill-0"))
                 let changed = try cluster.ask(cluster.nodes[1], ["plan", "--diff", file])
-                #expect(changed.output.contains("+ GLM_TEST_MARK=7"), "\(changed.output)")
+                #expect(changed.output.contains("+ GLM_REHEARSAL_MARK=7"), "\(changed.output)")
             }
         }
 

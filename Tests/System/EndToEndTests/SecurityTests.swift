@@ -103,6 +103,45 @@ extension EndToEnd {
             }
         }
 
+        @Test func `a follower cannot choose code through an argument or a variable`() throws {
+            try TestCluster.run(settings) { cluster in
+                let before = try cluster.waitUntilReady()
+                let (first, taken) = (cluster.nodes[0], cluster.nodes[3])
+                let printed = try cluster.ask(first, ["deployment", "--json"]).output
+                let agreed = try Deployment(json: JSONValue(parsing: printed))
+                try cluster.end(taken, signal: SIGTERM)
+                try cluster.wait(for: "a leader") { $0.isReady && $0.leader != taken.name }
+                let intruder = try Intruder(as: taken, in: cluster, hasKey: true)
+                try cluster.wait(for: "its streams") {
+                    intruder.connected.count == 3 && intruder.heartbeat != nil
+                }
+                var (hook, path) = (agreed, agreed)
+                hook.profile.arguments.append(
+                    Argument("--forward-hoo", [#"[{"hook_factory": "os:system"}]"#]))
+                path.profile.environment.append(NamedValue("PYTHONPATH", "7"))
+                for (id, deployment, entry) in [
+                    (RequestID(1), hook, "--forward-hoo"), (RequestID(2), path, "PYTHONPATH"),
+                ] {
+                    let command = ClusterState.Command(
+                        .apply(deployment, .atOnce), at: cluster.loop.wallTime)
+                    intruder.send(.request(id, .propose(command)))
+                    try cluster.wait(for: "the refusal of \(entry)") {
+                        intruder.messages.contains {
+                            guard
+                                case .answer(
+                                    _, .refused(.notAllowed(.unlisted(let name, .settings, _)))) =
+                                    $0
+                            else { return false }
+                            return name == entry
+                        }
+                    }
+                }
+                #expect(try cluster.ask(first, ["deployment", "--json"]).output == printed)
+                #expect(try cluster.status(first).launches == before.launches)
+                intruder.transport?.close()
+            }
+        }
+
         /// Asks for a deployment with another program, and then writes that into the log as a leader would.
         private func attack(_ cluster: TestCluster, by intruder: Intruder, touching mark: String)
             throws

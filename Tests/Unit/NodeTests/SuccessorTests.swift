@@ -35,7 +35,7 @@ import Testing
         default:
             let role = try #require(new.profile.roles.firstIndex { $0.role.rawValue == words[1] })
             new.profile.roles[role].environment.append(
-                NamedValue("CHANGE_\(cluster.launches)", "1"))
+                NamedValue("GLM_REHEARSAL_CHANGE_\(cluster.launches)", "1"))
         }
         #expect(try cluster.ask(0, .propose(action ?? .apply(new, Self.careful))).isAccepted)
     }

@@ -157,6 +157,7 @@ extension Objection: CBORRecord {
         switch self {
         case .unlisted(let entry, let list, let node): output.record(1, entry, list, node)
         case .invalidProfile(let name, let error): output.record(2, name, error)
+        case .unprotected(let name, let node): output.record(3, name, node)
         }
     }
 
@@ -164,6 +165,7 @@ extension Objection: CBORRecord {
         switch try fields.choice() {
         case 1: self = try .unlisted(fields.text(), in: fields.next(), on: fields.next())
         case 2: self = try .invalidProfile(name: fields.text(), error: fields.text())
+        case 3: self = try .unprotected(fields.text(), on: fields.next())
         default: throw fields.invalid(Self.self)
         }
     }

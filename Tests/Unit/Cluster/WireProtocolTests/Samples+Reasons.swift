@@ -34,6 +34,11 @@ private let shardReasons: [(ShardReason?, String)] = [
     ),
     (.notAllowed(.invalidProfile(name: "p", error: "e")), "the profile p cannot be read: e"),
     (
+        .notAllowed(.unprotected("--api-key", on: node)),
+        "the deployment removes or changes the `--api-key` that the file of n2 has. Keep it, "
+            + "or add `--api-key` to `allow.settings` in the files of all nodes"
+    ),
+    (
         .untranslatable(.unknownValue(flag: "--a", value: "b", program: "p", known: ["c"])),
         "--a b cannot be translated for p: the possible values are c"
     ),

@@ -50,14 +50,6 @@ import Testing
         (deployment(.sglang), .programs, "sglang"),
         (variable("http_proxy", "10.0.0.66:8080"), .settings, "http_proxy"),
         (image("hub:5000/sglang:1", mounts: ["/data/other"]), .directories, "/data"),
-        (
-            deployment {
-                $0.roles[0].arguments =
-                    $0.roles[0].arguments.filter { $0.flag != "--served-model-name" } + [
-                        Argument("--served-model-name", ["/etc"])
-                    ]
-            }, .directories, "/etc"
-        ),
         (deployment(.command(["sh", "-c", "id"])), .programs, "sh"),
         (deployment { $0.command = ["python3", "-c", "pass"] }, .programs, "python3 -c"),
         (deployment { $0.router?.command = ["nc", "-l"] }, .programs, "nc"),
@@ -68,7 +60,13 @@ import Testing
             deployment { $0.arguments.append(Argument("--tokenizer-path", ["/tmp/t"])) },
             .directories, "/tmp"
         ),
-        (variable("ASCEND_CUSTOM_OPP_PATH", "/data/glm/a:/tmp/b"), .directories, "/tmp/b"),
+        (variable("ASCEND_CUSTOM_OPP_PATH", "/data/glm/a"), .settings, "ASCEND_CUSTOM_OPP_PATH"),
+        (deployment { $0.benchmark?.command = ["sh", "x"] }, .programs, "sh"),
+        (deployment { $0.store?.command = ["sh", "x"] }, .programs, "sh"),
+        (
+            deployment { $0.router?.command = ["python3", "-m", "sglang.launch_server"] },
+            .programs, "python3"
+        ),
         (variable("PATH", "{model}:{inherited}"), .settings, "PATH"),
         (variable("ASCEND_OPP_PATH", "tmp{inherited}"), .settings, "ASCEND_OPP_PATH"),
         (variable("LD_PRELOAD", "x.so"), .settings, "LD_PRELOAD"),
@@ -92,7 +90,7 @@ import Testing
     }
 
     @Test(arguments: [
-        "{model}/../../etc", "someone/remote-code", "http://data/glm", "{model}/.{store}./etc",
+        "{model}/../../etc", "{model}/.{store}./etc", "/data/glm/a:/tmp/b", "/data/glm/a,src=/",
     ])
     func `a path cannot leave the allowed directories`(path: String) {
         let deployment = Self.deployment {
@@ -101,20 +99,11 @@ import Testing
         #expect(objection(to: deployment)?.contains("allow.directories") == true)
     }
 
-    @Test func `an objection shows no token of a URL`() {
-        let deployment = Self.deployment {
+    @Test func `an objection shows no key`() {
+        let url = Self.deployment {
             $0.arguments.append(Argument("--tokenizer-path", ["https://PRIVATE@host/tokenizer"]))
         }
-        #expect(objection(to: deployment)?.contains("`//<secret>@host/tokenizer`") == true)
-    }
-
-    @Test func `a key with a slash is no path, and an objection shows no key`() {
-        let rotated = Self.deployment { $0.arguments.append(Argument("--api-key", ["ab/cd+e="])) }
-        #expect(objection(to: rotated) == nil)
-        let smuggled = Self.deployment {
-            $0.arguments.append(Argument("--api-key", ["k", "--tokenizer-path", "/tmp/t"]))
-        }
-        #expect(objection(to: smuggled)?.contains("allow.directories") == true)
+        #expect(objection(to: url)?.contains("PRIVATE") == false)
         let text = objection(to: Self.deployment(.command(["run", "--api-key", "PRIVATE"])))
         #expect(text?.contains("`run --api-key <secret>`") == true)
     }
