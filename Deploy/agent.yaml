@@ -102,6 +102,11 @@ model_path: /data/glm-5.1-w4a8
 # sets the values before an engine starts. This needs root. `glm-agent untune` restores the original values.
 # host_tuning: check
 
+# A host that reaches the ports of an engine can run code on the node. With check, doctor names these ports. With
+# apply, an nftables table closes them to all hosts except the nodes and firewall_trusted. This needs root and nft.
+# firewall: check
+# firewall_trusted: [10.0.1.5, 10.0.2.0/24]
+
 # Whether this node, while it is a spare, keeps the weights in its page cache if they fit.
 # warm_weights: true
 

@@ -34,6 +34,7 @@ public final class Agent {
     private let peers: PeerNetwork
     private let control: ControlListeners
     private let preparer: LaunchPreparer
+    private let firewall: Firewall
     private let shards: ShardRunner
     private let loads: LoadKeeper
     private let questions: QuestionHandler
@@ -82,13 +83,15 @@ public final class Agent {
         let software = EngineSoftware(
             loop, configuration, environment: environment, scripts: examiner.engines, notes: notes)
         let tuner = HostTuner(loop, configuration, notes: notes) { driver.machine.hostPlan() }
+        firewall = Firewall(driver, configuration, notes: notes)
         preparer = LaunchPreparer(
-            software: software, tuner: tuner, ports: PortCheck(loop), listeners: examiner.listeners,
+            software: software, tuner: tuner, firewall: firewall, ports: PortCheck(loop),
+            listeners: examiner.listeners,
             files: FileQueue(loop))
         let preflights = Preflights(software, examiner)
         questions = QuestionHandler(
             own: own, interface: interface, stateDirectory: directory, examiner: examiner,
-            software: software, preflights: preflights, tuner: tuner,
+            software: software, preflights: preflights, tuner: tuner, firewall: firewall,
             faults: FaultInjector(loop, on: own.node, shards: shards), notes: notes)
         inventory = InventoryPublisher(driver, examiner, preflights)
         doctor = ClusterDoctor(driver)
@@ -104,6 +107,7 @@ public final class Agent {
     public func start(launcher: [String], endsWithInput: Bool) throws(AgentError) {
         for warning in configuration.warnings { log(.warning, "\(warning)") }
         disk.start()
+        firewall.start()
         loads.start(launcher: launcher)
         try control.open(for: self)
         let adopted: Int
@@ -227,6 +231,7 @@ public final class Agent {
         // A message leaves the cluster, and the agent does not know who reads it.
         if isOwn { notifier?.post(Notice(EventDocument(event.withoutEngineText))) }
         control.ledgerGrew()
+        firewall.update()
         loads.update()
         guard isNew else { return }
         log(.info, EventDocument(event).logLine(at: driver.loop.wallTime))
@@ -247,6 +252,7 @@ public final class Agent {
         fileCheckDue = driver.loop.now + Self.fileCheckInterval
         disk.check { [weak self] in self?.fail($0) }
         control.restoreSocket(for: self)
+        firewall.update()
         loads.update()
     }
 }

@@ -45,6 +45,9 @@ public struct AgentConfiguration: Sendable {
     /// The environment in which engines start, before the profile's variables are set.
     public var ascendEnvironment: AscendEnvironmentMode
     public var hostTuning: HostTuningMode
+    public var firewall: HostTuningMode
+    /// Addresses and networks that reach the engines, although they are no nodes.
+    var firewallTrusted: [String]
     /// Whether this node keeps the weights in its page cache while it is a spare.
     var warmsWeights: Bool
     /// The root of the node's file system: `/`, except in tests.
@@ -83,7 +86,7 @@ public enum AscendEnvironmentMode: String, Hashable, Sendable, CaseIterable {
     case inherit
 }
 
-/// What the agent does about the host settings that a profile requires.
+/// What the agent does about the host settings that a profile requires, or about its firewall.
 public enum HostTuningMode: String, Hashable, Sendable, CaseIterable {
     /// Ignore them.
     case off

@@ -21,7 +21,8 @@ struct ConfigurationReader: SettingsReader {
         [
             "cluster", "nodes", "join", "node", "interface", "secret_file", "state_directory",
             "control_socket", "peer_port", "http_listen", "allow", "ascend_environment",
-            "host_tuning", "warm_weights", "notify", "access", "host_root",
+            "host_tuning", "firewall", "firewall_trusted", "warm_weights", "notify", "access",
+            "host_root",
         ] + DeploymentReader.fields
 
     /// The configuration; nil if an error was reported. A wrong field gets its default, so one pass finds all errors.
@@ -34,6 +35,8 @@ struct ConfigurationReader: SettingsReader {
         let peerPort = fields["peer_port"]?.port() ?? 7600
         let ascendEnvironment = mode(fields["ascend_environment"], or: AscendEnvironmentMode.source)
         let hostTuning = mode(fields["host_tuning"], or: HostTuningMode.check)
+        let firewall = mode(fields["firewall"], or: HostTuningMode.check)
+        let trusted = fields["firewall_trusted"]?.list(of: "addresses")?.compactMap(network) ?? []
         let listener = httpListener(fields["http_listen"])
         let agentPorts = [peerPort] + (listener.map { [$0.port] } ?? [])
         let deployment = DeploymentReader(root: root, read: read).deployment(
@@ -63,6 +66,7 @@ struct ConfigurationReader: SettingsReader {
                 ?? "/run/glm-agent/agent.sock",
             peerPort: peerPort, httpListen: listener, deployment: deployment,
             ascendEnvironment: ascendEnvironment, hostTuning: hostTuning,
+            firewall: firewall, firewallTrusted: trusted,
             warmsWeights: warmsWeights,
             hostRoot: fields["host_root"].flatMap(absolutePath) ?? "/",
             webhooks: webhooks, accessPolicy: access, places: places(fields))
@@ -175,6 +179,18 @@ struct ConfigurationReader: SettingsReader {
     }
 
     // MARK: - Network and time
+
+    private func network(_ reader: YAMLReader) -> String? {
+        parse(reader, "an IP address, or a network such as 10.0.0.0/24") { text -> String? in
+            guard let address = NumericAddress(String(text.prefix { $0 != "/" }))?.text else {
+                return nil
+            }
+            guard let slash = text.firstIndex(of: "/") else { return address }
+            return UInt8(text[slash...].dropFirst()).flatMap {
+                $0 <= (address.contains(":") ? 128 : 32) ? "\(address)/\($0)" : nil
+            }
+        }
+    }
 
     private func httpListener(_ reader: YAMLReader?) -> Endpoint? {
         guard let reader else { return Endpoint(host: "127.0.0.1", port: 7601) }

@@ -120,6 +120,14 @@ public struct AddressSurvey: Codable, Hashable, Sendable {
     public init(address: String) { self.address = address }
 }
 
+/// Whether hosts outside the cluster reach the engines of a node.
+public enum PortExposure: Codable, Hashable, Sendable {
+    /// `failure` is why `firewall: apply` has no effect.
+    case open(ports: [PortRange], failure: String?)
+    /// Other programs listen on the spared ports.
+    case closed(spared: [PortRange])
+}
+
 /// What one node reports about itself.
 public struct NodeExamination: Codable, Hashable, Sendable {
     public let inventory: NodeInventory
@@ -148,6 +156,8 @@ public struct NodeExamination: Codable, Hashable, Sendable {
     public var ageSeconds: Int?
     /// Nil if no address floats, and before a launch: engines can load while the address is corrected.
     public var floating: AddressSurvey?
+    /// Nil if the firewall is off, and before a launch.
+    public var exposure: PortExposure?
 
     public init(inventory: NodeInventory, environment: [NamedValue]) {
         self.inventory = inventory

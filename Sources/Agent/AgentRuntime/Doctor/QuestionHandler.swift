@@ -15,6 +15,7 @@ struct QuestionHandler {
     let software: EngineSoftware
     let preflights: Preflights
     let tuner: HostTuner
+    let firewall: Firewall
     let faults: FaultInjector
     let notes: AgentNotes
 
@@ -53,7 +54,11 @@ struct QuestionHandler {
                 found.interface = interface
                 found.untuned = untuned
                 found.troubles = notes.troubles
-                completion(found)
+                guard !isBeforeLaunch else { return completion(found) }
+                firewall.examine { exposure in
+                    found.exposure = exposure
+                    completion(found)
+                }
             }
         }
     }

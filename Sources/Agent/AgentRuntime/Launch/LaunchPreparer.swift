@@ -16,6 +16,7 @@ final class LaunchPreparer {
 
     private let software: EngineSoftware
     private let tuner: HostTuner
+    private let firewall: Firewall
     private let ports: PortCheck
     private let listeners: PlannedListeners
     /// The shards whose preparation is under way.
@@ -25,12 +26,14 @@ final class LaunchPreparer {
     private var keys: [String: String] = [:]
 
     init(
-        software: EngineSoftware, tuner: HostTuner, ports: PortCheck, listeners: PlannedListeners,
+        software: EngineSoftware, tuner: HostTuner, firewall: Firewall, ports: PortCheck,
+        listeners: PlannedListeners,
         files: FileQueue
     ) {
         self.files = files
         self.software = software
         self.tuner = tuner
+        self.firewall = firewall
         self.ports = ports
         self.listeners = listeners
     }
@@ -42,7 +45,8 @@ final class LaunchPreparer {
     ) {
         active.insert(shard)
         run(
-            [sourceScripts, tuneHost, readKey, checkPorts, findSoftware], shard, request, completion
+            [sourceScripts, tuneHost, readKey, checkPorts, closePorts, findSoftware], shard,
+            request, completion
         )
     }
 
@@ -111,6 +115,11 @@ final class LaunchPreparer {
             let taken = conflicts.map { PlannedPort($0.endpoint, .taken, reason: $0.reason) }
             end(taken.isEmpty ? nil : .portsInUse(taken))
         }
+    }
+
+    /// This follows the check, because the firewall spares a port as long as another program listens on it.
+    private func closePorts(_: LaunchRequest, end: @escaping (PreparationResult?) -> Void) {
+        firewall.prepareLaunch { end(nil) }
     }
 
     private func findSoftware(_ request: LaunchRequest, end: @escaping (PreparationResult?) -> Void)

@@ -22,6 +22,9 @@ public struct FilterRule: Codable, Hashable, Sendable {
 
 /// Parsers for packet filter rules.
 public enum PacketFilter {
+    /// How the name of the table of `firewall: apply` begins. Its rules let all nodes pass, so they are not reported.
+    public static let ownTablePrefix = "glm-agent-firewall-"
+
     /// The largest number of rules to report.
     private static let limit = 16
 
@@ -53,7 +56,7 @@ public enum PacketFilter {
                 throw ParseError(expected: "the tables of nft", line: line)
             }
         }
-        return reached(chains)
+        return reached(chains.filter { !$0.name.hasPrefix("inet \(ownTablePrefix)") })
     }
 
     private static func readNFT(

@@ -4,6 +4,7 @@
 import AgentRuntime
 import Ascend
 import Base
+import EventLoop
 import Host
 import YAML
 
@@ -15,7 +16,7 @@ extension CommandSpec {
             With `host_tuning: apply`, agents change kernel settings, the CPU governor and the reserved ports.
             This command restores the original values. It does not touch a value that somebody else has
             changed since, and reports it. It needs root. Stop the agent first: otherwise the agent sets the
-            values again at its next launch.
+            values again at its next launch. The command also removes the table of `firewall: apply`.
             """,
         options: [.config, .json],
         examples: ["glm-agent untune": "after the agent was stopped, for example to uninstall it"])
@@ -24,7 +25,9 @@ extension CommandSpec {
 func restoreHost(_ invocation: Invocation) throws -> ExitCode {
     let configuration = try AgentConfiguration.load(invocation.configurationPath)
     let tuning = HostTuning(root: configuration.root, stateDirectory: configuration.stateDirectory)
-    let settings = try tuning.putBack().map { RestoredSetting($0.change, $0.outcome) }
+    let settings =
+        try tuning.putBack().map { RestoredSetting($0.change, $0.outcome) }
+        + removeFirewall(configuration)
     struct Report: Encodable { let settings: [RestoredSetting] }
     invocation.show(Report(settings: settings)) { _ in
         settings.map(\.text).text.or("no agent has changed a setting of this host\n")
@@ -33,7 +36,22 @@ func restoreHost(_ invocation: Invocation) throws -> ExitCode {
         invocation.console.complain(
             "host_tuning is apply: the agent sets these values again at its next launch")
     }
+    if configuration.firewall == .apply {
+        invocation.console.complain("firewall is apply: a running agent makes its table again")
+    }
     return settings.contains { $0.outcome == .failed } ? .failure : .success
+}
+
+private func removeFirewall(_ configuration: AgentConfiguration) throws -> [RestoredSetting] {
+    let loop = try Loop()
+    defer { loop.close() }
+    let table = FirewallTable(
+        loop, root: configuration.root, stateDirectory: configuration.stateDirectory)
+    guard table.isRecorded else { return [] }
+    let restored: RestoredSetting = try loop.result { finish in
+        table.remove { finish(RestoredSetting(firewallFailure: $0)) }
+    }
+    return [restored]
 }
 
 private struct RestoredSetting: Encodable {
@@ -44,6 +62,12 @@ private struct RestoredSetting: Encodable {
     enum Outcome: String, Encodable {
         case undone, left, failed
         case alreadyBack = "already-back"
+    }
+
+    init(firewallFailure failure: String?) {
+        file = "firewall.nft"
+        outcome = failure == nil ? .undone : .failed
+        text = failure.map { "the firewall stays: \($0)" } ?? "the firewall is removed"
     }
 
     init(_ change: HostChange, _ undo: HostUndo) {

@@ -134,10 +134,39 @@ extension Checker {
                     remedy: "end this process, or use other ports in the profile")
             }
             checkReservedPorts(node, found)
+            checkExposure(node, found)
         }
         if cluster.isLocal { reportLocal("only the agents know the plan") }
         let count = answered.reduce(0) { $0 + $1.found.ports.count }
         return count == 0 ? "no ports are planned here" : "\(count) ports"
+    }
+
+    private mutating func checkExposure(_ node: NodeID, _ found: NodeExamination) {
+        switch found.exposure {
+        case .open(let ports, let failure):
+            if let failure {
+                report(
+                    .warning, node, "the firewall is not up to date: \(failure)",
+                    remedy: "remove the cause; the agent tries again by itself")
+            }
+            // A cluster on loopback addresses is a rehearsal.
+            guard !ports.isEmpty, found.address?.hasPrefix("127.") != true else { return }
+            let more = ports.count > 24 ? " and \(ports.count - 24) more" : ""
+            report(
+                .warning, node,
+                "glm-agent does not close the ports \(PortSet(Array(ports.prefix(24))))\(more). "
+                    + "A host that reaches an engine can run code on this node",
+                remedy: failure == nil
+                    ? "set firewall: apply in agent.yaml; or firewall: off, if the network is closed"
+                    : "")
+        case .closed(let spared) where !spared.isEmpty:
+            // The command of an operator may start the engine where the agent does not recognise it.
+            report(
+                found.engine == .command ? .warning : .info, node,
+                "the firewall leaves \(PortSet(spared)) open, because other programs listen there",
+                remedy: "make sure that none of them is an engine: ss -ltnp")
+        case .closed, nil: break
+        }
     }
 
     private mutating func checkReservedPorts(_ node: NodeID, _ found: NodeExamination) {

@@ -1,0 +1,34 @@
+// Tests the rules of the firewall as text. `Tests/run firewall` gives them to the kernel.
+
+import Ascend
+import Testing
+
+@testable import AgentRuntime
+
+@Suite struct FirewallRulesTests {
+    private func ports(_ text: String) throws -> PortSet { PortSet(try PortRange.list(text)) }
+
+    @Test func `whole ranges are closed, except the service, the agent and other programs`() throws
+    {
+        let rules = FirewallRules(
+            nodes: ["10.0.0.1", "fd00::2"].compactMap(NumericAddress.init),
+            revoked: ["10.0.0.3"].compactMap(NumericAddress.init), trusted: ["10.0.0.0/24"],
+            agentPorts: try ports("17600"), planned: try ports("5000-5006,6688"),
+            service: try ports("6688"),
+            listening: ListeningPorts(
+                shards: try ports("6688,7000,40001"), others: try ports("22,22222,40001"),
+                ephemeral: try ports("32768-60999")))
+        let (new, reset) = ("tcp flags & (syn | ack) == syn", "reject with tcp reset")
+        let expected: [String] = [
+            "iif lo accept",
+            "ip saddr { 10.0.0.3 } tcp dport { 6688,7000,17600,40001 } \(reset)",
+            "ip saddr { 10.0.0.3 } tcp dport { 5000-5006,6688,7000,15000-22221,22223-29999,32768-60999 } \(new) \(reset)",
+            "ip saddr { 10.0.0.1 } accept", "ip6 saddr { fd00::2 } accept",
+            "ip saddr 10.0.0.0/24 accept", "tcp dport { 7000,40001 } \(reset)",
+            "tcp dport { 5000-5006,7000,15000-17599,17601-22221,22223-29999,32768-60999 } \(new) \(reset)",
+        ]
+        #expect(rules.lines == expected)
+        #expect(rules.spared.description == "22222")
+        #expect(rules.internalPorts.description == "5000-5006,7000,40001")
+    }
+}
