@@ -100,12 +100,12 @@ class Lab(unittest.TestCase):
         return self.agents.pop(node).wait(60)
 
     def break_starts(self, name):
-        """Lets rank 0 of a group fail at each start, until its agent restarts. The result is its node."""
-        node = next(group for group in self.status()["groups"] if group["name"] == name)["ranks"][0]["node"]
-        self.end(node)
-        self.start(node, wrapper=("env", "GLM_REHEARSAL_FAULT=crash-at-start/" + name.split("-")[0]))
-        self.wait_until_ready()
-        return node
+        """Lets the ranks of a group fail at each start, until their agents restart. The result is the last node."""
+        for rank in next(group for group in self.status()["groups"] if group["name"] == name)["ranks"]:
+            self.end(rank["node"])
+            self.start(rank["node"], wrapper=("env", "GLM_REHEARSAL_FAULT=crash-at-start/" + name.split("-")[0]))
+            self.wait_until_ready()
+        return rank["node"]
 
     def get(self, path, node=None):
         return ask(f"http://{NODES[node or min(self.agents)]}:7601{path}")[1]

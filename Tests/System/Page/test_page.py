@@ -2,10 +2,8 @@
 
 import concurrent.futures
 import contextlib
-import json
 import re
 import shutil
-import tempfile
 import threading
 import unittest
 
@@ -141,15 +139,22 @@ class Page(unittest.TestCase):
             self.look("traffic")
 
     def test_a_failure_has_the_sentences_of_why(self):
+        def has_given_up():
+            group = self.cluster.status()["groups"][1]
+            if group["state"] in ("ready", "starting") and group["generation"] not in failed:
+                # A new engine does not listen at once.
+                with contextlib.suppress(OSError):
+                    if ask(f"{group['url']}/rehearsal/fault", {"fault": "fail:npu-memory"})[0] == 200:
+                        failed.add(group["generation"])
+            return group["state"] == "failed"
+
         self.open(self.status["leader"])
-        # The group fails until it waits for an operator. Then its sentences do not change any more.
-        before = json.loads(self.cluster.run("deployment", "--json"))
-        self.addCleanup(self.cluster.run, "apply", "--revision", str(before["revision"]), "--at-once", "--yes")
-        with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
-            file.write(self.cluster.run("deployment") + "overrides: {decode: {environment: {GLM_REHEARSAL_FAULT: fail:npu-memory}}}\n")
-            file.flush()
-            self.cluster.run("apply", file.name, "--at-once", "--yes", "--no-wait")
-        wait_for("the failed starts", lambda: self.cluster.status()["groups"][1]["state"] == "failed", seconds=120)
+        # Without a spare, two failed starts make the group wait for an operator. Then its sentences do not change.
+        failed = set()
+        self.cluster.run("cordon", "node-5")
+        self.addCleanup(self.cluster.run, "uncordon", "node-5", "--yes")
+        self.addCleanup(self.cluster.run, "restart", "decode-0", "--yes")
+        wait_for("the failed starts", has_given_up, seconds=60)
         expect(self.find("#problem-decode-0")).to_contain_text(re.compile("has failed.*out of memory on the NPU"))
         why = self.cluster.run("why", "decode-0").replace("`", "")
         sentences = why[why.index("What failed first"):why.index(" Add -v")].splitlines()
