@@ -31,12 +31,10 @@ public struct Allowance: Sendable {
     /// Why the file of that node does not allow the deployment. Nil if it allows it.
     public func objection(to deployment: Deployment, on node: NodeID) -> Objection? {
         guard deployment != own else { return nil }
-        var profiles: [Profile] = []
-        for profile in deployment.profiles {
+        let profiles = deployment.profiles
+        for profile in profiles {
             do {
-                profiles.append(
-                    try Profile.parse(profile.yaml, file: profile.name, suspicions: DiagnosticLog())
-                )
+                _ = try Profile.parse(profile.yaml, file: profile.name, suspicions: DiagnosticLog())
             } catch {
                 return .invalidProfile(name: profile.name, error: "\(error)")
             }

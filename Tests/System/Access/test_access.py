@@ -200,6 +200,7 @@ class Secrets(Cluster):
         self.settings |= {
             "engine": "sglang", "ascend_environment": "inherit", "launch_gate": "off", "model_path": str(self.directory),
             "overrides": {"source": [], "environment": {"HF_TOKEN": "PLANTED-variable"}, "arguments": key, "router": {"arguments": key}},
+            "allow": {"settings": ["--api-key"]},
             "notify": [{"url": "http://127.0.0.1:8080/all/PLANTED-url"},
                        {"url": "http://127.0.0.1:8081/?access_token=PLANTED-url", "format": "dingtalk", "secret": "PLANTED-signing"}]}
 

@@ -107,15 +107,17 @@ extension EndToEnd {
             try TestCluster.run(settings) { cluster in
                 let before = try cluster.waitUntilReady()
                 let (first, taken) = (cluster.nodes[0], cluster.nodes[3])
-                let printed = try cluster.ask(first, ["deployment", "--json"]).output
-                let agreed = try Deployment(json: JSONValue(parsing: printed))
+                let printed = try cluster.ask(first, ["deployment"]).output
+                let published = try Deployment(
+                    profile: ProfileCatalog.profile(named: Topology.mixed.rawValue),
+                    modelPath: ClusterSettings.modelPath, engine: .rehearsal)
                 try cluster.end(taken, signal: SIGTERM)
                 try cluster.wait(for: "a leader") { $0.isReady && $0.leader != taken.name }
                 let intruder = try Intruder(as: taken, in: cluster, hasKey: true)
                 try cluster.wait(for: "its streams") {
                     intruder.connected.count == 3 && intruder.heartbeat != nil
                 }
-                var (hook, path) = (agreed, agreed)
+                var (hook, path) = (published, published)
                 hook.profile.arguments.append(
                     Argument("--forward-hoo", [#"[{"hook_factory": "os:system"}]"#]))
                 path.profile.environment.append(NamedValue("PYTHONPATH", "7"))
@@ -136,7 +138,7 @@ extension EndToEnd {
                         }
                     }
                 }
-                #expect(try cluster.ask(first, ["deployment", "--json"]).output == printed)
+                #expect(try cluster.ask(first, ["deployment"]).output == printed)
                 #expect(try cluster.status(first).launches == before.launches)
                 intruder.transport?.close()
             }

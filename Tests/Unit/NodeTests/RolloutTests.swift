@@ -46,7 +46,7 @@ import WireProtocol
     {
         var cluster = try Cluster(.twoPrefills, nodes: 6, ownStore)
         cluster.settle()
-        let new = try changed(cluster, "environment: {GLM_TEST: \"1\"}")
+        let new = try changed(cluster, "environment: {GLM_REHEARSAL_MARK: \"1\"}")
         let first = cluster.processes(of: "prefill-0")
         #expect(try apply(&cluster, new).isAccepted)
         var mostDown = 0
@@ -70,7 +70,8 @@ import WireProtocol
         var cluster = try Cluster(.twoPrefills, nodes: 6, ownStore)
         cluster.settle()
         let running = cluster.processes
-        let new = try changed(cluster, "roles: {decode: {environment: {GLM_TEST: \"1\"}}}")
+        let new = try changed(
+            cluster, "roles: {decode: {environment: {GLM_REHEARSAL_MARK: \"1\"}}}")
         #expect(try apply(&cluster, new).isAccepted)
         cluster.wait(.seconds(120)) { self.isDone($0, 2) }
         let kept = running.filter { $0.shard.group.name != "decode-0" }
@@ -86,7 +87,7 @@ import WireProtocol
             cluster.processes(of: "prefill-1").first { $0.shard.rank == .master })
         cluster.simulation.wedge(cluster.index(hung.node), hung.shard)
         cluster.wait { (try? $0.group("prefill-1", by: 0).state) == .degraded }
-        let new = try changed(cluster, "environment: {GLM_TEST: \"1\"}")
+        let new = try changed(cluster, "environment: {GLM_REHEARSAL_MARK: \"1\"}")
         #expect(try apply(&cluster, new).isAccepted)
         var wasDegraded = false
         cluster.wait(.seconds(60)) { cluster in
@@ -103,7 +104,7 @@ import WireProtocol
     @Test func `an immediate rollout restarts all groups at the same time`() throws {
         var cluster = try Cluster(.twoPrefills, nodes: 6, ownStore)
         cluster.settle()
-        let new = try changed(cluster, "environment: {GLM_TEST: \"1\"}")
+        let new = try changed(cluster, "environment: {GLM_REHEARSAL_MARK: \"1\"}")
         #expect(try apply(&cluster, new, atOnce: true).isAccepted)
         cluster.wait { cluster in
             guard let status = try? cluster.status(0) else { return false }
@@ -118,8 +119,9 @@ import WireProtocol
         var cluster = try Cluster(.onePrefill, nodes: 5)
         cluster.settle()
         let gone = cluster.spare
-        let file = try changed(cluster, "roles: {decode: {environment: {GLM_TEST: 1}}}")
-        let applied = try changed(cluster, "roles: {decode: {environment: {GLM_TEST: 2}}}")
+        let file = try changed(cluster, "roles: {decode: {environment: {GLM_REHEARSAL_MARK: 1}}}")
+        let applied = try changed(
+            cluster, "roles: {decode: {environment: {GLM_REHEARSAL_MARK: 2}}}")
         cluster.simulation.crashHost(gone)
         for index in cluster.indices { cluster.simulation.replaceFile(of: index, by: file) }
         cluster.pass(.seconds(20))
@@ -169,7 +171,8 @@ import WireProtocol
     @Test func `a comparison shows every change and restarts nothing`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
-        let new = try changed(cluster, "roles: {decode: {environment: {GLM_TEST: \"1\"}}}")
+        let new = try changed(
+            cluster, "roles: {decode: {environment: {GLM_REHEARSAL_MARK: \"1\"}}}")
         let answer = try cluster.ask(cluster.follower, .compare(new))
         guard case .document(let result) = answer else {
             Issue.record("\(answer)")
@@ -179,7 +182,7 @@ import WireProtocol
         let changes = (document["groups"]?.arrayValue ?? []).map { $0["change"]?.stringValue }
         #expect(changes == ["none", "restarts", "none"], "\(result)")
         let lines = document["groups"]?[1]?["ranks"]?[0]?["difference"]?["environment"]?.compact
-        #expect(lines?.contains("GLM_TEST=1") == true, "\(lines ?? "")")
+        #expect(lines?.contains("GLM_REHEARSAL_MARK=1") == true, "\(lines ?? "")")
         let command = document["groups"]?[1]?["ranks"]?[0]?["difference"]?["argv"]
         #expect(command == [], "the port of the next generation is no difference")
         let running = cluster.processes
@@ -193,7 +196,8 @@ import WireProtocol
         let away = try #require(
             try cluster.nodes(of: "prefill-0").first { $0 != cluster.leader })
         let asked = try #require(cluster.indices.first { $0 != away && $0 != cluster.leader })
-        let new = try changed(cluster, "roles: {decode: {environment: {GLM_TEST: \"1\"}}}")
+        let new = try changed(
+            cluster, "roles: {decode: {environment: {GLM_REHEARSAL_MARK: \"1\"}}}")
         cluster.simulation.crashAgent(away)
         cluster.pass(.seconds(10))
         guard case .document(let result) = try cluster.ask(asked, .compare(new)) else {
