@@ -39,7 +39,7 @@ class Lab:
         return self.directory / f"{self.network.address(node)}.yaml"
 
     def agent(self, node, *words, check=True):
-        return self.run(node, self.program, *words, "--config", self.file(node), check=check)
+        return self.run(node, self.program, *words, "--socket", self.file(node).with_suffix(".sock"), check=check)
 
     def doctor(self):
         return " ".join(self.agent(1, "doctor", "--json", check=False).split())
@@ -157,7 +157,7 @@ def expect_revocation(lab):
     expect("a revoked node reaches", lab.reached(3, 1, lab.listening(1)), OTHER_PORTS)
 
 
-def expect_service_without_router(lab, agents):
+def expect_service_without_router(lab):
     lab.agent(1, "apply", lab.directory / "direct.yaml", "--yes", "--no-wait")
     wait_for("the port of rank 0", lambda: lab.reached(STRANGER, 1, {18001}))
     expect("without a router, a stranger reaches", lab.reached(STRANGER, 1, lab.engine_ports(1)), {18001})
@@ -211,13 +211,13 @@ def main(program, engine, model):
         direct = json.loads(lab.file(1).read_text())
         del direct["endpoint"]
         (directory / "direct.yaml").write_text(json.dumps(direct))
-        expect_service_without_router(lab, agents)
+        expect_service_without_router(lab)
         expect("its health", ask(f"http://{network.address(1)}:18001/health")[0], 200)
 
         stop(agents, 1)
         ports = lab.engine_ports(1) - {18001}
         expect("after the end of the agent, a stranger reaches", lab.reached(STRANGER, 1, ports), set())
-        lab.agent(1, "untune")
+        lab.run(1, program, "untune", "--config", lab.file(1))
         expect("after untune, a stranger reaches", lab.reached(STRANGER, 1, ports), ports)
         expect("tables of the family inet", re.findall(r"inet (\S+)", lab.tables(1)), ["site"])
     shutil.rmtree(directory)

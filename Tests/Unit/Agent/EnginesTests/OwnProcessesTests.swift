@@ -26,6 +26,17 @@ extension EnginesTests {
             #expect(OwnProcesses.find(stateDirectory: bench.state) == OwnProcesses())
         }
 
+        @Test func `a single process that has lost its environment counts`() throws {
+            let bench = try Workbench()
+            bench.launch(script: "exec env -i sleep 1000")
+            #expect(bench.runToStart())
+            let process = { bench.pids.first.flatMap { ProcessEntry(processID: $0) } }
+            #expect(bench.run { process()?.name == "sleep" })
+            #expect(OwnProcesses.find(stateDirectory: bench.state).processes == bench.pids)
+            bench.host.stop(bench.shard, grace: .seconds(5))
+            #expect(bench.runToEnd())
+        }
+
         @Test func `a process whose main thread has ended still counts while another thread runs`()
             throws
         {
