@@ -14,9 +14,9 @@ extension ArgumentParser {
         for (task, commands) in groups {
             let rows = commands.filter { $0.words.count == 1 }.flatMap { command in
                 let seconds = subcommands(of: command).map { $0.words[1] }
-                let more = ("", "also: " + seconds.joined(separator: ", "))
-                return [(command.name.padded(to: width), command.summary)]
-                    + (seconds.isEmpty ? [] : [more])
+                let also = ("also: " + seconds.joined(separator: ", ")).reflowed(to: 76 - width)
+                let more = seconds.isEmpty ? [] : also.split(separator: "\n").map { ("", "\($0)") }
+                return [(command.name.padded(to: width), command.summary)] + more
             }
             text += section(task, rows)
         }

@@ -76,7 +76,8 @@ import Testing
             let (first, second) = (command.words[0], command.words.dropFirst().first)
             let rest = lines.drop { !$0.hasPrefix("  \(first) ") }
             #expect(!rest.isEmpty, "\(command.name)")
-            if let second { #expect(rest.dropFirst().first?.contains(" \(second)") == true) }
+            let also = rest.dropFirst().prefix { $0.hasPrefix("   ") }.joined()
+            if let second { #expect(also.contains(" \(second)")) }
         }
         for command in parser.hidden { #expect(!overview.contains("\n  \(command.name) ")) }
     }
