@@ -13,6 +13,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import unittest
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Monitoring"))
@@ -151,6 +152,27 @@ class Roles(Cluster):
             log = self.directory / f"{node}.log"
             wait_for("the order in the log", lambda: b"forged" in log.read_bytes())
             self.assertNotRegex(log.read_bytes().decode(), "[\x1b\x9b\r]|\n2030")
+
+    def test_why_calls_a_revocation_no_error(self):
+        self.nodes = NODES
+        self.form()
+        self.assertEqual(self.command("members revoke node-5 --yes").returncode, 0)
+
+        def problems():
+            return [(problem["severity"], problem["title"]) for problem in json.loads(self.get("/v1/problems"))["problems"]]
+        wait_for("the warning", lambda: problems() == [("warning", "The agent of the revoked node node-5 still runs")])
+
+    def test_an_open_directory_is_refused_unless_it_is_mounted_read_only_as_a_config_map_is(self):
+        self.directory.chmod(0o777)
+        self.start("node-1")
+        self.assertNotEqual(self.agents.pop("node-1").wait(60), 0)
+        self.assertIn(f"run: chmod go-w {self.directory}\n", (self.directory / "node-1.log").read_text())
+        mounted = self.enterContext(tempfile.TemporaryDirectory())
+        subprocess.run(["mount", "--bind", "-o", "ro", self.directory, mounted], check=True)
+        self.addCleanup(subprocess.run, ["umount", mounted], check=True)
+        checked = subprocess.run([PROGRAM, "check", "--config", f"{mounted}/node-1.yaml"], capture_output=True, text=True)
+        self.assertIn("state_directory", checked.stdout + checked.stderr)
+        self.assertNotIn("chmod go-w", checked.stdout + checked.stderr)
 
     def test_the_socket_gives_each_user_its_role_and_records_the_user(self):
         if len(pathlib.Path("/proc/self/uid_map").read_text().split()[2]) < 5:
