@@ -150,6 +150,18 @@ struct ListenerOwners: Sendable {
 
     mutating func forget() { known = [:] }
 
+    /// The ports of sshd are spared even while it restarts. A host without these files has no such sshd.
+    private static var sshPorts: PortSet {
+        let directory = "/etc/ssh/sshd_config.d"
+        let more = ((try? Files.list(directory)) ?? []).map { "\(directory)/\($0.name)" }
+        let lines = (["/etc/ssh/sshd_config"] + more).compactMap { try? Files.text($0) }
+            .flatMap { $0.split(separator: "\n") }.map { $0.split(whereSeparator: \.isWhitespace) }
+        return PortSet(
+            each: lines.filter { $0.count > 1 && $0[0].lowercased() == "port" }.compactMap {
+                UInt16($0[1])
+            })
+    }
+
     /// Blocks, so call it on another thread.
     func refreshed() throws(UVError) -> ListenerOwners {
         var next = self
@@ -176,7 +188,8 @@ struct ListenerOwners: Sendable {
         }
         next.known = owners
         next.ports = ListeningPorts(
-            shards: ports(of: .shard), others: ports(of: .other), ephemeral: PortSet([ephemeral]))
+            shards: ports(of: .shard), others: ports(of: .other).union(Self.sshPorts),
+            ephemeral: PortSet([ephemeral]))
         return next
     }
 }

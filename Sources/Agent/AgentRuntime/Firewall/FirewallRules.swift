@@ -77,15 +77,14 @@ struct FirewallRules: Hashable, Sendable {
 }
 
 extension FirewallRules {
-    /// Takes the addresses and ports from the agreed state. `members` may know a node that this state lacks so far.
-    /// Only a committed revocation counts.
+    /// Takes the addresses and ports from the agreed state. `members` counts only before the first roster,
+    /// because it may have nodes that are not committed.
     mutating func follow(_ state: ReplicatedState, members: [ConfiguredNode], on local: NodeID) {
         let agreed = state.roster.nodes.compactMap { NumericAddress($0.address) }
         let barred = state.roster.departures.filter(\.credential.isRevoked)
             .compactMap { NumericAddress($0.node.address) }.filter { !agreed.contains($0) }
         revoked = barred
-        nodes = (agreed + members.compactMap { NumericAddress($0.address) })
-            .filter { !barred.contains($0) }
+        nodes = state.roster.isAgreed ? agreed : members.compactMap { NumericAddress($0.address) }
         var (claimed, serving, ending) = ([ClosedRange<Int>](), [UInt16](), [UInt16]())
         for record in state.groups + state.predecessors {
             guard let group = record.launched, let rank = group.rank(of: local),
