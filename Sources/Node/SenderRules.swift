@@ -53,6 +53,13 @@ struct SenderRules: Sendable {
         at now: Instant
     ) -> Verdict {
         let isRemoved = !directory.nodes.contacts.contains(sender)
+        // A node that has just parted this node from its leader must gain nothing from that.
+        var believesAnybody: Bool {
+            isLongWithoutLeader(at: now)
+                && !directory.askedRevocations.contains {
+                    $0.asker == sender && now < $0.until + Self.timeout
+                }
+        }
         switch message {
         // The accusation may be false, so a leader still counts the answers of that node.
         case .raft(let raft) where directory.distrusts(sender):
@@ -68,10 +75,10 @@ struct SenderRules: Sendable {
         case .raft(let raft) where raft.kind.isFromLeader && sender != consensus.leader:
             let isHarmless = raft.term < consensus.term || consensus.participants.cluster == nil
             return isHarmless || isElected(sender, in: raft.term, consensus, directory.logSurvey)
-                || isLongWithoutLeader(at: now) ? .accept : .hold
+                || believesAnybody ? .accept : .hold
         case .roster(let update) where update.serial > directory.state.roster.serial:
             return sender == consensus.leader || hadLeaderAt == nil
-                || isLongWithoutLeader(at: now) ? .accept : .hold
+                || believesAnybody ? .accept : .hold
         case .report(let report): return speaks(sender, of: report.node)
         case .findings(let findings): return speaks(sender, of: findings.node)
         case .inventory(let inventory): return speaks(sender, of: inventory.node)

@@ -134,6 +134,17 @@ import WireProtocol
         try revoke(at: honest[0], against: lie)
     }
 
+    @Test mutating func `a follower gains nothing by accusing the leader`() throws {
+        try takeOver(leader: false)
+        cluster.simulation.crashAgent(attacker)
+        tell(.shutOut)
+        for _ in 0..<24 {
+            cluster.pass(.milliseconds(500))
+            tell(.bothRemoved)
+            #expect(try honest.allSatisfy { try !cluster.machine($0).isRemoved })
+        }
+    }
+
     /// The other honest node cannot win the election, and refuses its vote until the turn of the attacker is over.
     @Test mutating func `a leader is revoked on the node with the longer log`() throws {
         try takeOver(leader: true)
