@@ -142,7 +142,7 @@ import YAML
     func `a node objects to a key file or a fallback that its file does not allow`(
         settings: String, entry: String
     ) throws {
-        let objection = try Allowance(own: read(Self.all)).objection(
+        let objection = try Allowance(own: read("")).objection(
             to: read(settings), on: NodeID("a"))
         #expect(objection?.text.contains("`\(entry)`") == true)
     }
