@@ -78,7 +78,8 @@ extension ClusterSimulation {
             let record = machines[index]?.state.record(of: shard.id),
             case .ended(let cause) = record.phase,
             cause.leavesEngineSound,
-            let master = record.launched?.ranks.first.flatMap({ indexOfNode[$0.node] })
+            let master = record.launched?.ranks.first.flatMap({ indexOfNode[$0.node] }),
+            machines[index]?.credentials[nodes[master].node]?.isRevoked != true
         else { return }
         let rankZero = ShardID(group: shard.group, generation: shard.generation, rank: .master)
         let isSteady = [index, master].allSatisfy {
