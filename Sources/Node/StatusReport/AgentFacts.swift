@@ -33,9 +33,11 @@ enum ConnectionProblem: Hashable {
 extension StatusReport {
     /// The problems that keep this node out of the cluster.
     var blockingConnectionProblems: [ConnectionProblem] {
-        // A node with a token was added already, so the advice to add it would be wrong.
+        // The advice to add this node would be wrong if it has a token or is revoked.
         let explains =
-            !agent.hasStream && !consensus.hasQuorum && (agent.hasJoinToken || outside == nil)
+            !agent.hasStream && !consensus.hasQuorum
+            && (agent.hasJoinToken || outside == nil
+                || state.roster.credentials[local]?.isRevoked == true)
         return (isRejectedByAll ? [.secretRejectedByAll] : [])
             + agent.distrust.prefix(explains ? 1 : 0).map { .distrust($0) }
     }
