@@ -14,6 +14,7 @@ extension AgentConfiguration {
         return [
             FileSetting("notify", checksum(of: hooks)),
             FileSetting("access.tokens", checksum(of: tokens.sorted())),
+            FileSetting("firewall", firewall.rawValue),
         ]
     }
 

@@ -98,7 +98,8 @@ extension Credential.Objection {
             "\(node) still has its revoked key. Remove its file \(node).key, and restart its agent"
         case .otherKey:
             "\(node) has another key than the cluster knows. If you have reinstalled it, run \(remedy)"
-        case .expiredToken: "the join token of \(node) has expired. Make a new one with \(remedy)"
+        case .expiredToken:
+            "the join token of \(node) has expired, or was withdrawn. Make a new one with \(remedy)"
         case .unknownToken: "\(node) does not have its join token in its secret file"
         case .unknownSecret: "\(node) has another secret, or belongs to another cluster"
         }

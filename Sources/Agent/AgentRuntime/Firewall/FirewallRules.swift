@@ -80,7 +80,11 @@ extension FirewallRules {
     /// Takes the addresses and ports from the agreed state. `members` counts only before the first roster,
     /// because it may have nodes that are not committed.
     mutating func follow(_ state: ReplicatedState, members: [ConfiguredNode], on local: NodeID) {
-        let agreed = state.roster.nodes.compactMap { NumericAddress($0.address) }
+        let credentials = state.roster.credentials
+        // An invited address belongs to nobody before a node has joined from it.
+        let agreed = state.roster.nodes.filter {
+            credentials[$0.node]?.key != nil || credentials[$0.node]?.token == nil
+        }.compactMap { NumericAddress($0.address) }
         let barred = state.roster.departures.filter(\.credential.isRevoked)
             .compactMap { NumericAddress($0.node.address) }.filter { !agreed.contains($0) }
         revoked = barred
