@@ -28,7 +28,7 @@ extension SGLangFinder {
     /// SGLang and its libraries print messages during the import. The mark identifies the answer. The names of the
     /// steps are those of `SoftwareFault`. SGLang adds models to transformers, so its own loaders are asked.
     private static let program = """
-        import argparse, contextlib, ctypes, importlib, importlib.metadata, importlib.util
+        import argparse, contextlib, importlib, importlib.metadata, importlib.util
         import io, json, logging, os, sys, threading, urllib.request
         logging.disable(logging.CRITICAL)
         faults, args = [], None
@@ -96,7 +96,7 @@ extension SGLangFinder {
             if "libatb.so" not in open("/proc/self/maps").read():
                 places = os.environ.get("LD_LIBRARY_PATH", "").split(":")
                 if not any(os.path.exists(place + "/libatb.so") for place in places):
-                    ctypes.CDLL("libatb.so")
+                    importlib.import_module("ctypes").CDLL("libatb.so")
         def metrics():
             path_of = loaded("_get_fastapi_request_path")
             if not path_of or not given(enable_metrics=False): return
