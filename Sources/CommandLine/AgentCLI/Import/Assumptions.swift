@@ -65,37 +65,32 @@ struct Assumptions {
         case .source where record.fields.count > 1:
             remarks.append((line, "a profile reads this file without arguments"))
         case .limit: remarks.append((line, "import has stopped this loop, because it did not end"))
-        case .start:
-            let (variables, words) = record.program
-            if FoundCommand.isKnown(words) || Recipe.line(of: words) != nil,
-                let directory = variables["PWD"],
-                directory != "/work"
-            {
-                remarks.append(
-                    (
-                        line,
-                        "a profile does not start this in \(directory), so check its relative paths"
-                    ))
-            }
-            if words.first?.hasPrefix("--") == true {
-                return ask(
-                    line,
-                    "bash takes this argument for a command, because the line before it does not end in \\"
-                )
-            }
-            let isSetting =
-                words.first?.hasSuffix("sysctl") == true && words.last?.assignment != nil
-            guard !isSetting, Recipe.line(of: words) == nil, !FoundCommand.isKnown(words),
-                let program = words.first
-            else { return }
-            ask(line, "\(program) is left out; import assumed that it succeeds and prints nothing")
+        case .start: noteProgram(record)
         case .step where subject.readsNode || subject.readFiles.contains(where: isMissing):
             ask(line, "only the node has this input; import assumed that it is empty")
-        case .step where subject.contains("/sys/") && !subject.contains("scaling_governor"):
-            if !subject.contains("/proc/sys/") {
-                remarks.append((line, "a profile cannot set this"))
-            }
+        case .step
+        where subject.contains("/sys/") && !subject.contains("scaling_governor")
+            && !subject.contains("/proc/sys/"):
+            remarks.append((line, "a profile cannot set this"))
         default: break
+        }
+    }
+
+    private mutating func noteProgram(_ record: ScriptRun.Record) {
+        let (line, (variables, words)) = (record.line, record.program)
+        guard let program = words.first else { return }
+        if FoundCommand.isKnown(words) || Recipe.line(of: words) != nil {
+            guard let directory = variables["PWD"], directory != "/work" else { return }
+            let message =
+                "a profile does not start this in \(directory), so check its relative paths"
+            remarks.append((line, message))
+        } else if program.hasPrefix("--") {
+            ask(
+                line,
+                "bash takes this argument for a command, because the line before it does not end in \\"
+            )
+        } else if !program.hasSuffix("sysctl") || words.last?.assignment == nil {
+            ask(line, "\(program) is left out; import assumed that it succeeds and prints nothing")
         }
     }
 
