@@ -85,9 +85,8 @@ extension FirewallRules {
         let agreed = state.roster.nodes.filter {
             credentials[$0.node]?.key != nil || credentials[$0.node]?.token == nil
         }.compactMap { NumericAddress($0.address) }
-        let barred = state.roster.departures.filter(\.credential.isRevoked)
+        revoked = state.roster.departures.filter(\.credential.isRevoked)
             .compactMap { NumericAddress($0.node.address) }.filter { !agreed.contains($0) }
-        revoked = barred
         nodes = state.roster.isAgreed ? agreed : members.compactMap { NumericAddress($0.address) }
         var (claimed, serving, ending) = ([ClosedRange<Int>](), [UInt16](), [UInt16]())
         for record in state.groups + state.predecessors {

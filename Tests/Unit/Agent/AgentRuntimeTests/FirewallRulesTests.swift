@@ -1,6 +1,8 @@
 // Tests the rules of the firewall as text. `Tests/run firewall` gives them to the kernel.
 
 import Ascend
+import Base
+import ClusterState
 import Testing
 
 @testable import AgentRuntime
@@ -30,5 +32,21 @@ import Testing
         #expect(rules.lines == expected)
         #expect(rules.spared.description == "22222")
         #expect(rules.internalPorts.description == "5000-5006,7000,40001")
+    }
+
+    @Test func `an address is let in only when it is agreed, and its node has joined`() {
+        let all = (1...3).map { ConfiguredNode(node: NodeID("n\($0)"), address: "10.0.0.\($0)") }
+        var (state, generator) = (ReplicatedState(), SystemRandomNumberGenerator())
+        let token = JoinToken(using: &generator, expires: WallTime(millisecondsSinceEpoch: 9000))
+        func accepted(after action: Command.Action) -> [String] {
+            #expect(state.apply(Command(action, at: WallTime(millisecondsSinceEpoch: 0))) == nil)
+            var rules = FirewallRules()
+            rules.follow(state, members: all, on: all[0].node)
+            return rules.nodes.map(\.text)
+        }
+        #expect(accepted(after: .initializeRoster([all[0]])) == ["10.0.0.1"])
+        #expect(accepted(after: .invite(all[1], token)) == ["10.0.0.1"])
+        let key = KeyedNode(all[1].node, key: NodeKey("a key"))
+        #expect(accepted(after: .identify([key])) == ["10.0.0.1", "10.0.0.2"])
     }
 }
