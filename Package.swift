@@ -159,7 +159,7 @@ let agent = join(
         [
             "Base", "HTTP", "EventLoop", "Membership", "Node", "ClusterState", "Planning",
             "Profiles", "Diagnosis", "Supervision", "WireProtocol", "YAML", "Ascend", "Doctor",
-            "COpenSSL", "CBOR",
+            "COpenSSL", "CBOR", "Consensus",
         ], embedsFiles: true),
     module(
         "AgentRuntime", in: "Agent",

@@ -3,6 +3,7 @@
 
 import Base
 import ClusterState
+import Consensus
 public import EventLoop
 public import HTTP
 import Node
@@ -20,6 +21,17 @@ public final class ControlServer {
     private var waiting: [(exchange: Exchange, step: () throws -> Void)] = []
     private var lastClient = ""
     private lazy var pause = LoopTimer(loop) { [weak self] in self?.takeTurn() }
+    /// How long a request waits for the end of an election. With the ten seconds for a commit, this stays below the
+    /// timeout of a command.
+    var electionLimit = Duration.seconds(4)
+    /// The steps of requests that met an election. They are repeated together.
+    private var postponed: [(exchange: Exchange, step: () throws -> Void)] = []
+    private lazy var electionPause = LoopTimer(loop) { [weak self] in
+        guard let self else { return }
+        waiting += postponed
+        postponed = []
+        if !pause.isArmed { takeTurn() }
+    }
 
     /// Starts to listen.
     /// - Throws: an error that names the address and says why it cannot be used.
@@ -49,6 +61,7 @@ public final class ControlServer {
         for follower in followers { follower.stream.finish() }
         followers = []
         waiting = []
+        postponed = []
         server?.close()
         server = nil
     }
@@ -157,14 +170,23 @@ public final class ControlServer {
         { exchange in self.operate(.refresh, for: exchange) { _ in try handler(exchange) } }
     }
 
-    /// Asks the node machine, and continues with its answer unless the client has left meanwhile.
+    /// Asks the node machine, and continues with its answer unless the client has left meanwhile. During an election
+    /// it asks again.
     func operate(
-        _ request: OperatorRequest, for exchange: Exchange,
+        _ request: OperatorRequest, for exchange: Exchange, until deadline: Instant? = nil,
         then step: @escaping (PeerAnswer) throws -> Void
     ) {
         let name = exchange.request.method == .post ? exchange.caller.name : nil
+        let deadline = deadline ?? loop.now + electionLimit
         source.operate(request, by: name) { [weak self] answer in
-            if self?.server != nil { self?.inTurn(exchange) { try step(answer) } }
+            guard let self, server != nil else { return }
+            guard case .refused(let refusal) = answer, refusal.isElection, loop.now < deadline
+            else { return inTurn(exchange) { try step(answer) } }
+            let again: () -> Void = { [weak self] in
+                self?.operate(request, for: exchange, until: deadline, then: step)
+            }
+            postponed.append((exchange, again))
+            if !electionPause.isArmed { electionPause.arm(after: .milliseconds(200)) }
         }
     }
 
@@ -319,6 +341,21 @@ private struct EventFollower {
             after = event.sequence
             let shown = role.seesEngineText ? event : event.withoutEngineText
             stream.write(EventLine(shown).json.compact + "\n")
+        }
+    }
+}
+
+extension Refusal {
+    /// Whether the request had no effect only because the leader changes. Without a quorum no election can end.
+    fileprivate var isElection: Bool {
+        switch self {
+        case .raft(.notLeader), .raft(.transferring), .deposed(mayBeAgreed: false): true
+        case .noLeader(let why):
+            switch why?.cause {
+            case nil, .electing, .notElected, .behind: true
+            case .noQuorum, .waits, .onProbation: false
+            }
+        default: false
         }
     }
 }

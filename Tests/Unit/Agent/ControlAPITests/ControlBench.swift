@@ -6,7 +6,7 @@ import Doctor
 import Supervision
 @testable import ClusterState
 import Consensus
-import ControlAPI
+@testable import ControlAPI
 import EventLoop
 import HTTP
 @testable import Node
@@ -14,6 +14,9 @@ import Planning
 import Profiles
 import Testing
 import WireProtocol
+
+/// The limit of every wait. It only ends a test that hangs.
+let timeout = Duration.seconds(90)
 
 /// A server with its agent and a client on one event loop.
 final class ControlBench {
@@ -37,6 +40,7 @@ final class ControlBench {
         probe.close()
         server = try ControlServer(
             loop, listen: .tcp(endpoint), source: agent, access: access)
+        server.electionLimit = .zero
         client = try HTTPClient(loop)
     }
 
@@ -46,16 +50,15 @@ final class ControlBench {
     }
 
     func send(
-        _ method: HTTPMethod, _ path: String, body: String = "",
-        within limit: Duration = .seconds(5)
+        _ method: HTTPMethod, _ path: String, body: String = ""
     ) throws -> HTTPResponse {
         var request = HTTPClientRequest(
-            method, "http://\(endpoint)\(path)", timeout: limit)
+            method, "http://\(endpoint)\(path)", timeout: timeout)
         request.headers.append("Authorization", "Bearer t0ken")
         request.body = Array(body.utf8)
         var result: Result<HTTPResponse, HTTPClientError>?
         client.send(request) { result = $0 }
-        #expect(loop.run(within: limit) { result != nil })
+        #expect(loop.run(within: timeout) { result != nil })
         return try #require(result).get()
     }
 }

@@ -3,7 +3,7 @@
 import Base
 import ClusterState
 import Consensus
-import ControlAPI
+@testable import ControlAPI
 import EventLoop
 import HTTP
 import Membership
@@ -95,6 +95,21 @@ import WireProtocol
         let answer = try bench.send(method, path, body: body)
         #expect(answer.status == .notFound)
         #expect(try JSONValue(parsing: answer.body)["unknown_name"] == .bool(isUnknown))
+    }
+
+    @Test(arguments: [(NoLeader.Cause.electing, 3), (.noQuorum(need: 2), 1)])
+    func `a request waits for the end of an election, but not for a quorum`(
+        cause: NoLeader.Cause, attempts: Int
+    ) throws {
+        let bench = try ControlBench()
+        bench.server.electionLimit = timeout
+        let refusal = PeerAnswer.refused(.noLeader(NoLeader(cause, here: [], missing: [])))
+        bench.agent.reply = { [unowned agent = bench.agent] _ in
+            agent.asked.count < 3 ? refusal : .confirmed(LogIndex(7))
+        }
+        let response = try bench.send(.get, "/v1/members?confirmed=true")
+        #expect(response.status == (attempts > 1 ? .ok : .serviceUnavailable))
+        #expect(bench.agent.asked.count == attempts)
     }
 
     @Test(arguments: ["/v1/status", "/v1/members", "/v1/plan"])
@@ -275,7 +290,7 @@ import WireProtocol
             if answers.count == 3 { agent?.launch(generation: 2) }
             return answer
         }
-        let response = try bench.send(.get, "/v1/logs?shard=mixed-0&follow=1", within: .seconds(20))
+        let response = try bench.send(.get, "/v1/logs?shard=mixed-0&follow=1")
         #expect(
             response.bodyText
                 == "one\ntwo\nthree\nglm-agent: the log ends here: two has no log here: it was never started\n"
