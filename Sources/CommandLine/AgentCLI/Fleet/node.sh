@@ -149,7 +149,8 @@ activate() {
         touch "${2%/*}/keep"
         echo "the old files stay in ${2%/*}/old for a day" >&2
     fi
-    case $before in inactive | failed) ;; *) restart "$3" "$4" || code=11 ;; esac
+    # A short limit makes the attempt end early. It must not make the way back count as failed.
+    case $before in inactive | failed) ;; *) restart "$3" $(($4 > 120 ? $4 : 120)) || code=11 ;; esac
     exit $code
 }
 
