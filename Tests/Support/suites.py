@@ -4,21 +4,21 @@
     Tests/Support/suites.py DIRECTORY [PATTERN]
 
 DIRECTORY has the built tests. PATTERN is a regular expression that selects tests by their full names.
-The output of a suite is shown only if the suite fails. A suite with real processes and time limits can fail because
-the other suites keep the machine busy. Such a suite runs once more alone, and that result counts,
-except after a crash and at night.
+The output of a suite is shown only if the suite fails. No suite is repeated.
 """
 
 import os
 import queue
 import re
+import signal
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-# These suites only compute. They run only when a core is idle, so that they do not delay the suites that measure times.
+# These suites only compute. They run only when a core is idle, so that they do not delay the suites with real processes.
 COMPUTING = re.compile(
     "(Base|CBOR|YAML|Ascend|Diagnosis|Profiles|Planning|Doctor|Supervision|Membership|Consensus|ClusterState"
     "|WireProtocol|Node|Simulation|Tidy|Fuzz)Tests")
@@ -32,6 +32,8 @@ LONG = re.compile("SimulationTests|.*/(Canary|HungDisk|RealRouter|Bench|LostDisk
 # These tests run only at night, or if PATTERN is given. Tests/README.md gives the reasons.
 NIGHTLY = "PlantedBugTests|RealRouterTests/(?!`the real router drops)"
 IS_NIGHT = "GLM_TEST_NIGHTLY" in os.environ
+# This limit only ends a suite that hangs.
+HANG_SECONDS = 3600
 
 
 def suite_of(test):
@@ -46,7 +48,7 @@ def kind_of(suite):
 
 
 def run(program, suite, pattern, lane):
-    """Runs one suite. Returns its exit code, which is negative if the suite or one of its agents has crashed."""
+    """Runs one suite. Returns whether it has passed."""
     command = [*program, "--no-parallel", "--filter", rf"^(?=.*(?:{pattern})){re.escape(suite)}[./]"]
     if kind_of(suite) == "computing":
         command = ["chrt", "--idle", "0", *command]
@@ -55,7 +57,10 @@ def run(program, suite, pattern, lane):
         process = subprocess.Popen(
             command, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
             env=dict(os.environ, GLM_TEST_LANE=str(lane)))
+        watchdog = threading.Timer(HANG_SECONDS, os.kill, [process.pid, signal.SIGKILL])
+        watchdog.start()
         _, status, usage = os.wait4(process.pid, 0)
+        watchdog.cancel()
         output.seek(0)
         lines = [line for line in output if not re.search(r" started\.$| passed after ", line)]
     times = f"{time.monotonic() - started:4.0f} s, {usage.ru_utime + usage.ru_stime:3.0f} s of processor time"
@@ -63,10 +68,7 @@ def run(program, suite, pattern, lane):
         print(f"    passed {times}  {suite}", flush=True)
     else:
         print(f"{''.join(lines)}    FAILED {times}  {suite}\n    repeat it: Tests/run only {suite}", flush=True)
-    # The output of a failed suite has the logs of its agents.
-    if status != 0 and any("Fatal error" in line for line in lines):
-        return -1
-    return os.waitstatus_to_exitcode(status)
+    return status == 0
 
 
 def main(directory, pattern="." if IS_NIGHT else f"^(?!.*(?:{NIGHTLY}))"):
@@ -82,16 +84,11 @@ def main(directory, pattern="." if IS_NIGHT else f"^(?!.*(?:{NIGHTLY}))"):
     for kind in lanes:
         waiting[kind].put(None)
 
-    def results(lane):
-        return [(suite, run(program, suite, pattern, lane)) for suite in iter(waiting[lanes[lane]].get, None)]
+    def failures(lane):
+        return [suite for suite in iter(waiting[lanes[lane]].get, None) if not run(program, suite, pattern, lane)]
 
     with ThreadPoolExecutor(len(lanes)) as pool:
-        codes = dict(sum(pool.map(results, range(len(lanes))), []))
-    failed = [suite for suite, code in codes.items() if code != 0]
-    for suite in [suite for suite in failed if codes[suite] > 0 and kind_of(suite) != "computing"]:
-        if not IS_NIGHT and run(program, suite, pattern, lane=0) == 0:
-            print(f"    WARNING: {suite} failed beside other suites and passed alone; see its output above")
-            failed.remove(suite)
+        failed = sum(pool.map(failures, range(len(lanes))), [])
     print(f"    {len(tests)} tests; failed suites: {', '.join(failed) or 'none'}")
     return 1 if failed else 0
 
