@@ -18,23 +18,22 @@ extension EndToEnd {
             try TestCluster.run(settings, prepare: start) { cluster in
                 let ready = try cluster.waitUntilReady()
                 #expect(ready.members["node-5"] != "alive")
+                // The agents dial again and again meanwhile, and must not warn each time.
                 cluster.pause(.seconds(3))
                 for node in cluster.nodes.dropLast() {
-                    let status = try cluster.status(node)
-                    #expect(status.isReady)
-                    #expect(status.members["node-5"] == "dead", "\(status.members)")
+                    try cluster.wait(for: "the refusal", on: node) {
+                        $0.isReady && $0.members["node-5"] == "dead"
+                    }
                     let told = cluster.agentLog(node).split(separator: "\n").filter {
                         $0.contains("warning") && $0.contains("node-5")
                     }
                     #expect((1...3).contains(told.count), "\(told)")
                 }
-                let outside = try cluster.status(cluster.nodes[4])
-                #expect(!outside.hasQuorum)
-                #expect(outside.groups.isEmpty)
-                let reason = outside.json.elements("reasons").first?.stringValue ?? ""
-                #expect(reason.contains("all other agents reject the secret"), "\(reason)")
-                let notes = try cluster.status(cluster.nodes[0]).json.elements("notes")
-                #expect(notes.contains { $0.stringValue?.contains("node-5") == true }, "\(notes)")
+                let outside = try cluster.wait(for: "the reason", on: cluster.nodes[4]) {
+                    $0.reasons.first?.contains("all other agents reject the secret") == true
+                }
+                #expect(!outside.hasQuorum && outside.groups.isEmpty)
+                try cluster.wait(for: "the note") { $0.notes.contains { $0.contains("node-5") } }
             }
         }
     }

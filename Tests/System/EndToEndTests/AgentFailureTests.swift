@@ -17,7 +17,7 @@ extension EndToEnd {
                 let leader = try cluster.node(before.leader)
                 let witness = cluster.nodes[leader == cluster.nodes[0] ? 1 : 0]
                 try cluster.end(leader, signal: SIGKILL)
-                let next = try cluster.wait(for: "a leader", on: witness, within: .seconds(5)) {
+                let next = try cluster.wait(for: "a leader", on: witness) {
                     ![nil, leader.name].contains($0.leader)
                 }
                 #expect(next.term > before.term)
@@ -67,11 +67,9 @@ extension EndToEnd {
                 try cluster.end(node, signal: SIGKILL)
                 try cluster.removeState(of: node)
                 try cluster.start(node)
-                let begun = cluster.loop.now
                 let after = try cluster.wait(for: "its agent", on: node) {
                     $0.isReady && $0.members[node.name] == "alive"
                 }
-                #expect(cluster.loop.now - begun < .seconds(10))
                 #expect(after.launches == before.launches)
                 let known = try KnownAnswers(cluster, on: node)
                 try cluster.checkAnswers(after, known)

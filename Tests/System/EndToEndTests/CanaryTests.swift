@@ -28,7 +28,7 @@ extension EndToEnd {
         private func hang(_ group: String, _ cluster: TestCluster) throws {
             let before = try cluster.waitUntilReady()
             try post("/rehearsal/fault", ["fault": "hang-requests"], to: group, before)
-            let after = try cluster.wait(for: "a new \(group)", within: .seconds(45)) {
+            let after = try cluster.wait(for: "a new \(group)") {
                 $0.isReady && $0.group(group)?.generation == 2
             }
             let restarted = after.groups.filter {

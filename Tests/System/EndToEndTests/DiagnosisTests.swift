@@ -22,7 +22,7 @@ extension EndToEnd {
                 let after = try cluster.wait(for: "the next generation to serve") {
                     $0.isReady && $0.groups.first?.generation == 2
                 }
-                let answer = try why(group.name, of: cluster)
+                let answer = try why(group.name, of: cluster, kind: "npu-memory")
                 let told = answer["last_failure"]?["diagnosis"]
                 #expect(told?.text("kind") == "npu-memory", "\(answer.compact)")
                 #expect(told?.text("node") == "node-2" && told?.number("rank") == 1)
@@ -40,14 +40,21 @@ extension EndToEnd {
             }
         }
 
-        private func why(_ group: String, of cluster: TestCluster) throws -> JSONValue {
-            let answers = try cluster.nodes.map { node in
-                let (code, text) = try cluster.ask(node, ["why", group, "--json"])
-                let answer = try JSONValue(parsing: text)
-                try cluster.check(code == (answer.text("state") == "ready" ? 0 : 3), "why: \(text)")
-                return answer
+        /// The answer on which all nodes agree. A finding in a log may arrive after the next launch.
+        private func why(_ group: String, of cluster: TestCluster, kind: String? = nil) throws
+            -> JSONValue
+        {
+            var answers: [JSONValue] = []
+            try cluster.wait(for: "all nodes to name the failure \(kind ?? "none")") {
+                answers = try cluster.nodes.map { node in
+                    let (code, text) = try cluster.ask(node, ["why", group, "--json"])
+                    let answer = try JSONValue(parsing: text)
+                    try cluster.check(code == (answer.text("state") == "ready" ? 0 : 3), text)
+                    return answer
+                }
+                return Set(answers.map { $0["last_failure"]?.compact }).count == 1
+                    && answers[0]["last_failure"]?["diagnosis"]?["kind"]?.stringValue == kind
             }
-            #expect(Set(answers.map { $0["last_failure"]?.compact }).count == 1, "all say the same")
             return answers[0]
         }
 
@@ -142,7 +149,8 @@ extension EndToEnd {
                 try cluster.wait(for: "the next generation") {
                     $0.groups.first?.generation == 2
                 }
-                let told = try why(group.name, of: cluster)["last_failure"]?["diagnosis"]
+                let told = try why(group.name, of: cluster, kind: "heartbeat-lost")[
+                    "last_failure"]?["diagnosis"]
                 #expect(told?.text("kind") == "heartbeat-lost", "\(told?.compact ?? "")")
                 #expect(told?.text("node") == "node-1" && told?.number("rank") == 0)
                 #expect(told?.number("reported_by_rank") == 1)

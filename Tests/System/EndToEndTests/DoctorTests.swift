@@ -70,7 +70,7 @@ extension EndToEnd {
             try TestCluster.run { cluster in
                 _ = try cluster.waitUntilReady()
                 try cluster.end(cluster.nodes[3], signal: 9)
-                cluster.pause(.seconds(3))
+                try cluster.wait(for: "its death") { $0.members["node-4"] == "dead" }
                 let (code, document) = try doctorReport(cluster, cluster.nodes[0])
                 #expect(code == 3)
                 let found = (document["findings"]?.arrayValue ?? []).filter {
@@ -112,7 +112,7 @@ extension EndToEnd {
                 }
                 #expect(system(String(command)) == 0, "\(remedy)")
                 for shim in shims { shim.identity.send(signal: SIGCONT) }
-                try cluster.wait(for: "the advice to disappear", within: .seconds(10)) {
+                try cluster.wait(for: "the advice to disappear") {
                     !$0.json.compact.contains(command)
                 }
                 try cluster.wait(for: "the next generation to serve") {
@@ -271,7 +271,7 @@ extension EndToEnd {
             _ cluster: TestCluster, _ node: TestNode
         ) throws -> (code: Int32, document: JSONValue) {
             let command = try cluster.begin(["doctor", "--json", "--socket", node.socket])
-            let code = try command.exitCode(within: .seconds(90))
+            let code = try command.exitCode()
             return (code, try JSONValue(parsing: command.output))
         }
     }

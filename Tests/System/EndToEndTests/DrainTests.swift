@@ -55,6 +55,7 @@ extension EndToEnd {
         {
             var settings = ClusterSettings()
             settings.spares = 2
+            settings.environment = visibleLoad
             try TestCluster.run(settings) { cluster in
                 let before = try cluster.waitUntilReady()
                 let dry = try cluster.ask(
@@ -70,7 +71,7 @@ extension EndToEnd {
                 #expect(cluster.nodes[2...3].allSatisfy { cluster.shards(on: $0).isEmpty })
                 #expect(try cluster.waitUntilReady().group("decode-0")?.generation == 2)
                 let log = try cluster.ask(cluster.nodes[0], ["logs", "decode-0.g1.r1"])
-                #expect(log.output.contains("node rank 1 of 2"), "\(log.output)")
+                #expect(log.output.contains("decode-node1] Load weight end"), "\(log.output)")
             }
         }
 

@@ -66,7 +66,7 @@ extension EndToEnd {
         }
 
         private func exitCode(of process: ChildProcess, _ cluster: TestCluster) throws -> Int32? {
-            guard cluster.loop.run(within: .seconds(40), until: { process.exit != nil }),
+            guard cluster.loop.run(within: timeout, until: { process.exit != nil }),
                 case .exited(let code) = process.exit
             else { return nil }
             return code

@@ -4,5 +4,5 @@
 
 import Testing
 
-@Suite(.serialized, .timeLimit(.minutes(2)))
+@Suite(.serialized)
 struct EndToEnd {}

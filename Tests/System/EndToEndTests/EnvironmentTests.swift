@@ -116,15 +116,8 @@ extension EndToEnd {
                     try document(cluster, ["members", "--json"]).elements("members")
                         .compactMap { $0["inventory"] }.filter { $0 != .null }
                 }
-                func waitForAll() throws -> [JSONValue] {
-                    for _ in 0..<300 {
-                        let told = try inventories()
-                        if told.count == 4 { return told }
-                        cluster.pause(.milliseconds(200))
-                    }
-                    return try inventories()
-                }
-                let told = try waitForAll()
+                try cluster.wait(for: "all inventories") { try inventories().count == 4 }
+                let told = try inventories()
                 #expect(told.map { $0.number("dies") } == [16, 16, 16, 16])
                 #expect(told.map { $0.number("server_index") } == [1, 2, 3, 4])
                 #expect(told.map { $0["unhealthy_dies"] } == [[], [5], [], []])
@@ -132,7 +125,9 @@ extension EndToEnd {
                     #expect(Set(told.map { $0.text(name) }).count == 1, "\(name)")
                 }
                 for node in cluster.nodes.dropFirst() { try cluster.end(node, signal: 9) }
-                cluster.pause(.seconds(2))
+                try cluster.wait(for: "their death") {
+                    $0.members.values.count { $0 == "dead" } == 3
+                }
                 #expect(try inventories() == told, "what they told last")
             }
         }

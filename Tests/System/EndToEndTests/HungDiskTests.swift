@@ -44,23 +44,23 @@ extension EndToEnd {
                     }
                 }
                 try cluster.wait(for: "the note", on: witness, until: isTold)
-                _ = cluster.loop.run(within: .seconds(8)) { false }
+                cluster.pause(.seconds(8))
                 #expect(isTold(try cluster.status(witness)), "it lasts as long as the write")
                 let after = try cluster.wait(
-                    for: "another leader", on: witness, within: .seconds(45)
+                    for: "another leader", on: witness
                 ) { ![nil, victim.name].contains($0.leader) && $0.members[victim.name] == "left" }
                 #expect(after.launches.map(\.generation) == before.launches.map(\.generation))
                 #expect(!Files.exists(victim.socket), "nobody asks it any more")
 
                 try shell(cluster, "fsfreeze -u \(state)")
                 let agent = try #require(cluster.agents[victim])
-                #expect(cluster.loop.run(within: .seconds(15)) { agent.exit != nil })
+                #expect(cluster.loop.run(within: timeout) { agent.exit != nil })
                 #expect(agent.exit == .exited(code: 6))
                 let log = String(decoding: try Files.read(victim.log), as: UTF8.self)
                 #expect(log.contains("has not ended for 30 s: the disk hangs"), "\(log)")
                 try cluster.start(victim)
                 let healed = try cluster.wait(for: "adopted", on: victim) {
-                    $0.isReady && $0.knowsAllProcesses && $0.members[victim.name] == "alive"
+                    $0.isReady && $0.members[victim.name] == "alive"
                 }
                 #expect(healed.launches == before.launches)
             }
@@ -102,7 +102,7 @@ extension EndToEnd {
                 try cluster.end(victim, signal: SIGKILL)
                 shim.identity.send(signal: SIGKILL)
                 try cluster.start(victim)
-                try cluster.wait(for: "its agent", on: witness, within: .seconds(25)) { status in
+                try cluster.wait(for: "its agent", on: witness) { status in
                     status.members[victim.name] == "alive"
                         && status.notes.contains {
                             $0.contains("SIGKILL does not end process \(stuck.pid) of \(shard)")
@@ -110,11 +110,11 @@ extension EndToEnd {
                 }
                 // Its generation has failed. The next one must not start while the process still
                 // holds the dies.
-                try cluster.wait(for: "the stop", on: witness, within: .seconds(30)) {
+                try cluster.wait(for: "the stop", on: witness) {
                     $0.groups[0].state == "stopping" || $0.groups[0].state == "waiting"
                 }
                 try shell(cluster, "fsfreeze -u \(disk)")
-                try cluster.wait(for: "the next generation", on: witness, within: .seconds(40)) {
+                try cluster.wait(for: "the next generation", on: witness) {
                     $0.isReady && !$0.notes.contains { $0.contains("SIGKILL") }
                         && $0.groups[0].generation == 2
                 }
@@ -141,7 +141,7 @@ extension EndToEnd {
                     descriptors: [.null, .null, .inherit(2)])
             ) { exit = $0 }
             defer { withExtendedLifetime(child) {} }
-            guard cluster.loop.run(within: .seconds(20), until: { exit != nil }),
+            guard cluster.loop.run(within: timeout, until: { exit != nil }),
                 exit == .exited(code: 0)
             else { throw TestFailure("sh: \(script): \(String(describing: exit))") }
         }

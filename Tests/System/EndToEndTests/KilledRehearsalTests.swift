@@ -32,10 +32,10 @@ extension EndToEnd {
             try rehearsal.process.kill(SIGKILL)
 
             let left = { TestCluster.processes(of: directory).map(\.commandLine) }
-            #expect(loop.run(within: .seconds(10)) { left().isEmpty }, "\(left())")
+            #expect(loop.run(within: timeout) { left().isEmpty }, "\(left())")
             // Other tests on this machine may listen for a moment.
             #expect(
-                loop.run(within: .seconds(10)) {
+                loop.run(within: timeout) {
                     (try? listeners().isDisjoint(with: own)) == true
                 })
             for process in TestCluster.processes(of: directory) {

@@ -11,7 +11,7 @@ extension EndToEnd {
         @Test func `every node shows how far each rank has loaded its weights`() throws {
             var settings = ClusterSettings()
             settings.topology = .mixed
-            settings.environment = ["GLM_REHEARSAL_LOAD_SECONDS": "6"]
+            settings.environment = ["GLM_REHEARSAL_LOAD_SECONDS": "60"]
             try TestCluster.run(settings) { cluster in
                 for node in cluster.nodes {
                     try cluster.wait(for: "\(node.name) to see both ranks under way", on: node) {
@@ -26,9 +26,6 @@ extension EndToEnd {
                 }
                 let shown = try cluster.ask(cluster.nodes[1], ["status"]).output
                 #expect(shown.contains("loads: weights "), "\(shown)")
-                let ready = try cluster.waitUntilReady()
-                let ranks = ready.json.elements("groups").first?.elements("ranks") ?? []
-                #expect(ranks.map { $0["progress"] } == [.null, .null])
             }
         }
 
@@ -46,7 +43,9 @@ extension EndToEnd {
             (settings.weights, settings.hostRoots) = ("/data/glm-5.1", hosts.map(\.directory))
             settings.environment = ["GLM_REHEARSAL_LOAD_SECONDS": "3"]
             try TestCluster.run(settings) { cluster in
-                try cluster.waitUntilReady()
+                let ready = try cluster.waitUntilReady()
+                let ranks = ready.json.elements("groups").first?.elements("ranks") ?? []
+                #expect(ranks.map { $0["progress"] } == [.null, .null])
                 try checkSpare(of: cluster)
                 let caches = try (1...3).map { try cache(ofGeneration: $0, in: cluster) }
                 #expect(caches[0] == caches[1] && caches[1] != caches[2], "\(caches)")
@@ -71,8 +70,9 @@ extension EndToEnd {
             let status = try cluster.wait(for: "generation \(number) to run") {
                 let group = $0.json.elements("groups").first
                 return group?["generation"]?.numberValue == Double(number)
-                    && (number == 1
-                        || group?.elements("ranks").allSatisfy {
+                    && (number != 2
+                        ? $0.isReady
+                        : group?.elements("ranks").allSatisfy {
                             $0["progress"]?.text("phase") == "weights"
                         } == true)
             }
@@ -99,13 +99,16 @@ extension EndToEnd {
                         $0["seconds"]?["weights"]?.numberValue ?? 0 >= 2.9
                     }
             }
-            try cluster.wait(for: "the inventories", on: asked) { status in
-                status.json.elements("members").allSatisfy { $0["inventory"] != .null }
+            // A status has only the digests. The leader gets the documents later.
+            for node in cluster.nodes {
+                try cluster.wait(for: "the inventory of \(node.name)") {
+                    try cluster.ask(asked, ["inventory", node.name]).code == 0
+                }
             }
             let path = "\(cluster.directory)/bundle"
             let command = try cluster.begin(
                 ["why", "mixed-0", "--output", path, "--socket", asked.socket])
-            _ = try command.exitCode(within: .seconds(90))
+            _ = try command.exitCode()
             let bundle = try Files.text(path)
             for part in [
                 "THE LAST STARTS", "===== versions on node-2\nkernel: ", "\nfirmware: 7.",

@@ -37,7 +37,7 @@ extension EndToEnd {
                 let spares = cluster.nodes.filter { !serving.contains($0.name) }
                 try loseDisks(of: spares, cluster)
                 let after = try cluster.wait(for: "all nodes", on: spares[0]) {
-                    $0.isReady && $0.knowsAllProcesses && $0.hasQuorum && $0.term > before.term
+                    $0.isReady && $0.hasQuorum && $0.term > before.term
                 }
                 #expect(after.launches == before.launches)
                 let restart = try cluster.ask(spares[0], ["restart", "mixed-0", "--yes"])

@@ -58,7 +58,7 @@ extension EndToEnd {
                 #expect(held.0 == 1)
                 let forced = try cluster.ask(new, ["members", "remove", "--force", "node-4"])
                 #expect(forced.0 == 0, "\(forced.1)")
-                let after = try cluster.wait(for: "decode-0 on node-5", within: .seconds(60)) {
+                let after = try cluster.wait(for: "decode-0 on node-5") {
                     $0.isReady && $0.group("decode-0")?.ranks.map(\.node).contains("node-5") == true
                 }
                 #expect(after.group("prefill-0")?.pids == before.group("prefill-0")?.pids)
@@ -113,7 +113,7 @@ extension EndToEnd {
                 let (code, text) = try cluster.ask(
                     survivor, ["members", "add", reborn.name, reborn.address])
                 #expect(code == 0, "\(text)")
-                let after = try cluster.wait(for: "ready on two", within: .seconds(60)) {
+                let after = try cluster.wait(for: "ready on two") {
                     $0.isReady && $0.groups.first?.pids.contains(nil) == false
                 }
                 #expect(after.groups.first?.ranks.map(\.node) == ["node-1", "node-2"])

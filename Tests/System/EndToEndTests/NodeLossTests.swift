@@ -64,7 +64,7 @@ extension EndToEnd {
                 let lost = try cluster.node(before.group(name)?.ranks[0].node)
                 try cluster.lose(lost)
                 let waiting = try cluster.wait(
-                    for: "\(name) waits, and the router does not", within: .seconds(40)
+                    for: "\(name) waits, and the router does not"
                 ) {
                     $0.group(name)?.state == "waiting" && $0.router?.state == "ready"
                 }

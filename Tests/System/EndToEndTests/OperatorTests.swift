@@ -21,7 +21,7 @@ extension EndToEnd {
         func `stop ends all shards, start launches them again, and restart restarts one group`()
             throws
         {
-            try TestCluster.run { cluster in
+            try TestCluster.run(ClusterSettings(environment: visibleLoad)) { cluster in
                 try cluster.waitUntilReady()
                 let log = try cluster.begin(
                     ["logs", "decode-0/1", "-f", "--socket", cluster.nodes[0].socket])
@@ -79,10 +79,12 @@ extension EndToEnd {
         }
 
         @Test func `a wait that cannot succeed names the missing node`() throws {
-            try TestCluster.run { cluster in
+            let startOne = { (cluster: TestCluster) in try cluster.start(cluster.nodes[0]) }
+            try TestCluster.run(prepare: startOne) { cluster in
                 let asked = cluster.nodes[0]
                 let late = try cluster.ask(asked, ["wait", "ready", "--timeout", "500ms"])
                 #expect(late.code == 8 || late.code == 4, "\(late.output)")
+                for node in cluster.nodes.dropFirst() { try cluster.start(node) }
                 try cluster.waitUntilReady()
                 #expect(
                     try cluster.ask(asked, ["wait", "ready"]).output == "done: every group serves\n"
@@ -155,8 +157,9 @@ extension EndToEnd {
                     ["logs", "decode-0/0", "-f", "-n", "1", "--socket", first.socket])
                 let events = try cluster.begin(["events", "-f", "--socket", last.socket])
                 try cluster.wait(for: "what there is") {
-                    log.lines.count == 1 && events.lines.count >= 5
+                    !log.lines.isEmpty && events.lines.count >= 5
                 }
+                #expect(!log.output.contains("node rank 0 of 2"), "only the last line is old")
                 let url = ready.group("decode-0")?.url ?? ""
                 _ = try HTTPClient.sendAndWait(
                     .json(.post, "\(url)/rehearsal/fault", ["fault": "wedge"]))

@@ -39,7 +39,7 @@ extension EndToEnd {
                 let command = try cluster.begin([
                     "doctor", "--preflight", "--json", "--socket", cluster.nodes[1].socket,
                 ])
-                _ = try command.exitCode(within: .seconds(90))
+                _ = try command.exitCode()
                 #expect(!command.output.contains("SGLang refuses"), "\(command.output)")
                 _ = try cluster.waitUntilReady()
                 for host in hosts {

@@ -20,7 +20,7 @@ extension EndToEnd {
             let command = try Command(
                 loop, ["rehearse", topology.rawValue, "--once", "--json", "--dir", site],
                 outputTo: "\(directory)/rehearse")
-            let code = try command.exitCode(within: .seconds(60))
+            let code = try command.exitCode()
             #expect(code == 0, "\(command.output)\(command.errorOutput)")
             let report = try JSONValue(parsing: command.output)
             #expect(report["ok"] == true)
@@ -54,19 +54,19 @@ extension EndToEnd {
                 loop, ["rehearse", "--dir", site], outputTo: "\(directory)/rehearse")
             defer {
                 try? rehearsal.process.kill(SIGTERM)
-                _ = loop.run(within: .seconds(40)) { rehearsal.process.exit != nil }
+                _ = loop.run(within: timeout) { rehearsal.process.exit != nil }
             }
             try rehearsal.waitUntilRehearsed()
             let drill = try Command(
                 loop,
                 ["drill", "kill-agent", "node-2", "--yes", "--timeout", "50", "--socket"]
                     + ["\(site)/node-1/agent.sock"], outputTo: "\(directory)/drill")
-            #expect(try drill.exitCode(within: .seconds(60)) == 0, "\(drill.output)")
+            #expect(try drill.exitCode() == 0, "\(drill.output)")
             #expect(rehearsal.process.exit == nil, "\(rehearsal.errorOutput)")
             let told = "the agent of node-2 was killed, and is started again"
             #expect(rehearsal.output.contains(told), "\(rehearsal.output)")
             try rehearsal.process.kill(SIGTERM)
-            #expect(try rehearsal.exitCode(within: .seconds(40)) == 0, "\(rehearsal.errorOutput)")
+            #expect(try rehearsal.exitCode() == 0, "\(rehearsal.errorOutput)")
         }
 
         @Test func `a rehearsal ends as soon as a group has failed for good, and says why`() throws
@@ -87,8 +87,7 @@ extension EndToEnd {
                 loop,
                 ["rehearse", "--profile", profile, "--once", "--json", "--dir"]
                     + ["\(directory)/site"], outputTo: "\(directory)/rehearse")
-            // Long before the rehearsal's own limit of 120 s.
-            #expect(try command.exitCode(within: .seconds(60)) == 1)
+            #expect(try command.exitCode() == 1)
             let report = try JSONValue(parsing: command.output)
             #expect(report["ok"] == false)
             for part in ["decode-0 has failed", "told to crash at start"] {

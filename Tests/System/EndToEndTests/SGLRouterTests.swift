@@ -49,14 +49,15 @@ extension EndToEnd {
                     $0.isReady && !$0.notes.contains { $0.contains("breaker") }
                 }
                 #expect(second.router?.pids == first.router?.pids)
-                try cluster.checkAnswers(second, known)
+                try cluster.wait(for: "an answer") { known.all.contains(cluster.complete(second)) }
 
                 // A worker moves to another address.
                 try cluster.lose(cluster.node(second.group("decode-0")?.ranks.first?.node))
                 let third = try cluster.wait(for: "a router with the new list") {
-                    $0.isReady && $0.router?.generation == 2
+                    $0.isReady && $0.router?.generation == 2 && $0.router?.state == "ready"
                 }
-                try cluster.checkAnswers(third, KnownAnswers(cluster, on: node))
+                let moved = try KnownAnswers(cluster, on: node)
+                try cluster.wait(for: "an answer") { moved.all.contains(cluster.complete(third)) }
 
                 // It cannot demand a key, so the router without a key stays.
                 let line = "\napi_key_file: \(ClusterSettings.modelPath)/key\n"

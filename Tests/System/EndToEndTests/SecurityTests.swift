@@ -88,7 +88,7 @@ extension EndToEnd {
                 let revoke = try cluster.begin([
                     "members", "revoke", taken.name, "--socket", first.socket,
                 ])
-                #expect(cluster.loop.run(within: .seconds(1)) { intruder.connected.isEmpty })
+                #expect(cluster.loop.run(within: timeout) { intruder.connected.isEmpty })
                 #expect(try revoke.exitCode() == 0, "\(revoke.errorOutput)")
                 for node in cluster.nodes.prefix(3) {
                     try cluster.wait(for: "the revocation", on: node) {

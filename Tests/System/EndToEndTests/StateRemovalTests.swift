@@ -39,7 +39,7 @@ extension EndToEnd {
                 #expect(!cluster.agentLog(last).contains("probation"))
 
                 try Files.remove(first.socket)
-                try cluster.wait(for: "the socket", within: .seconds(5)) {
+                try cluster.wait(for: "the socket") {
                     Files.exists(first.socket)
                 }
                 let log = try cluster.ask(first, ["logs", "prefill-0/0"])
@@ -71,7 +71,7 @@ extension EndToEnd {
                         $0.contains("cannot write its state directory") && $0.contains(path)
                     }
                 }
-                try cluster.wait(for: "the note", on: witness, within: .seconds(6), until: isTold)
+                try cluster.wait(for: "the note", on: witness, until: isTold)
                 let doctor = try cluster.ask(witness, ["doctor"])
                 #expect(doctor.code == 3)
                 #expect(doctor.output.contains("error [0] \(node.name)"), "\(doctor.output)")
@@ -81,7 +81,7 @@ extension EndToEnd {
                 try cluster.end(node, signal: SIGTERM)
                 try cluster.start(node)
                 let agent = try #require(cluster.agents[node])
-                #expect(cluster.loop.run(within: .seconds(10)) { agent.exit != nil })
+                #expect(cluster.loop.run(within: timeout) { agent.exit != nil })
                 #expect(agent.exit == .exited(code: 6))
                 let status = try cluster.ask(node, ["status"])
                 #expect(status.code == 4 && status.output.contains("glm-agent check"))

@@ -73,10 +73,10 @@ private struct Terminal {
         tmux("resize-window -x \(columns) -y \(rows)")
     }
 
-    /// The screen as soon as it meets the condition, or after fifteen seconds. Lines that the terminal had to wrap
+    /// The screen as soon as it meets the condition, or after the timeout. Lines that the terminal had to wrap
     /// are joined again.
     func screen(when isWanted: (String) -> Bool) -> String {
-        for _ in 0..<150 {
+        for _ in 0..<Int(timeout / .milliseconds(100)) {
             let text = tmux("capture-pane -p -J")
             if isWanted(text) { return text }
             usleep(100_000)

@@ -12,11 +12,11 @@ extension EndToEnd {
             throws -> Status
         {
             let before = try cluster.wait(for: "the processes") {
-                $0.isReady && $0.knowsAllProcesses
+                $0.isReady
             }
             try cluster.kill(before.group(group)?.pids[0])
             let after = try cluster.wait(
-                for: "generations \(prefill) and \(decode)", within: .seconds(60)
+                for: "generations \(prefill) and \(decode)"
             ) {
                 $0.isReady && $0.groups.map(\.generation) == [prefill, decode]
             }
@@ -77,7 +77,7 @@ extension EndToEnd {
                 let before = try cluster.waitUntilReady()
                 try cluster.lose(cluster.node(before.group("prefill-0")?.ranks[0].node))
                 let after = try cluster.wait(
-                    for: "four groups with a new store", within: .seconds(60)
+                    for: "four groups with a new store"
                 ) {
                     $0.groups.count { $0.state == "ready" && $0.generation == 2 } == 4
                         && $0.router?.state == "ready"
@@ -159,8 +159,10 @@ extension EndToEnd {
             var settings = ClusterSettings(engine: "sglang", launchGate: "off")
             settings.profileFile = python.profile(extending: settings.topology.rawValue)
             try TestCluster.run(settings) { cluster in
-                let notes = try cluster.waitUntilReady().notes
                 let warning = "SGLang 0.5.12 announces the transfer port 0 with MemFabric 1.1.4"
+                let notes = try cluster.wait(for: "the warning") {
+                    $0.isReady && $0.notes.contains { $0.hasPrefix(warning) }
+                }.notes
                 #expect(notes.count { $0.hasPrefix(warning) } == 1, "\(notes)")
                 try python.installMemFabric("1.0.8")
                 try cluster.kill(cluster.status(cluster.nodes[2]).group("decode-0")?.pids[0])

@@ -30,11 +30,11 @@ extension EndToEnd {
 
                 let missing = "the directory of the weights is missing: \(new)"
                 let apply = try cluster.begin(["apply", file, "--yes", "--socket", node.socket])
-                #expect(try apply.exitCode(within: .seconds(90)) != 0)
+                #expect(try apply.exitCode() != 0)
                 #expect(try cluster.ask(node, ["status", "--json"]).output.contains(missing))
                 #expect(apply.output.contains(missing), "\(apply.output)")
                 let doctor = try cluster.begin(["doctor", "--json", "--socket", node.socket])
-                _ = try doctor.exitCode(within: .seconds(90))
+                _ = try doctor.exitCode()
                 #expect(doctor.output.contains(missing), "\(doctor.output)")
                 #expect(try cluster.status(node).launches == before.launches)
 

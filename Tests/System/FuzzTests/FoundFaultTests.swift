@@ -27,7 +27,7 @@ private func repeated(_ text: String, _ count: Int) -> String {
     String(repeating: text, count: count)
 }
 
-@Suite(.serialized, .timeLimit(.minutes(1))) struct FoundFaultTests {
+@Suite(.serialized) struct FoundFaultTests {
     // MARK: Output of tools
 
     @Test func `a map of chips with one column leaves the dies as the table has them`() throws {

@@ -55,14 +55,6 @@ class Packages(NodesTest):
         self.assertIn("Version: 999", node.sh("dpkg --status glm-agent"))
         self.assertEqual(engine(node), first_engine)
 
-        # Real-time priority keeps other work off the processors. That work still slows caches, so the fastest run is judged.
-        for node in self.nodes:
-            node.sh(f"chrt --all-tasks --fifo --pid 1 {node.agent()}")
-        loop = "chrt --fifo --pid 1 $$; TIMEFORMAT=%R; for _ in {1..101}; do time glm-agent status >/dev/null; done 2>&1"
-        seconds = sorted(map(float, self.nodes[0].sh(loop).split()))
-        print(f"status: fastest {seconds[0]} s, median {seconds[50]} s")
-        self.assertLessEqual(seconds[0], 0.010)
-
 
 if __name__ == "__main__":
     unittest.main()

@@ -55,6 +55,9 @@ struct ClusterSettings {
     var hostRoots: [String] = []
 }
 
+/// A load that lasts over several polls of a command that shows its progress.
+let visibleLoad = ["GLM_REHEARSAL_LOAD_SECONDS": "2"]
+
 /// One node of a cluster, with its address and directory.
 struct TestNode: Hashable, Sendable {
     let name: String
@@ -69,7 +72,7 @@ struct TestNode: Hashable, Sendable {
 extension ClusterSettings {
     private static let usualTiming = [
         "load_limit": "60s", "stop_grace": "3s", "stable_view": "2s", "backoff_initial": "300ms",
-        "backoff_limit": "2s", "plan_grace": "10s", "unresponsive_after": "2s",
+        "backoff_limit": "2s", "plan_grace": "10s", "unresponsive_after": "5s",
     ]
     private static let usualEnvironment = [
         "GLM_REHEARSAL_LOAD_SECONDS": "0.5", "GLM_REHEARSAL_WARMUP_SECONDS": "0.1",

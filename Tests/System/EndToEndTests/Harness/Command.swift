@@ -35,8 +35,8 @@ final class Command {
 
     /// Waits until the command ends.
     /// - Returns: the exit code.
-    func exitCode(within limit: Duration = .seconds(20)) throws -> Int32 {
-        guard loop.run(within: limit, until: { process.exit != nil }) else {
+    func exitCode() throws -> Int32 {
+        guard loop.run(within: timeout, until: { process.exit != nil }) else {
             try process.kill(SIGKILL)
             throw TestFailure("glm-agent \(words.joined(separator: " ")) did not end")
         }
@@ -48,7 +48,7 @@ final class Command {
 
     /// Waits until the rehearsal that this command runs is ready.
     func waitUntilRehearsed() throws {
-        let isUp = loop.run(within: .seconds(60)) {
+        let isUp = loop.run(within: timeout) {
             process.exit != nil || output.contains("Ctrl-C ends it")
         }
         guard isUp, process.exit == nil else { throw TestFailure("not rehearsed: \(output)") }
@@ -56,7 +56,7 @@ final class Command {
 
     func kill() {
         try? process.kill(SIGKILL)
-        _ = loop.run(within: .seconds(2)) { process.exit != nil }
+        _ = loop.run(within: timeout) { process.exit != nil }
     }
 
     private func text(_ path: String) -> String {

@@ -30,9 +30,8 @@ struct Status {
     var leader: String? { json["leader"]?.stringValue }
     var term: Int { json.number("term") }
     var epoch: Int { json.number("epoch") }
-    var isReady: Bool { json["ready"] == true }
     /// A node may know that the cluster is ready before it has the reports of all other nodes.
-    var knowsAllProcesses: Bool { launches.allSatisfy { !$0.pids.contains(nil) } }
+    var isReady: Bool { json["ready"] == true && launches.allSatisfy { !$0.pids.contains(nil) } }
     var hasQuorum: Bool { json["quorum"]?["ok"] == true }
     var reasons: [String] { json.elements("reasons").compactMap(\.stringValue) }
     var notes: [String] { json.elements("notes").compactMap(\.stringValue) }

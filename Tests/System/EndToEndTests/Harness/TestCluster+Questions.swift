@@ -7,20 +7,21 @@ import HTTP
 import Host
 import Testing
 
-/// The time limit for things that take seconds in a healthy cluster.
-let timeout = Duration.seconds(25)
+/// The limit of every wait. It only ends a test that hangs.
+let timeout = Duration.seconds(120)
 
 extension TestCluster {
     // MARK: - Status
 
     /// The status that a node's agent reports; nil if no agent answers.
     func statusIfAny(_ node: TestNode) throws -> Status? {
+        catchUp(node)
         let command = try begin(["status", "--json", "--socket", node.socket])
         let code = try command.exitCode()
         guard code != 4 else { return nil }
         let status = try validStatus(JSONValue(parsing: command.output))
-        guard code == (status.isReady ? 0 : 3) else {
-            throw TestFailure("status gave \(code), ready: \(status.isReady)")
+        guard code == (status.json["ready"] == true ? 0 : 3) else {
+            throw TestFailure("status gave \(code), reasons: \(status.reasons)")
         }
         return status
     }
@@ -28,11 +29,20 @@ extension TestCluster {
     /// The same status from the agent's socket. A poll must not start a process, because that would keep the processors busy.
     /// For the same reason, only the last status of a wait is checked against the schema.
     private func polledStatus(_ node: TestNode) throws -> Status? {
-        var request = HTTPClientRequest(.get, "http://agent/v1/status", timeout: .seconds(5))
+        var request = HTTPClientRequest(.get, "http://agent/v1/status", timeout: timeout)
         request.unixSocketPath = node.socket
         guard let response = try? HTTPClient.sendAndWait(request) else { return nil }
         try check(response.status == .ok, "status of \(node.name): \(response.bodyText)")
         return try Status(json: JSONValue(parsing: response.body))
+    }
+
+    /// Lets the agent apply all that is agreed, because a test often acts on one node and then asks another one.
+    /// Some tests have no leader, so the result does not matter.
+    func catchUp(_ node: TestNode) {
+        var request = HTTPClientRequest(
+            .get, "http://agent/v1/status?confirmed=true", timeout: .seconds(2))
+        request.unixSocketPath = node.socket
+        _ = try? HTTPClient.sendAndWait(request)
     }
 
     private func validStatus(_ document: JSONValue) throws -> Status {
@@ -52,10 +62,10 @@ extension TestCluster {
     /// asks the first one that has an agent.
     @discardableResult
     func wait(
-        for what: String, on node: TestNode? = nil, within limit: Duration = timeout,
+        for what: String, on node: TestNode? = nil,
         until condition: (Status) throws -> Bool
     ) throws -> Status {
-        let deadline = loop.now + limit
+        let deadline = loop.now + timeout
         guard let asked = node ?? nodes.first(where: { agents[$0] != nil }) else {
             throw TestFailure("no agent runs")
         }
@@ -64,7 +74,7 @@ extension TestCluster {
                 return try validStatus(status.json)
             }
             guard loop.now < deadline else {
-                throw TestFailure("not within \(limit), seen from \(asked.name): \(what)")
+                throw TestFailure("not within \(timeout), seen from \(asked.name): \(what)")
             }
             pause(.milliseconds(100))
         }
@@ -73,16 +83,17 @@ extension TestCluster {
     /// Waits until the deployment is ready.
     @discardableResult
     func waitUntilReady(on node: TestNode? = nil) throws -> Status {
-        try wait(for: "ready", on: node) { $0.isReady }
+        if let asked = node ?? nodes.first(where: { agents[$0] != nil }) { catchUp(asked) }
+        return try wait(for: "ready", on: node) { $0.isReady }
     }
 
     /// Waits until another condition holds.
     func wait(
-        for what: String, within limit: Duration = timeout, until condition: () throws -> Bool
+        for what: String, until condition: () throws -> Bool
     ) throws {
-        let deadline = loop.now + limit
+        let deadline = loop.now + timeout
         while try !condition() {
-            guard loop.now < deadline else { throw TestFailure("not within \(limit): \(what)") }
+            guard loop.now < deadline else { throw TestFailure("not within \(timeout): \(what)") }
             pause(.milliseconds(100))
         }
     }
@@ -101,7 +112,7 @@ extension TestCluster {
         let port = try status(node).groups.first?.url.split(separator: ":").last ?? "0"
         let url = "http://\(node.address):\(port)/rehearsal/fault"
         let answer = try HTTPClient.sendAndWait(
-            .json(.post, url, ["fault": .string(fault)], timeout: .seconds(5)))
+            .json(.post, url, ["fault": .string(fault)], timeout: timeout))
         try check(answer.status == .ok, "\(fault): HTTP \(answer.status)")
     }
 
@@ -125,7 +136,7 @@ extension TestCluster {
             [
                 "model": "glm-5", "prompt": .string(knownPrompt),
                 "max_tokens": .integer(Int64(knownLength)), "temperature": 0,
-            ], timeout: .seconds(5))
+            ], timeout: timeout / 8)
         authorize(&request)
         do {
             let response = try HTTPClient.sendAndWait(request)

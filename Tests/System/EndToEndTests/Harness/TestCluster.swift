@@ -110,7 +110,7 @@ final class TestCluster {
     func end(_ node: TestNode, signal: Int32) throws {
         guard let agent = agents.removeValue(forKey: node) else { return }
         try agent.kill(signal)
-        guard loop.run(within: .seconds(5), until: { agent.exit != nil }) else {
+        guard loop.run(within: timeout, until: { agent.exit != nil }) else {
             throw TestFailure("the agent of \(node.name) does not end by signal \(signal)")
         }
     }
@@ -118,7 +118,7 @@ final class TestCluster {
     /// Simulates a power loss of a node: agent, shims and engines end at once.
     func lose(_ node: TestNode) throws {
         try end(node, signal: SIGKILL)
-        let isGone = loop.run(within: .seconds(5)) {
+        let isGone = loop.run(within: timeout) {
             let left = Self.processes(of: node.directory)
             // Kill the shims first, so that they cannot record how their engine ended.
             let shims = left.filter { $0.isGiven("shim") && $0.name == "glm-agent" }
@@ -167,6 +167,7 @@ final class TestCluster {
 
     /// Runs a command against a node's agent and waits until the command ends.
     func ask(_ node: TestNode, _ words: [String]) throws -> (code: Int32, output: String) {
+        catchUp(node)
         let command = try begin(words + ["--socket", node.socket])
         let code = try command.exitCode()
         return (code, command.output + (code == 0 ? "" : command.errorOutput))
@@ -195,11 +196,11 @@ final class TestCluster {
     private func end() -> [String] {
         for command in commands where command.process.exit == nil { command.kill() }
         for agent in agents.values { try? agent.kill(SIGTERM) }
-        _ = loop.run(within: .seconds(5)) { agents.values.allSatisfy { $0.exit != nil } }
+        _ = loop.run(within: timeout) { agents.values.allSatisfy { $0.exit != nil } }
         var left = agents.filter { $0.value.exit == nil }
             .map { "the agent of \($0.key.name), which SIGTERM does not end" }
         left += agents.keys.map(\.socket).filter(Files.exists)
-        _ = loop.run(within: .seconds(10)) {
+        _ = loop.run(within: timeout) {
             let processes = Self.processes(of: directory)
             for process in processes { process.identity.send(signal: SIGKILL) }
             return processes.isEmpty

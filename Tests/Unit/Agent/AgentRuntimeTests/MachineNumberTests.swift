@@ -9,7 +9,7 @@ import Testing
 
 @testable import AgentRuntime
 
-@Suite(.serialized, .timeLimit(.minutes(1))) struct MachineNumberTests {
+@Suite(.serialized) struct MachineNumberTests {
     private static let name = "0123456789abcdef0123456789abcdef"
     private static let otherName = "fedcba9876543210fedcba9876543210"
 

@@ -16,7 +16,10 @@ import WireProtocol
 @testable import Host
 @testable import Node
 
-@Suite(.timeLimit(.minutes(1))) struct NodeExaminerTests {
+/// The limit of every wait. It only ends a test that hangs.
+let timeout = Duration.seconds(90)
+
+@Suite struct NodeExaminerTests {
     private let loop: Loop
     private let node: PretendNode
     private let examiner: NodeExaminer
@@ -57,7 +60,7 @@ import WireProtocol
         examiner.examine(
             plan([shard]), at: endpoint.host, stateDirectory: node.directory
         ) { found = $0 }
-        #expect(loop.run(within: .seconds(30)) { found != nil })
+        #expect(loop.run(within: timeout) { found != nil })
         let told = try #require(found)
         #expect(told.address == endpoint.host)
         return told.ports
@@ -133,7 +136,7 @@ import WireProtocol
         let listeners = PlannedListeners(loop, limit: .milliseconds(300))
         let begin = loop.now
         #expect(listeners.listen(on: endpoint).state == .free && listeners.isOpen(endpoint))
-        #expect(loop.run(within: .seconds(20)) { !listeners.isOpen(endpoint) })
+        #expect(loop.run(within: timeout) { !listeners.isOpen(endpoint) })
         #expect(loop.now - begin >= .milliseconds(300))
     }
 

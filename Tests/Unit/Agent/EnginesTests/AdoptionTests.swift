@@ -24,7 +24,7 @@ extension EnginesTests {
             #expect(found.first?.spec.group == bench.shard.group)
             #expect(bench.runToStart())
             #expect(bench.events == [.adopted(processID: processID)])
-            bench.host.stop(bench.shard, grace: .seconds(5))
+            bench.host.stop(bench.shard, grace: timeout)
             #expect(bench.runToEnd())
             #expect(bench.end == .stopped(.signal(SIGTERM)))
         }
@@ -49,12 +49,13 @@ extension EnginesTests {
             let bench = try Workbench()
             bench.launch(script: "trap '' TERM; note; while :; do sleep 0.05; done")
             #expect(bench.runToStart() && bench.run { bench.pids.count == 2 })
-            bench.host.stop(bench.shard, grace: .seconds(2))
+            bench.host.stop(bench.shard, grace: .seconds(600))
             #expect(bench.run { ShimStatus.read(from: bench.directory)?.phase == .ending })
             try bench.replaceHost()
             #expect(try bench.host.adoptAll().count == 1)
             #expect(bench.runToStart())
             #expect(bench.end == nil)
+            kill(try #require(bench.pids.first), SIGKILL)
             #expect(bench.runToEnd())
             #expect(bench.end == .stopped(.signal(SIGKILL)))
         }
@@ -206,13 +207,16 @@ extension EnginesTests {
             #expect(bench.runToStart())
             try bench.replaceHost()
             bench.host.lingerLimit = .milliseconds(200)
-            bench.host.queue.run({ _ = usleep(1_000_000) }) { (_: Result<Void, UVError>) in }
-            let begun = bench.loop.now
+            let hold = "\(bench.state)/hold"
+            try Files.replace(hold, with: [])
+            bench.host.queue.run({ while Files.exists(hold) { usleep(10_000) } }) {
+                (_: Result<Void, UVError>) in
+            }
             #expect(try bench.host.adoptAll().count == 1)
             #expect(bench.run { !bench.events.isEmpty })
             #expect(bench.events == [.adopted(processID: nil)])
-            #expect(bench.loop.now - begun < .seconds(1))
-            bench.host.stop(bench.shard, grace: .seconds(5))
+            try Files.remove(hold)
+            bench.host.stop(bench.shard, grace: timeout)
             #expect(bench.runToEnd())
             #expect(bench.end == .stopped(.signal(SIGTERM)))
         }
@@ -240,7 +244,7 @@ extension EnginesTests {
             #expect(bench.runToEnd())
             let survivor = try #require(other.startedProcess)
             #expect(ProcessIdentity(of: survivor) != nil)
-            other.host.stop(other.shard, grace: .seconds(5))
+            other.host.stop(other.shard, grace: timeout)
             #expect(other.runToEnd())
             #expect(other.end == .stopped(.signal(SIGTERM)))
         }

@@ -1,6 +1,6 @@
 // Real shims, shell scripts as engines, and real signals. The shim is the program in
-// Tests/Support/EnginesTestHelper, in the role of `glm-agent`. The suites run one after the other, so that
-// measured times are meaningful on a small machine. Every process that a test starts has ended when
+// Tests/Support/EnginesTestHelper, in the role of `glm-agent`. The suites run one after the other, because
+// they change the environment. Every process that a test starts has ended when
 // the test ends.
 
 import Base
@@ -14,11 +14,11 @@ import Testing
 
 @testable import Engines
 
-@Suite(.serialized, .timeLimit(.minutes(3)))
+@Suite(.serialized)
 struct EnginesTests {}
 
-/// A generous limit for actions that take milliseconds.
-let timeout = Duration.seconds(20)
+/// The limit of every wait. It only ends a test that hangs.
+let timeout = Duration.seconds(90)
 
 /// The shards of one node, in their own directory, and the events that were reported.
 final class Workbench {

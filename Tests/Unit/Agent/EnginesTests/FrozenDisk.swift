@@ -43,7 +43,7 @@ final class FrozenDisk {
                 descriptors: [.null, .null, .null])
         ) { exit = $0 }
         defer { withExtendedLifetime(child) {} }
-        guard loop.run(within: .seconds(20), until: { exit != nil }), exit == .exited(code: 0)
+        guard loop.run(within: timeout, until: { exit != nil }), exit == .exited(code: 0)
         else {
             throw UVError(errno: EIO, operation: "run", subject: script)
         }

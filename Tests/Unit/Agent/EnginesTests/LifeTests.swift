@@ -42,7 +42,7 @@ extension EnginesTests {
             bench.launch(script: "exec sleep 1000")
             #expect(bench.runToStart() && bench.run { !bench.pids.isEmpty })
             bench.launch(script: "exit 3")
-            bench.host.stop(bench.shard, grace: .seconds(5))
+            bench.host.stop(bench.shard, grace: timeout)
             #expect(bench.runToEnd())
             #expect(bench.end == .stopped(.signal(SIGTERM)) && bench.pids == [bench.startedProcess])
         }
@@ -63,7 +63,7 @@ extension EnginesTests {
             bench.launch(script: "exec sleep 1000")
             #expect(bench.runToStart() && bench.run { !bench.pids.isEmpty })
             #expect(bench.pids == [bench.startedProcess])
-            bench.host.stop(bench.shard, grace: .seconds(5))
+            bench.host.stop(bench.shard, grace: timeout)
             #expect(bench.runToEnd())
             #expect(bench.end == .stopped(.signal(SIGTERM)))
         }

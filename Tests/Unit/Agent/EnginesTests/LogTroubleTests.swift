@@ -36,12 +36,12 @@ extension EnginesTests {
             let ear = Ear()
             let watch = watch(bench, ear)
             watch.follow(bench.shard, processID: nil)
-            #expect(bench.loop.run(within: .seconds(20)) { !ear.troubles.isEmpty })
+            #expect(bench.loop.run(within: timeout) { !ear.troubles.isEmpty })
             #expect(ear.troubles.count == 1)
             #expect(ear.troubles.first??.contains("engine.log") == true, "\(ear.troubles)")
             try Files.removeTree(path)
             try Files.replace(path, with: Array("all is well\n".utf8), permissions: 0o600)
-            #expect(bench.loop.run(within: .seconds(20)) { ear.troubles.count == 2 })
+            #expect(bench.loop.run(within: timeout) { ear.troubles.count == 2 })
             #expect(ear.troubles.last == .some(nil))
             watch.close()
         }
@@ -67,10 +67,10 @@ extension EnginesTests {
             _ = bench.loop.run(within: .seconds(2)) { !ear.accounts.isEmpty }
             #expect(ear.accounts.isEmpty, "nobody has asked")
             watch.readNow(bench.shard)
-            #expect(bench.loop.run(within: .seconds(10)) { !ear.accounts.isEmpty })
+            #expect(bench.loop.run(within: timeout) { !ear.accounts.isEmpty })
             #expect(ear.accounts.last?.findings.map(\.kind) == ["EI0006"])
             watch.close()
-            bench.host.stop(bench.shard, grace: .seconds(5))
+            bench.host.stop(bench.shard, grace: timeout)
             #expect(bench.runToEnd())
         }
     }

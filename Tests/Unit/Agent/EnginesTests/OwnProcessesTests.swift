@@ -21,7 +21,7 @@ extension EnginesTests {
             #expect(start(bench))
             let found = OwnProcesses.find(stateDirectory: bench.state)
             #expect(Set(bench.pids).isSubset(of: found.processes) && found.abandoned.isEmpty)
-            bench.host.stop(bench.shard, grace: .seconds(5))
+            bench.host.stop(bench.shard, grace: timeout)
             #expect(bench.runToEnd())
             #expect(OwnProcesses.find(stateDirectory: bench.state) == OwnProcesses())
         }
@@ -33,7 +33,7 @@ extension EnginesTests {
             let process = { bench.pids.first.flatMap { ProcessEntry(processID: $0) } }
             #expect(bench.run { process()?.name == "sleep" })
             #expect(OwnProcesses.find(stateDirectory: bench.state).processes == bench.pids)
-            bench.host.stop(bench.shard, grace: .seconds(5))
+            bench.host.stop(bench.shard, grace: timeout)
             #expect(bench.runToEnd())
         }
 
@@ -50,7 +50,7 @@ extension EnginesTests {
             #expect(bench.run { !half().isEmpty })
             let found = OwnProcesses.find(stateDirectory: bench.state)
             #expect(Set(half()).isSubset(of: found.processes), "\(half()) of \(found.processes)")
-            bench.host.stop(bench.shard, grace: .seconds(5))
+            bench.host.stop(bench.shard, grace: timeout)
             #expect(bench.runToEnd())
         }
 

@@ -83,7 +83,7 @@ extension EnginesTests {
                     "\(bench.state)/ascend/debug/plog/\(name)", with: Array(text.utf8),
                     permissions: 0o600)
             }
-            bench.host.stop(bench.shard, grace: .seconds(5))
+            bench.host.stop(bench.shard, grace: timeout)
             #expect(bench.runToEnd())
             let reading = LogReading(bench.directory, processID: bench.startedProcess)
             let said = reading.withPlog(isRunning: false).account.findings

@@ -30,7 +30,8 @@ extension EnginesTests {
                 }
             }
             let endpoint = try #require(server.boundEndpoint)
-            let probe = EngineProbe(try HTTPClient(loop), timeLimit: .milliseconds(300))
+            let probe = EngineProbe(
+                try HTTPClient(loop), timeLimit: status == nil ? .milliseconds(300) : timeout)
             var answer: ProbeResult?
             probe.probe(question, endpoint) { answer = $0 }
             _ = loop.run(within: timeout) { answer != nil }
@@ -76,7 +77,7 @@ extension EnginesTests {
             let endpoint = try #require(listener.endpoint)
             listener.close()
             var answer: ProbeResult?
-            let probe = EngineProbe(try HTTPClient(loop), timeLimit: .seconds(5))
+            let probe = EngineProbe(try HTTPClient(loop), timeLimit: timeout)
             probe.probe(.readiness, endpoint) { answer = $0 }
             #expect(loop.run(within: timeout) { answer != nil })
             #expect(answer == .refused)

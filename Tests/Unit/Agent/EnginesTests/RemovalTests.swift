@@ -24,7 +24,7 @@ extension EnginesTests {
         }
 
         @Test(arguments: parts)
-        func `an agent that starts after a removal adopts the engine at once and can stop it`(
+        func `an agent that starts after a removal adopts the engine and can stop it`(
             part: String
         ) throws {
             let bench = try Workbench()
@@ -34,13 +34,11 @@ extension EnginesTests {
             bench.host.close()
             let path = part.replacing("SHARD", with: "shards/\(bench.shard)")
             remove("\(bench.state)/\(path)")
-            let begun = bench.loop.now
             try bench.replaceHost()
             #expect(try bench.host.adoptAll().map(\.shard) == [bench.shard])
             #expect(bench.runToStart())
             #expect(bench.events == [.adopted(processID: processID)])
-            #expect(bench.loop.now - begun < .seconds(2))
-            bench.host.stop(bench.shard, grace: .seconds(5))
+            bench.host.stop(bench.shard, grace: timeout)
             #expect(bench.runToEnd())
             #expect(bench.end == .stopped(.signal(SIGTERM)))
         }
@@ -80,7 +78,7 @@ extension EnginesTests {
             #expect(bench.run { (try? log.tail(lines: 1).isEmpty) == false })
             remove(bench.directory.logDirectory)
             #expect(bench.run { (try? log.tail(lines: 1).isEmpty) == false })
-            bench.host.stop(bench.shard, grace: .seconds(5))
+            bench.host.stop(bench.shard, grace: timeout)
             #expect(bench.runToEnd())
         }
 

@@ -28,7 +28,7 @@ extension EnginesTests {
                 client.send({ .json(.post, $0, [:]) }, to: ["/old", "/new"], of: endpoint) {
                     status = try? $0.get().status
                 }
-                #expect(loop.run(within: .seconds(30)) { status == .ok })
+                #expect(loop.run(within: timeout) { status == .ok })
             }
             #expect(seen == ["POST /old", "POST /new", "POST /new"])
         }
@@ -51,7 +51,7 @@ extension EnginesTests {
             while let call = next {
                 var answer: CanaryAnswer?
                 client.send(call, apiKey: "key") { answer = $0 }
-                #expect(loop.run(within: .seconds(30)) { answer != nil })
+                #expect(loop.run(within: timeout) { answer != nil })
                 next = answer.flatMap { canary.answered($0, suspects: []) }
             }
             #expect(seen == ["/v1/loads Bearer key", "/generate Bearer key"])

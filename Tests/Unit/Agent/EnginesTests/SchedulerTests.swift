@@ -37,7 +37,7 @@ extension EnginesTests {
             #expect(told.ended == [SchedulerID("PP1 TP0", die: 6)] && told.running == 3)
             #expect(told.endedAt != nil, "the kernel tells when")
             #expect(bench.end == nil, "the main process goes on")
-            bench.host.stop(bench.shard, grace: .seconds(5))
+            bench.host.stop(bench.shard, grace: timeout)
             #expect(bench.runToEnd())
             #expect(bench.leftovers.isEmpty)
         }
@@ -57,7 +57,7 @@ extension EnginesTests {
             #expect(told.ended.isEmpty && told.running == 4)
             victim.identity.send(signal: SIGCONT)
             #expect(bench.run { bench.findings.last?.blocked == nil })
-            bench.host.stop(bench.shard, grace: .seconds(5))
+            bench.host.stop(bench.shard, grace: timeout)
             #expect(bench.runToEnd())
         }
 
@@ -70,7 +70,7 @@ extension EnginesTests {
             try bench.replaceHost()
             #expect(try bench.host.adoptAll().count == 1)
             #expect(bench.run { bench.findings.last?.ended == [SchedulerID("PP0 TP1", die: 5)] })
-            bench.host.stop(bench.shard, grace: .seconds(5))
+            bench.host.stop(bench.shard, grace: timeout)
             #expect(bench.runToEnd())
         }
 
@@ -91,7 +91,7 @@ extension EnginesTests {
             #expect(bench.runToStart())
             _ = bench.loop.run(within: .milliseconds(200)) { false }
             #expect(bench.findings.isEmpty)
-            bench.host.stop(bench.shard, grace: .seconds(5))
+            bench.host.stop(bench.shard, grace: timeout)
             #expect(bench.runToEnd())
         }
 

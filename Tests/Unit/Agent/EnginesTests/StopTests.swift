@@ -16,7 +16,7 @@ extension EnginesTests {
             let bench = try Workbench()
             bench.launch(script: "trap 'echo bye; exit 7' TERM; note; while :; do sleep 0.05; done")
             #expect(bench.runToStart() && bench.run { bench.pids.count == 2 })
-            bench.host.stop(bench.shard, grace: .seconds(30))
+            bench.host.stop(bench.shard, grace: timeout)
             #expect(bench.runToEnd())
             #expect(bench.end == .stopped(.code(7)))
             #expect(try LogReader(bench.directory).tail(lines: 5) == ["bye"])
@@ -76,7 +76,7 @@ extension EnginesTests {
         @Test func `a stop that is requested before the shim runs takes effect later`() throws {
             let bench = try Workbench()
             bench.launch(script: "exec sleep 1000")
-            bench.host.stop(bench.shard, grace: .seconds(30))
+            bench.host.stop(bench.shard, grace: timeout)
             #expect(bench.runToEnd())
             #expect(bench.end == .stopped(.signal(SIGTERM)))
             #expect(bench.leftovers.isEmpty)
@@ -112,7 +112,7 @@ extension EnginesTests {
             let shim = try #require(bench.shim)
             // Only the engine is left below the shim. There are no zombies.
             #expect(bench.run { ProcessTable().descendants(of: shim.processID).count == 1 })
-            bench.host.stop(bench.shard, grace: .seconds(5))
+            bench.host.stop(bench.shard, grace: timeout)
             #expect(bench.runToEnd())
         }
     }

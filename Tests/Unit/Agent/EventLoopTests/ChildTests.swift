@@ -53,7 +53,7 @@ extension EventLoopTests {
         @Test func `a whole process group can be killed with its leader`() throws {
             let loop = try Loop()
             let specification = ChildSpecification(
-                executable: "/bin/sh", arguments: ["-c", "sleep 60 & echo started; wait"],
+                executable: "/bin/sh", arguments: ["-c", "sleep 1000 & echo started; wait"],
                 descriptors: [.null, .pipeFromChild, .inherit(2)], isDetached: true)
             let child = try ChildProcess(loop, specification) { _ in }
             var started = false

@@ -1,15 +1,15 @@
 // Real sockets, child processes and files. The suites run one after the other because they count
-// open files and measure times.
+// open files.
 
 import Base
 import EventLoop
 import Testing
 
-@Suite(.serialized, .timeLimit(.minutes(2)))
+@Suite(.serialized)
 struct EventLoopTests {}
 
-/// A generous limit for actions that take milliseconds.
-let timeout = Duration.seconds(10)
+/// The limit of every wait. It only ends a test that hangs.
+let timeout = Duration.seconds(90)
 
 /// Collects the values that callbacks receive.
 final class Recorder<Value> {

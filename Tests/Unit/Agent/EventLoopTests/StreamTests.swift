@@ -156,7 +156,7 @@ extension EventLoopTests {
         ) throws -> StreamCloseReason? {
             var reason: StreamCloseReason?
             let connection = try StreamConnection.connect(
-                loop, to: address, from: localHost, within: .milliseconds(200)
+                loop, to: address, from: localHost, within: timeout
             ) { event in
                 if case .closed(let why) = event { reason = why }
             }

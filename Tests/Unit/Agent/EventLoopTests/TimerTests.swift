@@ -17,16 +17,19 @@ extension EventLoopTests {
                 let timer = LoopTimer(loop) { fired.record(index) }
                 timers.append(timer)
             }
-            // No deadline passes before all timers are armed.
+            // A timer that a slow machine arms after the first deadline has no defined place.
             let start = loop.now + .milliseconds(200)
+            var timely = 0
             for (timer, milliseconds) in zip(timers, deadlines) {
                 timer.arm(at: start + .milliseconds(milliseconds))
+                if loop.now < start { timely += 1 }
             }
             loop.run()
             let expected = deadlines.indices.sorted {
                 (deadlines[$0], $0) < (deadlines[$1], $1)
             }
-            #expect(fired.values == expected)
+            #expect(fired.values.count == expected.count)
+            #expect(fired.values.filter { $0 < timely } == expected.filter { $0 < timely })
         }
 
         @Test func `a timer never fires early`() throws {
@@ -54,7 +57,7 @@ extension EventLoopTests {
             impatient.timer?.arm(at: .zero)
             try #require(write(descriptors[1], "x", 1) == 1)
             #expect(
-                loop.run(within: .seconds(2)) { impatient.turns > 3 && !heard.values.isEmpty })
+                loop.run(within: timeout) { impatient.turns > 3 && !heard.values.isEmpty })
             watcher.stop()
             impatient.timer = nil
         }

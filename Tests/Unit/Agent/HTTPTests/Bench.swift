@@ -6,6 +6,9 @@ import Glibc
 import HTTP
 import Testing
 
+/// The limit of every wait. It only ends a test that hangs. It is below the default idle timeout of a server.
+let timeout = Duration.seconds(45)
+
 final class Bench {
     let loop: Loop
     let server: HTTPServer
@@ -32,12 +35,12 @@ final class Bench {
         "http://\(server.boundEndpoint?.description ?? "localhost")\(path)"
     }
 
-    /// Runs the loop until the condition holds. Fails the test after five seconds.
+    /// Runs the loop until the condition holds. Fails the test after the timeout.
     func wait(
         for what: String, sourceLocation: SourceLocation = #_sourceLocation,
         until condition: () -> Bool
     ) {
-        let holds = loop.run(within: .seconds(5), until: condition)
+        let holds = loop.run(within: timeout, until: condition)
         #expect(holds, "waited in vain for \(what)", sourceLocation: sourceLocation)
     }
 

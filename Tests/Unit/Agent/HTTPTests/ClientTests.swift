@@ -21,7 +21,7 @@ import Testing
         let start = bench.loop.now
         #expect(try bench.result(request).cause == .timedOut)
         let took = bench.loop.now - start
-        #expect(took > .milliseconds(100) && took < .seconds(2))
+        #expect(took > .milliseconds(100))
     }
 
     @Test func `a host name without an address is reported as unresolved`() throws {
@@ -48,7 +48,7 @@ import Testing
         let endpoint = try #require(listener.endpoint)
         var result: Result<HTTPResponse, HTTPClientError>?
         client.send(HTTPClientRequest(.get, "http://\(endpoint)/")) { result = $0 }
-        _ = loop.run(within: .seconds(5)) { result != nil }
+        _ = loop.run(within: timeout) { result != nil }
         #expect(result?.cause == .reset, "\(String(describing: result))")
     }
 

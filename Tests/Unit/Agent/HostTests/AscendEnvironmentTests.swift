@@ -9,7 +9,7 @@ import Testing
 
 @testable import Host
 
-@Suite(.serialized, .timeLimit(.minutes(1)))
+@Suite(.serialized)
 struct AscendEnvironmentTests {
     /// The scripts that the published profile names.
     private static let published = [
@@ -21,7 +21,7 @@ struct AscendEnvironmentTests {
     init() throws { loop = try Loop() }
 
     private func environment(
-        _ node: PretendNode, agent: [String: String] = [:], limit: Duration = .seconds(20)
+        _ node: PretendNode, agent: [String: String] = [:], limit: Duration = timeout
     ) -> AscendEnvironment {
         let runner = CommandRunner(
             loop, root: HostRoot(node.directory),
@@ -35,7 +35,7 @@ struct AscendEnvironmentTests {
         var made: Fact<EngineEnvironment>?
         environment.make(from: sources) { made = $0 }
         #expect(made == nil, "it was told before the call had returned")
-        #expect(loop.run(within: .seconds(30)) { made != nil })
+        #expect(loop.run(within: timeout) { made != nil })
         return try #require(made)
     }
 
@@ -119,7 +119,7 @@ struct AscendEnvironmentTests {
         let environment = environment(node)
         var told: [Fact<EngineEnvironment>] = []
         for _ in 0..<3 { environment.make(from: Self.published) { told.append($0) } }
-        #expect(loop.run(within: .seconds(20)) { told.count == 3 })
+        #expect(loop.run(within: timeout) { told.count == 3 })
         #expect(Set(told).count == 1 && node.sourced.count == 2)
     }
 
@@ -146,7 +146,9 @@ struct AscendEnvironmentTests {
         let environment = environment(node, limit: .milliseconds(400))
         #expect(try make(environment).gap?.kind == .timedOut)
         try node.set(["set_env_more": ""])
-        #expect(try make(environment).value != nil)
+        // On a busy host a healthy script may also take longer than this short limit.
+        let deadline = loop.now + timeout
+        while try make(environment).value == nil { try #require(loop.now < deadline) }
     }
 
     @Test func `a script that ends the shell is reported with its exit code`() throws {

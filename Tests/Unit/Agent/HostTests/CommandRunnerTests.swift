@@ -8,10 +8,10 @@ import Testing
 
 @testable import Host
 
-@Suite(.serialized, .timeLimit(.minutes(1)))
+@Suite(.serialized)
 struct CommandRunnerTests {
     private func run(
-        _ script: String, within limit: Duration = .seconds(20)
+        _ script: String, within limit: Duration = timeout
     ) throws -> Result<CommandResult, Gap> {
         let loop = try Loop()
         let runner = CommandRunner(
@@ -19,7 +19,7 @@ struct CommandRunnerTests {
         var answer: Result<CommandResult, Gap>?
         runner.run("/bin/sh", ["-c", script], within: limit) { answer = $0 }
         #expect(answer == nil, "it was answered before it was asked")
-        #expect(loop.run(within: .seconds(30)) { answer != nil })
+        #expect(loop.run(within: timeout) { answer != nil })
         return try #require(answer)
     }
 
@@ -39,7 +39,7 @@ struct CommandRunnerTests {
         #expect(gap.kind == .timedOut)
         #expect(gap.detail.contains("0.2 s"))
         let loop = try Loop()
-        let areGone = loop.run(within: .seconds(10)) {
+        let areGone = loop.run(within: timeout) {
             !ProcessTable().entries.contains { !$0.hasEnded && $0.commandLine == "sleep \(marker)" }
         }
         #expect(areGone)

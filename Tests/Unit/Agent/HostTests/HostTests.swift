@@ -9,10 +9,11 @@ import Testing
 
 @testable import Host
 
-@Suite(.serialized, .timeLimit(.minutes(1)))
-struct HostTests {
-    private let queueTimeout = Duration.seconds(10)
+/// The limit of every wait. It only ends a test that hangs.
+let timeout = Duration.seconds(90)
 
+@Suite(.serialized)
+struct HostTests {
     // MARK: - Processes
 
     @Test func `this process has an identity and is alive`() throws {
@@ -71,7 +72,7 @@ struct HostTests {
         let identity = try #require(ProcessIdentity(of: child.pid))
         #expect(ProcessTable().descendants(of: getpid()).contains { $0.identity == identity })
         #expect(identity.send(signal: SIGTERM))
-        #expect(loop.run(within: queueTimeout) { exit != nil })
+        #expect(loop.run(within: timeout) { exit != nil })
         #expect(exit == .signalled(SIGTERM))
         #expect(!identity.isAlive)
         #expect(!identity.send(signal: SIGTERM))
@@ -90,7 +91,8 @@ struct HostTests {
         let entry = try #require(ProcessEntry(processID: child.pid))
         #expect(entry.name == name)
         #expect(entry.parent == getpid())
-        #expect(entry.commandLine.hasSuffix("1000"))
+        // The kernel shows the arguments a moment after the name.
+        #expect(loop.run(within: timeout) { entry.commandLine.hasSuffix("1000") })
         try child.kill(SIGKILL)
         loop.run()
     }
@@ -139,7 +141,7 @@ struct HostTests {
             loop.run()
         }
         // The kernel shows the arguments only at the end of the exec.
-        _ = loop.run(within: .seconds(5)) {
+        _ = loop.run(within: timeout) {
             ProcessEntry(processID: child.pid)?.arguments.contains("-c") == true
         }
         let line = try #require(ProcessEntry(processID: child.pid)).commandLine

@@ -9,11 +9,11 @@ import Testing
 @testable import Ascend
 @testable import Host
 
-@Suite(.serialized, .timeLimit(.minutes(2)))
+@Suite(.serialized)
 struct InventoryTests {
     private func inventory(
         _ node: PretendNode, _ request: InventoryRequest = InventoryRequest(),
-        limit: Duration = .seconds(20), environment: [String: String]? = nil
+        limit: Duration = timeout, environment: [String: String]? = nil
     ) throws -> NodeInventory {
         let loop = try Loop()
         let collector = InventoryCollector(
@@ -22,7 +22,7 @@ struct InventoryTests {
         var inventory: NodeInventory?
         collector.collect(request) { inventory = $0 }
         #expect(inventory == nil, "it was told before it was asked")
-        #expect(loop.run(within: .seconds(60)) { inventory != nil })
+        #expect(loop.run(within: timeout) { inventory != nil })
         #expect(node.violations.isEmpty)
         return try #require(inventory)
     }
@@ -268,7 +268,7 @@ struct InventoryTests {
         mode: String, kind: Gap.Kind, complaint: ToolComplaint.Kind?
     ) throws {
         let node = try PretendNode(["npu_smi": mode])
-        let found = try inventory(node, limit: mode == "hang" ? .seconds(1) : .seconds(20))
+        let found = try inventory(node, limit: mode == "hang" ? .seconds(1) : timeout)
         #expect(found.dies.gap?.kind == kind)
         #expect(found.dies.gap?.complaint == complaint)
         #expect(found.cardCount.gap?.kind == kind)
@@ -299,7 +299,7 @@ struct InventoryTests {
             collector.collect(InventoryRequest(weights: "/data/glm-5.1", scope: scope)) {
                 found = $0
             }
-            #expect(loop.run(within: .seconds(60)) { found != nil })
+            #expect(loop.run(within: timeout) { found != nil })
             return (try #require(found), Array(node.calls.dropFirst(before)))
         }
         _ = try collect(.whole)
@@ -352,7 +352,7 @@ struct InventoryTests {
         let collector = InventoryCollector(loop, environment: ["PATH": "/usr/bin:/bin"])
         var found: NodeInventory?
         collector.collect(InventoryRequest(weights: "/no/such/weights")) { found = $0 }
-        #expect(loop.run(within: .seconds(60)) { found != nil })
+        #expect(loop.run(within: timeout) { found != nil })
         let inventory = try #require(found)
         #expect(!inventory.hostName.isEmpty)
         #expect(inventory.weights.gap?.kind == .notInstalled)
@@ -372,7 +372,7 @@ struct InventoryTests {
                 sound[address] = $0.value?.isSound
             }
         }
-        #expect(loop.run(within: .seconds(30)) { sound.count == 3 })
+        #expect(loop.run(within: timeout) { sound.count == 3 })
         #expect(sound == ["192.4.2.199": true, "192.4.2.197": false, "192.4.2.195": false])
     }
 

@@ -6,9 +6,9 @@ import Glibc
 import Host
 import Testing
 
-@Suite(.timeLimit(.minutes(1))) struct SGLangFinderTests {
+@Suite struct SGLangFinderTests {
     private func answer(
-        of python: String, within limit: Duration = .seconds(20)
+        of python: String, within limit: Duration = timeout
     ) throws -> Result<String, PlainError>? {
         let loop = try Loop()
         let finder = SGLangFinder(loop, environment: ["PATH": "/usr/bin:/bin"])
@@ -16,7 +16,7 @@ import Testing
         finder.find(python: python, source: ["/nonexistent/set_env.sh"], within: limit) {
             answer = $0.map(\.sglang)
         }
-        #expect(loop.run(within: .seconds(30)) { answer != nil })
+        #expect(loop.run(within: timeout) { answer != nil })
         return answer
     }
 
@@ -38,10 +38,10 @@ import Testing
         let loop = try Loop()
         var answer: [String?]?
         SGLangFinder(loop, environment: ["PATH": "/usr/bin:/bin", "PYTHONPATH": directory])
-            .find(python: "python3", source: [], within: .seconds(20)) {
+            .find(python: "python3", source: [], within: timeout) {
                 answer = try? $0.map { [$0.sglang, $0.memfabric] }.get()
             }
-        #expect(loop.run(within: .seconds(30)) { answer != nil })
+        #expect(loop.run(within: timeout) { answer != nil })
         #expect(answer == ["0.5.23", memfabric])
     }
 
@@ -68,10 +68,10 @@ import Testing
             loop, environment: ["PATH": "/usr/bin:/bin", "PYTHONPATH": "/removed"],
             unset: ["PYTHONPATH"],
             searchPaths: [variable]
-        ).find(python: "python3", source: [file], within: .seconds(20)) {
+        ).find(python: "python3", source: [file], within: timeout) {
             answer = $0.map(\.sglang)
         }
-        #expect(loop.run(within: .seconds(30)) { answer != nil })
+        #expect(loop.run(within: timeout) { answer != nil })
         #expect(try answer?.get() == (expected ?? "unset"))
         #expect(variable.resolved(inheriting: inherited)?.value == expected)
     }
@@ -87,7 +87,7 @@ import Testing
     // MARK: - The router
 
     private func hasRouter(
-        _ python: String, within limit: Duration = .seconds(20)
+        _ python: String, within limit: Duration = timeout
     ) throws -> Result<Bool, PlainError>? {
         let loop = try Loop()
         let finder = SGLangFinder(loop, environment: ["PATH": "/usr/bin:/bin"])
@@ -96,7 +96,7 @@ import Testing
         finder.findRouter(among: routers, python: python, source: [], within: limit) {
             answer = $0.map { $0 != nil }
         }
-        #expect(loop.run(within: .seconds(30)) { answer != nil })
+        #expect(loop.run(within: timeout) { answer != nil })
         return answer
     }
 

@@ -7,7 +7,7 @@ import Glibc
 import Host
 import Testing
 
-@Suite(.timeLimit(.minutes(1))) struct SGLangPreflightTests {
+@Suite struct SGLangPreflightTests {
     private static let parser = """
         print("a library says something at its import")
         class ServerArgs:
@@ -22,7 +22,7 @@ import Testing
 
     private func answer(
         _ argv: [String], package: String? = parser, files: [String: String] = [:],
-        within limit: Duration = .seconds(20)
+        within limit: Duration = timeout
     ) throws -> Fact<[SoftwareFault]>? {
         var template = Array("/tmp/glm-preflight-XXXXXX".utf8CString)
         _ = try #require(mkdtemp(&template))
@@ -41,7 +41,7 @@ import Testing
             loop, environment: ["PATH": "/usr/bin:/bin", "PYTHONPATH": directory])
         var answer: Fact<[SoftwareFault]>?
         finder.preflight(argv, source: ["/nonexistent/set_env.sh"], within: limit) { answer = $0 }
-        #expect(loop.run(within: .seconds(30)) { answer != nil })
+        #expect(loop.run(within: timeout) { answer != nil })
         return answer
     }
 

@@ -10,12 +10,10 @@ import Testing
 
 @testable import Host
 
-@Suite(.serialized, .timeLimit(.minutes(1)))
+@Suite(.serialized)
 struct VendorToolTests {
-    private let queueTimeout = Duration.seconds(30)
-
     private func tool(
-        _ loop: Loop, _ node: PretendNode, limit: Duration = .seconds(20)
+        _ loop: Loop, _ node: PretendNode, limit: Duration = timeout
     ) -> VendorTool {
         VendorTool(
             .npuSMI,
@@ -25,14 +23,15 @@ struct VendorToolTests {
     }
 
     @Test func `the pretend node detects two npu-smi calls at the same time`() throws {
-        let node = try PretendNode(["npu_smi_delay": "0.3"])
+        let node = try PretendNode(["npu_smi": "hang"])
         let loop = try Loop()
         let specification = ChildSpecification(
             executable: "\(node.directory)/usr/local/bin/npu-smi", arguments: ["info", "-l"],
             descriptors: [.null, .null, .null])
         let children = try (0..<2).map { _ in try ChildProcess(loop, specification) { _ in } }
+        #expect(loop.run(within: timeout) { children.contains { $0.exit != nil } })
+        for child in children { try child.kill(SIGKILL) }
         loop.run()
-        #expect(children.allSatisfy { $0.exit != nil })
         #expect(node.violations.count == 1)
     }
 
@@ -43,7 +42,7 @@ struct VendorToolTests {
             loop, root: HostRoot(node.directory), environment: node.environment)
         var pings: [Fact<FabricPing>] = []
         for die in 0..<4 { fabric.ping(from: DieID(die), to: "192.0.2.1") { pings.append($0) } }
-        _ = loop.run(within: queueTimeout) { pings.count == 4 }
+        _ = loop.run(within: timeout) { pings.count == 4 }
         #expect(pings.map(\.value?.isSound) == [true, true, nil, true])
         #expect(pings.compactMap(\.gap?.complaint) == [.busy])
         #expect(node.calls.map { $0.split(separator: " ")[2] }.joined() == "011223")
@@ -63,7 +62,7 @@ struct VendorToolTests {
                 }
             }
         }
-        #expect(loop.run(within: queueTimeout) { answers == 12 })
+        #expect(loop.run(within: timeout) { answers == 12 })
         #expect(node.calls.count == 12)
         #expect(node.violations.isEmpty)
     }
@@ -74,13 +73,13 @@ struct VendorToolTests {
         let tool = tool(loop, node)
         var answers: [String] = []
         for _ in 0..<3 { tool.ask(["info", "-l"]) { answers.append((try? $0.get()) ?? "") } }
-        #expect(loop.run(within: queueTimeout) { answers.count == 3 })
+        #expect(loop.run(within: timeout) { answers.count == 3 })
         #expect(node.calls.count == 1)
         tool.ask(["info", "-l"], maxAge: .seconds(600)) { answers.append((try? $0.get()) ?? "") }
-        #expect(loop.run(within: queueTimeout) { answers.count == 4 })
+        #expect(loop.run(within: timeout) { answers.count == 4 })
         #expect(node.calls.count == 1)
         tool.ask(["info", "-l"]) { answers.append((try? $0.get()) ?? "") }
-        #expect(loop.run(within: queueTimeout) { answers.count == 5 })
+        #expect(loop.run(within: timeout) { answers.count == 5 })
         #expect(node.calls.count == 2)
         #expect(Set(answers).count == 1 && answers[0].contains("Total Count"))
     }
@@ -99,11 +98,11 @@ struct VendorToolTests {
                 if case .failure(let gap) = $0 { late.append(gap) } else { told.append("ecc") }
             }
         }
-        advice(0, .seconds(30))
+        advice(0, timeout)
         advice(1, .milliseconds(50))
         tool.ask(["info"]) { _ in told.append("info") }
         tool.ask(["info", "-l"]) { _ in told.append("list") }
-        #expect(loop.run(within: queueTimeout) { told.count + late.count == 4 })
+        #expect(loop.run(within: timeout) { told.count + late.count == 4 })
         #expect(told == ["info", "list", "ecc"])
         #expect(late.map(\.kind) == [.timedOut] && node.calls.count == 3)
     }
@@ -116,20 +115,20 @@ struct VendorToolTests {
         for arguments in [["info"], ["info", "-l"]] {
             tool.ask(arguments) { if case .failure(let gap) = $0 { gaps.append(gap) } }
         }
-        #expect(loop.run(within: queueTimeout) { gaps.count == 2 })
+        #expect(loop.run(within: timeout) { gaps.count == 2 })
         #expect(gaps.allSatisfy { $0.kind == .timedOut && $0.subject == "npu-smi info" })
         #expect(node.calls == ["npu-smi info"])
         try node.set(["npu_smi": "ok"])
         // On a busy host a healthy call may also take longer than this short limit.
         var answer: String?
-        let deadline = loop.now + queueTimeout
+        let deadline = loop.now + timeout
         while answer == nil, loop.now < deadline {
             var isTold = false
             tool.ask(["info", "-l"]) { result in
                 answer = try? result.get()
                 isTold = true
             }
-            #expect(loop.run(within: queueTimeout) { isTold })
+            #expect(loop.run(within: timeout) { isTold })
         }
         #expect(answer?.contains("Total Count") == true)
         #expect(node.violations.isEmpty)
@@ -156,10 +155,10 @@ struct VendorToolTests {
         let node = try PretendNode()
         let loop = try Loop()
         #expect(mkfifo("\(node.directory)/run/lock/glm-agent.npu-smi", 0o666) == 0)
-        let tool = tool(loop, node, limit: queueTimeout)
+        let tool = tool(loop, node, limit: timeout)
         var answer: Result<String, Gap>?
         tool.ask(["info"]) { answer = $0 }
-        #expect(loop.run(within: queueTimeout) { (try? answer?.get()) != nil })
+        #expect(loop.run(within: timeout) { (try? answer?.get()) != nil })
     }
 
     @Test func `no npu-smi call starts while the call of a dead agent still hangs`() throws {
@@ -177,11 +176,11 @@ struct VendorToolTests {
         defer { try? holder.kill(SIGKILL) }
         var isLocked = false
         holder.pipes[1]?.start { if case .received = $0 { isLocked = true } }
-        #expect(loop.run(within: queueTimeout) { isLocked })
+        #expect(loop.run(within: timeout) { isLocked })
         let tool = tool(loop, node, limit: .seconds(2))
         var answers: [Result<String, Gap>] = []
         tool.ask(["info"]) { answers.append($0) }
-        #expect(loop.run(within: queueTimeout) { answers.count == 1 })
+        #expect(loop.run(within: timeout) { answers.count == 1 })
         guard case .failure(let gap) = answers.first else {
             Issue.record("npu-smi ran beside another")
             return
@@ -189,8 +188,10 @@ struct VendorToolTests {
         #expect(gap.kind == .timedOut && gap.detail.contains("another process"))
         #expect(node.calls.isEmpty)
         try holder.kill(SIGKILL)
-        tool.ask(["info", "-l"]) { answers.append($0) }
-        #expect(loop.run(within: queueTimeout) { answers.count == 2 })
+        let patient = self.tool(loop, node)
+        defer { withExtendedLifetime(patient) {} }
+        patient.ask(["info", "-l"]) { answers.append($0) }
+        #expect(loop.run(within: timeout) { answers.count == 2 })
         #expect((try? answers[1].get()) != nil)
     }
 }

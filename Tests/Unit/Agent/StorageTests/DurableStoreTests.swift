@@ -8,7 +8,7 @@ import Testing
 
 @testable import Storage
 
-@Suite(.serialized, .timeLimit(.minutes(1))) struct DurableStoreTests {
+@Suite(.serialized) struct DurableStoreTests {
     @Test func `all confirmed writes are there after a restart, in order`() throws {
         try withDirectory { directory in
             let steps = writes(seed: 7, count: 60)

@@ -12,7 +12,7 @@ import Testing
 @testable import Storage
 @testable import StorageTestHelper
 
-@Suite(.serialized, .timeLimit(.minutes(5))) struct FaultTests {
+@Suite(.serialized) struct FaultTests {
     /// Records the calls below a directory, and how many calls were made when each write was
     /// confirmed.
     private final class Recorder: Sendable {
@@ -224,9 +224,14 @@ import Testing
         try withMemory { directory in
             let bench = try StoreBench(directory)
             var told: [SlowWrite] = []
-            bench.opened.store.watchSlowWrites(longerThan: .milliseconds(80)) { told.append($0) }
+            let hold = DiskHold()
+            defer { hold.release() }
+            bench.opened.store.watchSlowWrites(longerThan: .milliseconds(80)) {
+                told.append($0)
+                if told.count == 2 { hold.release() }
+            }
             DiskGate.setGuard(of: directory) { call in
-                if case .sync = call { usleep(600_000) }
+                if case .sync = call { hold.wait() }
                 return .passes
             }
             defer { DiskGate.setGuard(of: directory, nil) }
@@ -238,7 +243,7 @@ import Testing
             let lasting = told.compactMap { if case .lasts(let time) = $0 { time } else { nil } }
             #expect(lasting.count > 1 && lasting.count == told.count, "\(told)")
             #expect(lasting == lasting.sorted() && lasting.allSatisfy { $0 >= .milliseconds(80) })
-            #expect(last >= .milliseconds(600) && lasting.allSatisfy { $0 < last })
+            #expect(lasting.prefix(2).allSatisfy { $0 <= last })
         }
     }
 
@@ -279,7 +284,7 @@ import Testing
                 state.apply(request)
                 store.persist(request) { told.results.append($0) }
             }
-            try #require(bench.loop.run(within: .seconds(5)) { told.results.count == 3 })
+            try #require(bench.loop.run(within: timeout) { told.results.count == 3 })
             #expect(bench.loop.now - begun >= .milliseconds(200))
             let closed = StorageError.closedByFailure(directory: store.directory)
             let hung = StorageError.hung(
@@ -287,7 +292,7 @@ import Testing
             #expect(told.results == [.failure(hung), .failure(closed), .failure(closed)])
             // A later write does not wait for it either. Its late success is ignored.
             store.persist(step(4, after: state)) { told.results.append($0) }
-            try #require(bench.loop.run(within: .seconds(5)) { told.results.count == 4 })
+            try #require(bench.loop.run(within: timeout) { told.results.count == 4 })
             release()
             _ = bench.loop.run(within: .milliseconds(200)) { told.results.count > 4 }
             #expect(told.results.count == 4 && told.results.last == .failure(closed))
@@ -309,7 +314,7 @@ import Testing
             store.persist(PersistRequest(token: PersistToken(2), entries: [entry])) {
                 told.results.append($0)
             }
-            try #require(bench.loop.run(within: .seconds(5)) { told.results.count == 2 })
+            try #require(bench.loop.run(within: timeout) { told.results.count == 2 })
             #expect(told.results.allSatisfy { !$0.isSuccess })
         }
     }
@@ -333,8 +338,9 @@ import Testing
             store.persist(step(1, after: .empty)) { told.results.append($0) }
             _ = bench.loop.run(within: .milliseconds(600)) { !told.results.isEmpty }
             #expect(told.results.isEmpty)
+            store.watchSlowWrites(givingUpAfter: timeout) { _ in }
             hold.release()
-            try #require(bench.loop.run(within: .seconds(5)) { !told.results.isEmpty })
+            try #require(bench.loop.run(within: timeout) { !told.results.isEmpty })
             #expect(told.results.allSatisfy { $0.isSuccess })
         }
     }

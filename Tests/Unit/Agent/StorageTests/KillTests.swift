@@ -10,7 +10,7 @@ import Testing
 @testable import Storage
 @testable import StorageTestHelper
 
-@Suite(.serialized, .timeLimit(.minutes(5))) struct KillTests {
+@Suite(.serialized) struct KillTests {
     private static let helper: String = {
         guard let own = realpath("/proc/self/exe", nil) else { return "" }
         defer { free(own) }
@@ -33,7 +33,7 @@ import Testing
 
     @Test func `a store loses nothing if it is killed at any call that changes the disk`() throws {
         let confirmed = try expectAll(afterLives: 1...150) { directory, life in
-            try killedLife(["die", directory, "\(life)"], after: .seconds(10))
+            try killedLife(["die", directory, "\(life)"], after: timeout)
         }
         #expect(confirmed > 200, "the program hardly wrote")
     }
@@ -89,17 +89,18 @@ import Testing
         }
         _ = loop.run(within: pause) { end != nil }
         if end == nil { try child.kill(SIGKILL) }
-        try #require(loop.run(within: .seconds(10)) { end != nil })
+        try #require(loop.run(within: timeout) { end != nil })
         try #require(end == .signalled(SIGKILL), "\(String(describing: end))")
         while let number = nextNumber(from: ends[0]) { confirmed = number }
         return confirmed
     }
 
-    /// The next number that the program printed. Nil if it has ended, or is silent for ten seconds.
+    /// The next number that the program printed. Nil if it has ended, or is silent until the timeout.
     private func nextNumber(from pipe: Int32) -> UInt64? {
         var readable = pollfd(fd: pipe, events: Int16(POLLIN), revents: 0)
         var number: UInt64 = 0
-        return poll(&readable, 1, 10_000) == 1 && read(pipe, &number, 8) == 8 ? number : nil
+        return poll(&readable, 1, Int32(timeout / .milliseconds(1))) == 1
+            && read(pipe, &number, 8) == 8 ? number : nil
     }
 
     @Test func `a process whose disk hangs still ends, with its own exit code`() throws {
@@ -109,7 +110,7 @@ import Testing
             loop, ChildSpecification(executable: Self.helper, arguments: ["hang", "/"])
         ) { end = $0 }
         defer { withExtendedLifetime(child) {} }
-        let hasEnded = loop.run(within: .seconds(20)) { end != nil }
+        let hasEnded = loop.run(within: timeout) { end != nil }
         if !hasEnded { try child.kill(SIGKILL) }
         #expect(end == .exited(code: 6))
     }
@@ -127,7 +128,7 @@ import Testing
                     arguments: ["-m", "sh", "-c", script, "sh", directory, Self.helper])
             ) { end = $0 }
             defer { withExtendedLifetime(child) {} }
-            try #require(loop.run(within: .seconds(60)) { end != nil })
+            try #require(loop.run(within: timeout) { end != nil })
             #expect(end == .exited(code: 0))
         }
     }

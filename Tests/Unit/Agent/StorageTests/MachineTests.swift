@@ -10,7 +10,7 @@ import Testing
 @testable import EventLoop
 @testable import Storage
 
-@Suite(.serialized, .timeLimit(.minutes(1))) struct MachineTests {
+@Suite(.serialized) struct MachineTests {
     /// A directory that was used on machine 1.
     private func withUsedDirectory(
         _ body: (String, StateIdentity, DurableState) throws -> Void

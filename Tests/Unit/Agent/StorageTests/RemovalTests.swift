@@ -9,7 +9,7 @@ import Testing
 
 @testable import Storage
 
-@Suite(.serialized, .timeLimit(.minutes(1))) struct RemovalTests {
+@Suite(.serialized) struct RemovalTests {
     /// Paths below the directory. The first one is the whole directory.
     static let parts = ["", "/log", "/identity", "/lock"]
 
@@ -128,7 +128,7 @@ import Testing
     private func check(_ bench: StoreBench) throws -> DirectoryFinding {
         var found: DirectoryFinding?
         bench.opened.store.checkDirectory { found = $0 }
-        _ = bench.loop.run(within: .seconds(10)) { found != nil }
+        _ = bench.loop.run(within: timeout) { found != nil }
         return try #require(found)
     }
 }

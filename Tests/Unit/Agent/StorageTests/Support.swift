@@ -7,6 +7,9 @@ import Testing
 
 @testable import Storage
 
+/// The limit of every wait. It only ends a test that hangs.
+let timeout = Duration.seconds(90)
+
 /// A temporary directory that is removed after the test.
 func withDirectory(_ body: (String) throws -> Void) throws {
     var template = Array("/tmp/storage-test-XXXXXX".utf8CString)
@@ -38,7 +41,7 @@ struct StoreBench {
             opened.store.persist(request) { told.results.append($0) }
         }
         try #require(
-            loop.run(within: .seconds(10)) { told.results.count == requests.count },
+            loop.run(within: timeout) { told.results.count == requests.count },
             "the store did not complete")
         return told.results
     }

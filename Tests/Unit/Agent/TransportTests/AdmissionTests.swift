@@ -98,6 +98,7 @@ extension TransportTests {
             let (a, b) = (pair[0], pair[1])
             try a.start(loop, peers: [b]) {
                 $0.halfOpenLimit = 8
+                $0.handshakeLimit = timeout * 2
                 $0.peers = [:]
             }
             var closed = 0
@@ -121,7 +122,10 @@ extension TransportTests {
             let loop = try Loop()
             let pair = try agents(2, on: loop)
             let (a, b) = (pair[0], pair[1])
-            try a.start(loop, peers: []) { $0.handshakeRateLimit = 5 }
+            try a.start(loop, peers: []) {
+                $0.handshakeRateLimit = 5
+                $0.handshakeLimit = timeout * 2
+            }
             try a.transport?.setPeers([:], accepting: [b.node: b.endpoint])
             var closed = 0
             let flood = try (0..<40).map { _ in
@@ -130,7 +134,7 @@ extension TransportTests {
                 }
             }
             try b.start(loop, peers: [a])
-            #expect(loop.run(within: .seconds(4)) { closed >= 30 && b.isConnected(to: a) })
+            #expect(loop.run(within: timeout) { closed >= 30 && b.isConnected(to: a) })
             #expect(b.failed.isEmpty)
             withExtendedLifetime(flood) {}
         }
@@ -144,7 +148,7 @@ extension TransportTests {
             try impostor.start(loop, peers: [a])
             #expect(loop.run(within: timeout) { impostor.failed.count >= 2 })
             #expect(a.opened.isEmpty)
-            #expect(a.lines.contains { $0.contains("connects from 127.0.0.3, but the node list") })
+            #expect(a.lines.contains { $0.contains("connects from 127.78.0.3, but the node list") })
         }
 
         @Test func `an agent with a wrong node name is refused by both sides`() throws {

@@ -86,8 +86,10 @@ extension TransportTests {
         {
             let loop = try Loop()
             let (a, b) = try connectedPair(loop)
-            #expect(a.transport?.local.supersededStreams == 1)
-            #expect(b.transport?.local.supersededStreams == 1)
+            #expect(
+                loop.run(within: timeout) {
+                    [a, b].allSatisfy { $0.transport?.local.supersededStreams == 1 }
+                })
             #expect(a.opened.count == 1 && b.opened.count == 1)
             #expect(a.closed.isEmpty && b.closed.isEmpty)
         }
@@ -109,7 +111,7 @@ extension TransportTests {
                 loop.run(within: timeout) { pair.allSatisfy { $0.frames.count == count } },
                 "\(pair.map(\.frames.count)) of \(count) frames came")
             for agent in pair {
-                #expect(agent.transport?.local.supersededStreams == 1)
+                #expect(loop.run(within: timeout) { agent.transport?.local.supersededStreams == 1 })
                 #expect(agent.closed.isEmpty)
             }
         }

@@ -7,10 +7,11 @@ import EventLoop
 import Testing
 import Transport
 
-@Suite(.serialized, .timeLimit(.minutes(2)))
+@Suite(.serialized)
 struct TransportTests {}
 
-let timeout = Duration.seconds(10)
+/// The limit of every wait. It only ends a test that hangs.
+let timeout = Duration.seconds(90)
 
 func key(_ byte: UInt8) throws -> ClusterKey {
     try ClusterKey([UInt8](repeating: byte, count: 32))
@@ -93,7 +94,8 @@ final class Agent {
 /// Agents `a`, `b`, `c` and so on. Each has its own address and a port that was free just before.
 func agents(_ count: Int, on loop: Loop) throws -> [Agent] {
     try (0..<count).map { index in
-        let host = "127.0.0.\(index + 1)"
+        // Other suites take free ports of 127.0.0.1 at the same time.
+        let host = "127.78.0.\(index + 1)"
         let probe = try StreamListener(loop, on: Endpoint(host: host, port: 0)) { _ in }
         let endpoint = try #require(probe.endpoint)
         let name = String(UnicodeScalar(UInt8(ascii: "a") + UInt8(index)))

@@ -8,7 +8,7 @@ import Testing
 
 @testable import AgentCLI
 
-@Suite(.serialized, .timeLimit(.minutes(1)))
+@Suite(.serialized)
 struct ControlClientTests {
     @Test func `an agent that accepts the connection but does not answer is not called missing`()
         throws
@@ -43,7 +43,7 @@ struct ControlClientTests {
             at: "\(directory.path)/agent.sock", answers: [head + "|5\r\nhello\r\n0\r\n\r\n"])
         defer { agent.close() }
         var client = ControlClient(socket: agent.path)
-        client.timeout = .milliseconds(200)
+        client.timeout = .milliseconds(1500)
         var text = ""
         try client.stream("/v1/events") { text += $0 }
         #expect(text == "hello")
@@ -192,7 +192,7 @@ struct ControlClientTests {
 }
 
 /// Listens on a Unix socket. It answers each connection with the next text and closes it. `|` in a text means a pause
-/// of half a second. Later connections get no answer.
+/// of two seconds. Later connections get no answer.
 private final class CannedAgent {
     let path: String
     private let job: Job
@@ -217,7 +217,7 @@ private final class CannedAgent {
                 let count = read(connection, &bytes, bytes.count)
                 requests.append(String(decoding: bytes.prefix(max(0, count)), as: UTF8.self))
                 for (index, part) in answer.split(separator: "|").enumerated() {
-                    if index > 0 { usleep(500_000) }
+                    if index > 0 { sleep(2) }
                     _ = write(connection, String(part), part.utf8.count)
                 }
                 Glibc.close(connection)

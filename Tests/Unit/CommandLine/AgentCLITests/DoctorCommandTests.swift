@@ -8,7 +8,7 @@ import Testing
 
 @testable import AgentCLI
 
-@Suite(.serialized, .timeLimit(.minutes(1)))
+@Suite(.serialized)
 struct DoctorCommandTests {
     @Test func `a result that is not fresh is shown with its age`() throws {
         let report = try DoctorReport(json: [

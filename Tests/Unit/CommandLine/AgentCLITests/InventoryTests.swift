@@ -7,7 +7,7 @@ import Testing
 
 @testable import AgentCLI
 
-@Suite(.serialized, .timeLimit(.minutes(1)))
+@Suite(.serialized)
 struct InventoryTests {
     @Test func `the output shows the dies, the processes that use them, and missing values`() throws
     {

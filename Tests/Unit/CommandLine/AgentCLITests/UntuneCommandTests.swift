@@ -9,7 +9,7 @@ import Testing
 
 @testable import AgentCLI
 
-@Suite(.serialized, .timeLimit(.minutes(1)))
+@Suite(.serialized)
 struct UntuneCommandTests {
     private let node: PretendNode
     private var directory: String { node.directory + "/agent" }

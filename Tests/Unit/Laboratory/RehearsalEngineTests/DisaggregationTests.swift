@@ -11,22 +11,23 @@ import Testing
     private static let anyRank =
         "prefill_dp_rank=-1&prefill_cp_rank=-1&target_tp_rank=-1&target_pp_rank=-1"
 
-    @Test func `the bootstrap server answers before the model is loaded, and its route afterwards`()
-        throws
-    {
+    @Test(arguments: [("600", 503), ("0", 200)])
+    func `the bootstrap server answers before the model is loaded, and its route afterwards`(
+        loadSeconds: String, routeStatus: Int
+    ) throws {
         let deployment = try LiveDeployment(subnet: 70)
         let nodes = deployment.hosts(1...2)
         for rank in 0...1 {
             try deployment.launch(
                 Published.prefill(nodes, rank: rank, store: nodes[0])
-                    .with(environment: "GLM_REHEARSAL_LOAD_SECONDS", rank == 0 ? "0" : "1"))
+                    .with(environment: "GLM_REHEARSAL_LOAD_SECONDS", rank == 0 ? "0" : loadSeconds))
         }
         let route = "/route?\(Self.anyRank)"
         #expect(deployment.get(nodes[0], 8998, "/health").status.code == 200)
-        #expect(deployment.get(nodes[0], 8998, route).status.code == 503)
         #expect(deployment.get(nodes[0], 8998, "/route").status.code == 400)
-        deployment.waitUntilReady(1)
-        deployment.wait("the route") { deployment.get(nodes[0], 8998, route).status.code == 200 }
+        deployment.wait("the route") {
+            deployment.get(nodes[0], 8998, route).status.code == routeStatus
+        }
     }
 
     @Test func `an engine without its transfer store ends`() throws {
@@ -89,14 +90,14 @@ import Testing
             loop, at: endpoint, attempts: 3, log: log
         ) { successes.append($0) }
         registration.dial()
-        #expect(loop.run(within: .seconds(5)) { registration.isConnected })
+        #expect(loop.run(within: timeout) { registration.isConnected })
         let before = registration.stores
         #expect(before.count == 1)
         first.take()?.close()
-        #expect(loop.run(within: .seconds(5)) { !registration.isConnected })
+        #expect(loop.run(within: timeout) { !registration.isConnected })
         #expect(registration.stores == before)
         let second = try openTransferStore(loop, on: endpoint)
-        #expect(loop.run(within: .seconds(5)) { registration.isConnected })
+        #expect(loop.run(within: timeout) { registration.isConnected })
         #expect(registration.stores.count == 2 && registration.stores.first == before.first)
         #expect(successes == [true])
         second.close()

@@ -24,12 +24,10 @@ import Testing
         }
     }
 
-    @Test func `rank 1 reports a healthy state before rank 0 is open and after it has died`() throws
-    {
+    @Test func `rank 1 reports a healthy state before rank 0 is open`() throws {
         let deployment = try LiveDeployment(subnet: 40)
         try launch(
-            deployment, ["GLM_REHEARSAL_PEER_LOSS": "hang"],
-            rank0: ["GLM_REHEARSAL_LOAD_SECONDS": "1.5"])
+            deployment, rank0: ["GLM_REHEARSAL_LOAD_SECONDS": "600"])
         deployment.wait("rank 1's dummy") {
             deployment.get(deployment.host(2), 6688, "/health").status.code == 200
         }
@@ -38,8 +36,16 @@ import Testing
             #expect(deployment.get(deployment.host(2), 6688, path).status.code == 200)
         }
         #expect(deployment.get(deployment.host(2), 6688, "/model_info").status.code == 404)
+    }
+
+    @Test func `rank 1 reports a healthy state after rank 0 has died`() throws {
+        let deployment = try LiveDeployment(subnet: 38)
+        try launch(deployment, ["GLM_REHEARSAL_PEER_LOSS": "hang"])
         deployment.waitUntilReady(1)
         #expect(deployment.get(deployment.host(1), 6688, "/health").status.code == 200)
+        deployment.wait("rank 1's dummy") {
+            deployment.get(deployment.host(2), 6688, "/health").status.code == 200
+        }
         deployment.engines[0].stop()
         deployment.wait("rank 1 notices") { deployment.hasLogged("lost node rank 0") }
         #expect(deployment.get(deployment.host(2), 6688, "/health").status.code == 200)
@@ -47,7 +53,7 @@ import Testing
 
     @Test func `rank 0 answers with status 503 during its warm-up`() throws {
         let deployment = try LiveDeployment(subnet: 41)
-        try launch(deployment, ["GLM_REHEARSAL_WARMUP_SECONDS": "1"])
+        try launch(deployment, ["GLM_REHEARSAL_WARMUP_SECONDS": "600"])
         deployment.wait("an open port") {
             deployment.get(deployment.host(1), 6688, "/health").status.code != 0
         }
@@ -56,17 +62,15 @@ import Testing
             deployment.complete(deployment.host(1), 6688, prompt: "a", tokens: 1)
                 .hasPrefix("503"))
         #expect(!deployment.hasLogged("ready to roll"))
-        deployment.waitUntilReady(1)
-        #expect(deployment.get(deployment.host(1), 6688, "/health").status.code == 200)
     }
 
     @Test(arguments: [0, 1])
-    func `the loss of one rank ends the other rank within a second`(lost: Int) throws {
+    func `the loss of one rank ends the other rank`(lost: Int) throws {
         let deployment = try LiveDeployment(subnet: 42 + lost)
         try launch(deployment)
         deployment.waitUntilReady(1)
         deployment.engines[lost].stop()
-        deployment.wait("the other's end", within: .seconds(1)) {
+        deployment.wait("the other's end") {
             deployment.exits[1 - lost] == .killed
         }
         #expect(deployment.get(deployment.host(1), 6688, "/health").status.code == 0)

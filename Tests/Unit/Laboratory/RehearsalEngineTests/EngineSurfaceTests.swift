@@ -119,7 +119,7 @@ import Testing
 
     @Test func `an aborted request is answered with an error`() throws {
         let deployment = try LiveDeployment(subnet: 64)
-        let slow = ["GLM_REHEARSAL_TOKEN_SECONDS": "0.03"]
+        let slow = ["GLM_REHEARSAL_TOKEN_SECONDS": "0.5"]
         let (host, _) = try Self.loneMixed(deployment, slow)
         let client = try HTTPClient(deployment.loop)
         var answer: HTTPResponse?

@@ -7,6 +7,9 @@ import HTTP
 import RehearsalEngine
 import Testing
 
+/// The limit of every wait. It only ends a test that hangs.
+let timeout = Duration.seconds(90)
+
 final class LiveDeployment {
     let loop: Loop
     let subnet: Int
@@ -81,10 +84,10 @@ final class LiveDeployment {
 
     /// Runs the loop until the condition holds. Otherwise the test fails and shows the log.
     func wait(
-        _ what: String, within limit: Duration = .seconds(30),
+        _ what: String,
         at location: SourceLocation = #_sourceLocation, until condition: () -> Bool
     ) {
-        let holds = loop.run(within: limit, until: condition)
+        let holds = loop.run(within: timeout, until: condition)
         #expect(
             holds, "waited for \(what); the log ends with\n\(log(last: 30))",
             sourceLocation: location)
@@ -116,16 +119,16 @@ final class LiveDeployment {
             case .failure(let error): answer = .text("\(error)", status: HTTPStatus(0))
             }
         }
-        _ = loop.run(within: .seconds(30)) { answer != nil }
-        return answer ?? .text("no answer in half a minute", status: HTTPStatus(0))
+        _ = loop.run(within: timeout) { answer != nil }
+        return answer ?? .text("no answer within the timeout", status: HTTPStatus(0))
     }
 
     func get(_ host: String, _ port: Int, _ path: String) -> HTTPResponse {
-        send(HTTPClientRequest(.get, "http://\(host):\(port)\(path)", timeout: .seconds(25)))
+        send(HTTPClientRequest(.get, "http://\(host):\(port)\(path)", timeout: timeout))
     }
 
     func post(_ host: String, _ port: Int, _ path: String, _ body: JSONValue) -> HTTPResponse {
-        send(.json(.post, "http://\(host):\(port)\(path)", body, timeout: .seconds(25)))
+        send(.json(.post, "http://\(host):\(port)\(path)", body, timeout: timeout))
     }
 
     /// The text of a completion. For an error it starts with the status.
