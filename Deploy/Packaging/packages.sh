@@ -11,6 +11,10 @@ build_packages=(
 # shellcheck disable=SC2034  # for whoever sources this
 declare -A debian_name=([x86_64]=amd64 [aarch64]=arm64)
 
+# The description of glm-agent in its packages.
+# shellcheck disable=SC2034  # for whoever sources this
+summary="Makes Ascend nodes one SGLang serving cluster"
+
 say() { printf '==> %s\n' "$*"; }
 
 fail() {
