@@ -78,6 +78,8 @@ class NewNodes(NodesTest):
 
         # The fifth node has the program of a package, and joins later.
         shutil.copy(PROGRAM, fifth.path("/usr/bin/glm-agent"))
+        fifth.sh("export PATH=/usr/sbin:/usr/bin; cd /tmp; mkdir -p p/DEBIAN; printf '%s\\n' 'Package: glm-agent' 'Version: 1' "
+                 "'Architecture: all' >p/DEBIAN/control; dpkg-deb --build p; dpkg --install p.deb")
         unit = "/etc/systemd/system/glm-agent.service"
         fifth.path(unit).write_text(first.path(unit).read_text().replace("/usr/local/", "/usr/"))
         text = self.glm("config", "show").replace("\nnodes:\n", "\nnodes:\n  - {name: node-5, address: 198.18.0.5}\n")
@@ -88,7 +90,9 @@ class NewNodes(NodesTest):
         self.assertIn("\njoin: true", fifth.sh(f"cat {FILE}"))
         first.sh(add)
         wait_until("node-5 has joined", lambda: fifth.status()["ready"])
-        self.glm("upgrade", "-y", code=1, says=["a package owns the program on node-5", "rpm --upgrade"])
+        wheel = f"glm_agent-7-py3-none-linux_{platform.machine()}.whl"
+        self.glm("upgrade", "-y", wheel, code=1, says=[
+            "a package owns the program on node-5", "dpkg --install", f"<glm-agent-7-linux-{platform.machine()}.deb"])
 
 
 class ServingCluster(NodesTest):

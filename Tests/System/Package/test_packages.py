@@ -1,7 +1,11 @@
-"""The .deb and the .rpm on nodes with a real systemd. GLM_AGENT is the program in an unpacked archive."""
+"""The wheel, the .deb and the .rpm on nodes with a real systemd. GLM_AGENT is the program in an unpacked archive."""
 
+import json
+import os
 import platform
+import re
 import shutil
+import subprocess
 import unittest
 
 from nodes import HERE, PROGRAM, NodesTest, run
@@ -10,6 +14,7 @@ REPOSITORY = HERE.parents[2]
 # The database of rpm is empty on Debian, so it knows neither glibc nor a shell.
 TOOLS = {"deb": ("dpkg --install", "dpkg --purge"), "rpm": ("rpm --upgrade --nodeps", "rpm --erase")}
 PATH = "export PATH=/usr/sbin:/usr/bin HOME=/root; "
+(WHEEL,) = REPOSITORY.glob(f".build/dist/glm_agent-*_{platform.machine()}.whl")
 
 
 def engine(node):
@@ -54,6 +59,69 @@ class Packages(NodesTest):
         run(*self.network.inside("switch", "sh", "-c", f"cd {self.directory} && {command}"))
         self.assertIn("Version: 999", node.sh("dpkg --status glm-agent"))
         self.assertEqual(engine(node), first_engine)
+
+
+class Readme(NodesTest):
+    on_loopback = False
+
+    def test_three_commands_lead_from_the_wheel_to_a_cluster_that_answers(self):
+        section = (REPOSITORY / "README.md").read_text().split("\n## Install it\n")[1]
+        commands = re.search(r"(^    .*\n)+", section, re.M)[0].replace("\\\n", "").splitlines()
+        self.assertEqual(len(commands), 3)
+        shutil.copy(WHEEL, self.directory)
+        tools = self.directory / "venv/bin"
+        run("/usr/bin/python3", "-m", "venv", str(tools.parent))
+        (tools / "ssh").write_text('#!/bin/sh\nexec /usr/bin/ssh -F ssh "$@"\n')
+        (tools / "ssh").chmod(0o755)
+        for command in commands:
+            command = command.replace("glm-agent install", "glm-agent install --yes --engine rehearsal")
+            print("$", command.strip(), flush=True)
+            # This network has no package index.
+            subprocess.run(self.network.inside("switch", "bash", "-ec", command), cwd=self.directory, check=True,
+                           env={**os.environ, "PATH": f"{tools}:/usr/sbin:/usr/bin"}, stdin=subprocess.DEVNULL, timeout=400)
+
+        request = json.dumps({"model": "m", "prompt": "Hello", "max_tokens": 4})
+        answer = self.nodes[0].sh(f"curl -fsS --max-time 60 --json '{request}' http://127.0.0.1:6688/v1/completions")
+        self.assertTrue(json.loads(answer)["choices"][0]["text"])
+
+
+class PipOnNodes(NodesTest):
+    on_loopback = False
+
+    def pip_install(self, node, wheel, layout="posix_local"):
+        """The layout posix_local has the prefix /usr/local, and deb_system has /usr."""
+        shutil.copy(wheel, node.path("/tmp"))
+        node.sh(f"{PATH}DEB_PYTHON_INSTALL_LAYOUT={layout} python3 $(echo /usr/share/python-wheels/pip-*.whl)/pip "
+                f"install --break-system-packages --no-index --upgrade /tmp/{wheel.name}")
+
+    def new_wheel(self, architecture):
+        """The program and the unit end with the architecture, so that their checksums differ."""
+        tree = shutil.copytree(PROGRAM.parent.parent, self.directory / architecture)
+        for path in "bin/glm-agent", "lib/systemd/system/glm-agent.service":
+            with open(tree / path, "a") as file:
+                file.write(f"# for {architecture}\n")
+        run(f"{REPOSITORY}/Deploy/Packaging/wheel", str(tree), "999", architecture, str(self.directory))
+        return next(self.directory.glob(f"*_{architecture}.whl"))
+
+    def test_nodes_on_which_root_has_run_pip_are_installed_and_upgraded_from_wheels(self):
+        first, _, third, fourth = self.nodes
+        self.pip_install(first, WHEEL)
+        self.pip_install(third, WHEEL, "deb_system")
+        first.sh("test -x /usr/local/bin/glm-agent")
+        third.sh("test -x /usr/bin/glm-agent")
+        self.glm("install", "-y", "--engine", "rehearsal", "--model", "/data/m")
+        engines = list(map(engine, self.nodes))
+
+        fourth.sh("echo 'echo other' >/usr/local/bin/uname; chmod +x /usr/local/bin/uname")
+        wheels = [self.new_wheel(platform.machine()), self.new_wheel("other")]
+        self.pip_install(first, wheels[0])
+        self.glm("upgrade", "-y", wheels[0], code=2, says=["node-4 is other", "_other.whl"])
+        output = self.glm("upgrade", "-y", *wheels)
+        # pip has removed the old program of node-1, so the other nodes try the new one first.
+        self.assertEqual(re.findall(r"(\S+): done", output), ["node-2", "node-3", "node-4", "node-1"])
+        for node, architecture in zip(self.nodes, [platform.machine()] * 3 + ["other"]):
+            node.sh(f"tail -c 20 /proc/{node.agent()}/exe | grep -q 'for {architecture}'")
+        self.assertEqual(list(map(engine, self.nodes)), engines)
 
 
 if __name__ == "__main__":

@@ -27,7 +27,7 @@ func installNodes(_ invocation: Invocation) throws -> ExitCode {
             }
         }
         var files = try shared.files(replacing: current, adding: own)
-        if node[.program] == ProgramFiles.packaged {
+        if !node[.package].isEmpty {
             invocation.console.out("\(node.name) keeps the program of its package")
         } else {
             files.merge(try programs.files(for: node)) { $1 }
@@ -109,7 +109,7 @@ func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
     var programs = ProgramFiles(invocation)
     let nodes = try RemoteNode.connect(invocation)
     // A rollback would need the old package, which a node does not keep.
-    let packaged = nodes.filter { $0[.program] == ProgramFiles.packaged }
+    let packaged = nodes.filter { !$0[.package].isEmpty }
     guard packaged.isEmpty else {
         let names = packaged.map(\.name).joined(separator: ", ")
         invocation.console.outRaw(
@@ -212,7 +212,7 @@ extension OptionSpec {
 extension PositionalSpec {
     fileprivate static let archives = PositionalSpec(
         "ARCHIVE", optional: true, repeats: true, completion: .file,
-        "glm-agent-VERSION-linux-ARCH.tar.gz (default: this program)")
+        "a .whl or .tar.gz for each architecture (default: this program)")
     fileprivate static let configuration = PositionalSpec(
         "FILE", optional: true, completion: .file, "the configuration (default: that of this node)")
 }
@@ -231,7 +231,7 @@ extension CommandSpec {
         positionals: [.archives], ownExitCodes: [.notReady],
         examples: [
             "glm-agent install --nodes a,b,c,d --model /data/glm-5.1": "make a new cluster",
-            "glm-agent install --config agent.yaml glm-agent-*.tar.gz":
+            "glm-agent install --config agent.yaml glm_agent-*.whl":
                 "use your own file, on any architecture",
         ])
 
@@ -244,7 +244,7 @@ extension CommandSpec {
             """,
         options: [.config] + OptionSpec.updating, positionals: [.archives],
         ownExitCodes: [.notReady],
-        examples: ["glm-agent upgrade --nodes a,b,c,d glm-agent-*.tar.gz": "upgrade four nodes"])
+        examples: ["glm-agent upgrade --nodes a,b,c,d glm_agent-*.whl": "upgrade four nodes"])
 
     static let configuration = CommandSpec(
         name: "config", run: showOwnHelp,

@@ -17,10 +17,9 @@ struct FleetUpdate {
     init(_ invocation: Invocation, _ changes: [NodeChange]) throws {
         self.invocation = invocation
         nodes = changes.map(\.node)
-        // A node whose file was edited in place has no old file to roll back to. So the other nodes try it first.
+        // The nodes that can roll back try the change first.
         self.changes =
-            changes.filter { !$0.paths.isEmpty }
-            + changes.filter { $0.paths.isEmpty && !$0.isEmpty }
+            changes.filter(\.canRollBack) + changes.filter { !$0.canRollBack && !$0.isEmpty }
         limit = try invocation.waitLimit(or: .seconds(120))
     }
 

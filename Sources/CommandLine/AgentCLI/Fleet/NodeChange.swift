@@ -11,6 +11,8 @@ struct NodeChange {
     /// Whether the agent must start or restart.
     let starts: Bool
     let enables: Bool
+    /// False if the node already has what is new, because an editor or pip has replaced a file in place.
+    let canRollBack: Bool
     /// Hardened hosts do not run programs from /tmp or /var/tmp.
     let stage = "/usr/local/lib/glm-agent-stage-\(UInt32.random(in: 0...UInt32.max))"
     private let wanted: [String: NodeFile]
@@ -41,6 +43,9 @@ struct NodeChange {
         (self.node, self.wanted, self.found, self.paths) = (node, wanted, found, paths)
         starts = node.isStarted ? isOutdated : installs
         enables = installs && node[.enabled] != "enabled"
+        let hasNewProgram =
+            edited.contains(ProgramFiles.program) && !paths.contains(ProgramFiles.program)
+        canRollBack = !paths.isEmpty && !hasNewProgram
     }
 
     var isEmpty: Bool { paths.isEmpty && !starts && !enables }

@@ -1,4 +1,4 @@
-// The program, its unit and its manual for a node. They come from an archive, or else from the running program.
+// The program, its unit and its manual for a node. They come from an archive or a wheel, or else from the running program.
 
 import Base
 import EventLoop
@@ -8,8 +8,6 @@ struct ProgramFiles {
     static let program = "/usr/local/bin/glm-agent"
     static let unit = "/etc/systemd/system/glm-agent.service"
     static let share = "/usr/local/share"
-    /// The place of the program in a .deb or an .rpm.
-    static let packaged = "/usr/bin/glm-agent"
 
     /// Podman and nerdctl create containers themselves, so they need the rights that the unit removes.
     static let rightsForContainers = [
@@ -41,11 +39,13 @@ struct ProgramFiles {
         return files
     }
 
-    /// The shell command that upgrades the package of a node. The package is expected beside the named archive.
+    /// The shell command that upgrades the package of a node. The package is expected beside the named file.
     func packageUpgrade(of node: RemoteNode) -> String {
         let (system, kind) = ("-linux-\(node[.architecture]).", node[.package])
         let stems = invocation.arguments.positionals.compactMap { file in
-            file.ranges(of: system).last.map { String(file[..<$0.lowerBound]) }
+            (file.ranges(of: system).last ?? file.ranges(of: "-py3-").last).map {
+                String(file[..<$0.lowerBound]).replacing("glm_agent-", with: "glm-agent-")
+            }
         }
         let file = "\(stems.first ?? "glm-agent-\(programVersion)")\(system)\(kind)"
         let copy = "glm-agent-new.\(kind)"
@@ -59,14 +59,14 @@ struct ProgramFiles {
 
     private func load(for node: RemoteNode) throws -> [String: NodeFile] {
         let (archives, architecture) = (invocation.arguments.positionals, node[.architecture])
-        let suffix = "-linux-\(architecture).tar.gz"
-        let fitting = archives.filter { $0.hasSuffix(suffix) }
+        let (wheel, archive) = ("_\(architecture).whl", "-linux-\(architecture).tar.gz")
+        let fitting = archives.filter { $0.hasSuffix(wheel) || $0.hasSuffix(archive) }
         if fitting.count == 1 { return try unpack(fitting[0], node.loop) }
         let own = try ShellJob(node.loop, "this machine", command: "uname -m").value()
         guard archives.isEmpty, own == architecture + "\n" else {
             throw invocation.misuse(
-                "\(node.name) is \(architecture): name exactly one archive glm-agent-VERSION\(suffix)"
-            )
+                "\(node.name) is \(architecture): add exactly one file to the command, "
+                    + "glm_agent-*\(wheel) or glm-agent-*\(archive)")
         }
         let parser = ArgumentParser.glmAgent
         return [
@@ -82,9 +82,14 @@ struct ProgramFiles {
     private func unpack(_ archive: String, _ loop: Loop) throws -> [String: NodeFile] {
         let directory = try makeTemporaryDirectory("glm-agent")
         defer { try? Files.removeTree(directory) }
-        let tar = shellLine(["tar", "-xzf", archive, "-C", directory, "--strip-components=1"])
+        let (file, tree) = (shellQuoted(archive), shellQuoted(directory))
+        // A machine that has a wheel has Python, but often no unzip.
+        let extract =
+            archive.hasSuffix(".whl")
+            ? "python3 -m zipfile -e \(file) \(tree) && (cd \(tree) && mv *.data/data/* . && mv *.data/scripts bin)"
+            : "tar -xzf \(file) -C \(tree) --strip-components=1"
         let find = shellLine(["find", "\(directory)/share", "-type", "f", "-printf", "%P\\n"])
-        let shared = try ShellJob(loop, archive, command: "\(tar) && \(find)").value()
+        let shared = try ShellJob(loop, archive, command: "\(extract) && \(find)").value()
         var files = [
             Self.program: NodeFile(try Files.read("\(directory)/bin/glm-agent"), mode: "755"),
             Self.unit: NodeFile(

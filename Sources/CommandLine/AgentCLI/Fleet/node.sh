@@ -33,14 +33,21 @@ show_status() {
     ask glm-agent members --confirmed >/dev/null
 }
 
+# Prints the kind of the package that owns the program. pip can put a program into /usr/bin too.
+package() {
+    if [ "$(command -v glm-agent)" != /usr/bin/glm-agent ]; then return
+    elif dpkg --status glm-agent &>/dev/null; then echo deb
+    elif rpm --query glm-agent &>/dev/null; then echo rpm
+    fi
+}
+
 # Prints one line NAME=VALUE for each fact.
 survey() {
     local address port
     read -r _ _ address port <<<"$SSH_CONNECTION"
     printf '%s\n' "address=$address" "port=$port" "user=${SUDO_USER:-root}" "architecture=$(uname -m)" \
         "program=$(command -v glm-agent)" "version=$(glm-agent version)" "rsync=$(command -v rsync)" \
-        "package=$(dpkg --status glm-agent &>/dev/null && echo deb || echo rpm)" \
-        "runtime=$(command -v docker podman nerdctl | head -n 1)"
+        "package=$(package)" "runtime=$(command -v docker podman nerdctl | head -n 1)"
     [ -d /run/systemd/system ] || return 0
     printf '%s\n' "unit=$(unit ActiveState)" "enabled=$(unit UnitFileState)" \
         "started=$(date +%s -d "$(unit ExecMainStartTimestamp)")"
@@ -79,7 +86,8 @@ put() {
 # check STAGE PROGRAM CONFIGURATION prints the version and the warnings. Messages name the final paths.
 check() {
     local report
-    "$2" version || { echo "the program does not start here; use an archive for $(uname -m)" >&2 && exit 1; }
+    "$2" version ||
+        { echo "the program does not start here; it needs glibc 2.31, and a wheel or an archive for $(uname -m)" >&2 && exit 1; }
     report=$("$2" check --config "$3" 2>&1 >/dev/null | sed "s|$1/check||g; s/^glm-agent: //") ||
         { echo "$report" >&2 && exit 1; }
     echo "$report"
