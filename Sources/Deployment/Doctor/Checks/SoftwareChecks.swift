@@ -123,9 +123,12 @@ extension Checker {
             switch found.inventory.weights {
             case .known(let digest):
                 // A broken copy is reported already. In a comparison it would make the sound ones suspect.
-                if found.defects.allSatisfy({ $0.kind == .unreadable }) {
-                    digests.append((node, digest))
+                // A defect of all copies must not hide their differences.
+                let isComparable = found.defects.allSatisfy { defect in
+                    defect.kind == .unreadable
+                        || answered.allSatisfy { $0.1.defects.contains(defect) }
                 }
+                if isComparable { digests.append((node, digest)) }
             case .unknown where found.model?.isDirectory == false:
                 report(.unknown, node, "the model is no directory, so its files were not examined")
             case .unknown(let gap) where gap.kind == .notInstalled:

@@ -11,7 +11,8 @@ import Testing
 
     /// Both nodes have 64 GiB on each die and 1000 GB of memory. The defects are on the last `broken` nodes.
     private func cluster(
-        _ words: String, _ defects: [FileDefect] = [], broken: Int = 2, gigabytes: Int = 1
+        _ words: String, _ defects: [FileDefect] = [], broken: Int = 2, gigabytes: Int = 1,
+        filesDiffer: Bool = false
     ) throws -> ClusterExamination {
         let argv = "--model-path /data/glm-5.1 \(words)".split(separator: " ").map(String.init)
         return ClusterExamination(
@@ -24,7 +25,13 @@ import Testing
                 if number > 2 - broken { digest.contents?.defects = defects }
                 (inventory.weights, inventory.memoryBytes) = (.known(digest), 1_000_000_000_000)
                 node.model = ModelOptions(argv: argv, diesOnNode: 16)
-                let json = node.json.setting(["inventory"], to: inventory.json)
+                var json = node.json.setting(["inventory"], to: inventory.json)
+                if filesDiffer {
+                    let size: ArraySlice<Substring> = [
+                        "inventory", "weights", "files", "1", "bytes",
+                    ]
+                    json = json.setting(size, to: number.json)
+                }
                 return ExaminedNode(nodes[number - 1], .examined(try NodeExamination(json: json)))
             })
     }
@@ -43,6 +50,11 @@ import Testing
         let gate = try cluster(words, [FileDefect(part, "f", .pointer)]).gate(accepting: [])
         #expect(gate.contains { $0.effect == .blocks && $0.check == .weights } == blocks)
         #expect(nodes.allSatisfy { gate.obstacle(of: $0, among: nodes) == nil })
+    }
+
+    @Test func `a defect that all nodes share does not hide a file that differs`() throws {
+        let nodes = try cluster("", [FileDefect(.tokenizer, "f", .pointer)], filesDiffer: true)
+        #expect(DoctorReport(of: nodes).findings.contains { $0.evidence.contains("2 bytes") })
     }
 
     @Test func `a defect on one node makes only that node unfit`() throws {
