@@ -1,9 +1,10 @@
-// The file of `glm-agent why GROUP --bundle`: what a vendor asks for first in a bug report.
+// The file of `why GROUP --bundle` and `drill all`: what a vendor asks for first in a bug report.
 
 import Ascend
 import Base
 import ControlAPI
 import Doctor
+import EventLoop
 import Node
 import Planning
 import Profiles
@@ -11,49 +12,71 @@ import Profiles
 /// Collects the sections of a bundle.
 struct Bundle {
     private let control: ControlClient
-    private let status: ClusterStatus
+    private var status: ClusterStatus
     private let screen = Screen(colour: false, now: currentWallTime())
     private var sections = "glm-agent \(programVersion)\n"
     /// Some versions of firmware and kernels look like addresses.
     private var versions: [String] = []
 
-    /// `onProgress` gets the steps of the doctor, which takes some seconds.
-    init(
-        _ answer: WhyAnswer, from control: ControlClient, onProgress: @escaping (String) -> Void
-    ) throws {
-        let (status, screen) = (try control.status(), screen)
+    init(from control: ControlClient, status: ClusterStatus) {
         self.control = control
         self.status = status
-        let ranks = status.allGroups.first { $0.name == answer.group }?.ranks ?? []
-        let nodes = (ranks.map(\.node) + [answer.lastFailure?.node].compactMap { $0 }).uniqued
-        add("why") {
-            WhyView(answer: answer, screen: screen, showsEvidence: true).text
-                + answer.starts.text(on: screen)
+    }
+
+    /// Adds what the cluster knows about these groups, their nodes and the named nodes. `onProgress` gets the steps of
+    /// the doctor, which takes some seconds.
+    mutating func collect(
+        groups: [String], nodes named: [String] = [], onProgress: @escaping (String) -> Void
+    ) {
+        let (control, screen) = (control, screen)
+        let current = Result { try control.status() }
+        if case .success(let current) = current { status = current }
+        var (nodes, logs) = (named, [String]())
+        for group in groups {
+            let ranks = status.allGroups.first { $0.name == group }?.ranks ?? []
+            nodes += ranks.map(\.node)
+            add("why \(group)") {
+                let answer = try control.why(group)
+                nodes += [answer.lastFailure?.node].compactMap { $0 }
+                for generation in [answer.lastFailure?.generation, answer.generation] {
+                    guard let generation else { continue }
+                    logs += ranks.map { "\(group).g\(generation).r\($0.rank)" }
+                }
+                return WhyView(answer: answer, screen: screen, showsEvidence: true).text
+                    + answer.starts.text(on: screen)
+            }
         }
-        for node in nodes { addVersions(of: node) }
+        for node in nodes.uniqued { addVersions(of: node) }
         add("doctor") {
             let report: DoctorReport = try control.last("/v1/doctor", onProgress: onProgress)
             return DoctorView(doctorReport: report, screen: screen).text
         }
-        add("status") { status.json.pretty }
+        add("status") { try current.get().json.pretty }
         add("events") { try control.events().suffix(100).map { EventView().text(of: $0) }.text }
         add("profile") { try control.deployment().profile.yaml }
-        for generation in [answer.lastFailure?.generation ?? answer.generation, answer.generation]
-            .uniqued
-        {
-            for rank in ranks { addLog("\(answer.group).g\(generation).r\(rank.rank)") }
-        }
-        for node in (nodes + [status.leader ?? status.node]).uniqued {
-            addLog(NodeID(node).agentLogName)
+        logs += (nodes + [status.leader ?? status.node]).map { NodeID($0).agentLogName }
+        for name in logs.uniqued { addLog(name) }
+    }
+
+    /// Writes the sections so far, with addresses and secrets replaced.
+    func write(to path: String) throws {
+        let text = redacted(sections, hosts: status.members.map(\.address), versions: versions)
+        do throws(UVError) {
+            try Files.replace(path, with: Array(text.utf8), permissions: 0o600)
+        } catch {
+            throw CommandFailure(
+                "\(path) cannot be written: \(error.message)",
+                whatToDo: "Name another file with --output.", exitCode: .failure)
         }
     }
 
-    var text: String {
-        redacted(sections, hosts: status.members.map(\.address), versions: versions)
+    static func advice(for path: String) -> String {
+        "Wrote \(path). Addresses and secrets are replaced.\n"
+            + "Read it before you publish it: it has node names and paths, and logs may have prompts.\n"
     }
 
     /// A lost node must not prevent the report about its loss.
-    private mutating func add(_ title: String, _ content: () throws -> String) {
+    mutating func add(_ title: String, _ content: () throws -> String) {
         sections += "\n===== \(title)\n"
         do { sections += try content() } catch { sections += "not available: \(error)\n" }
     }

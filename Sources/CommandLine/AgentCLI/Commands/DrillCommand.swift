@@ -14,6 +14,7 @@ extension CommandSpec {
         summary: "kill or freeze an engine or agent, and measure the repair",
         discussion: """
             WHAT is one of
+              all            every kind of drill once, the cheapest first; writes one report
               kill-shard     SIGKILL to the main process of an engine; TARGET is GROUP/RANK
               freeze-shard   SIGSTOP to all processes of an engine, as if the driver hangs
               thaw-shard     ends a freeze; a drill does this itself if nobody notices it
@@ -27,16 +28,22 @@ extension CommandSpec {
             The report shows how long each part of the restart took: from the failure until its detection,
             until all ranks had ended, until the next launch, and until the group served. The drill of an
             agent passes if no engine restarts. The exit code is 1 if the drill does not pass.
+
+            `all` lists its drills with their cost, and asks once. It stops at the first drill that does not
+            pass. Its report also has versions, the doctor's findings, events and logs, with addresses and
+            secrets replaced.
             """,
-        options: [.socket, .json, .yes, .freezeTime, .drillLimit],
+        options: [.socket, .json, .yes, .preview, .freezeTime, .drillLimit, .drillReport],
         positionals: [
             PositionalSpec(
-                "WHAT", optional: true, completion: .words(DrillKind.allCases.map(\.rawValue)),
+                "WHAT", optional: true,
+                completion: .words(["all"] + DrillKind.allCases.map(\.rawValue)),
                 "what to do (default: print this help)"),
             PositionalSpec(
                 "TARGET", optional: true, completion: .shardOrNode, "GROUP/RANK, or NODE"),
         ],
         examples: [
+            "glm-agent drill all": "try a new cluster before it gets users",
             "glm-agent drill kill-shard decode-0/1": "kill one rank; its group must restart",
             "glm-agent drill freeze-shard prefill-0/0 --yes --json": "for a script",
             "glm-agent drill kill-agent node-2": "kill an agent; no engine may restart",
@@ -44,6 +51,15 @@ extension CommandSpec {
 }
 
 func runDrill(_ invocation: Invocation) throws -> ExitCode {
+    if invocation.subject == "all" {
+        guard invocation.arguments.positional(1) == nil else {
+            throw invocation.misuse("all chooses its targets itself")
+        }
+        return try runAllDrills(invocation)
+    }
+    guard !invocation.arguments.has(.drillReport), !invocation.arguments.has(.preview) else {
+        throw invocation.misuse("only `drill all` has --output and --dry-run")
+    }
     guard let what = DrillKind(rawValue: invocation.subject) else {
         invocation.console.show(ArgumentParser.glmAgent.help(of: .drill))
         return .success
@@ -52,10 +68,21 @@ func runDrill(_ invocation: Invocation) throws -> ExitCode {
         let form = what.isOfShard ? "GROUP/RANK, as prefill-0/1" : "NODE"
         throw invocation.misuse("\(what.rawValue) needs a target: \(form)")
     }
-    let order = DrillOrder(
-        what: what, target: target, seconds: try invocation.number(.freezeTime, in: 1...60) ?? 10,
-        limit: try invocation.waitLimit(or: .seconds(what.isOfShard ? 3600 : 120)))
-    return try run(order, invocation)
+    let order = try DrillOrder(what, target, invocation)
+    if let unknown = order.unknownTarget(in: try invocation.control.status()) {
+        throw invocation.misuse(unknown)
+    }
+    guard what != .thawShard else {
+        return invocation.show(try invocation.control.inject(order)) { _ in "\(target) goes on\n" }
+    }
+    if !invocation.arguments.has(.yes) {
+        let interrupts = try order.isOfShard && invocation.control.failureInterrupts(order.group)
+        let outage = interrupts ? ". No request is answered until it serves again" : ""
+        guard try invocation.confirms(order.warning + outage) else { return .failure }
+    }
+    let (report, text) = try perform(order, invocation)
+    invocation.show(report) { _ in text }
+    return report.passed ? .success : .failure
 }
 
 /// A requested drill.
@@ -66,6 +93,7 @@ struct DrillOrder {
     let limit: Duration
 
     var isOfShard: Bool { what.isOfShard }
+    var title: String { "\(what.rawValue) \(target)" }
 
     /// The group of a shard: `decode-0` for `decode-0/1`.
     var group: String { String(target.prefix { $0 != "/" && $0 != "." }) }
@@ -96,34 +124,40 @@ struct DrillOrder {
     }
 }
 
-private func run(_ order: DrillOrder, _ invocation: Invocation) throws -> ExitCode {
-    let before = try invocation.control.status()
-    if let unknown = order.unknownTarget(in: before) { throw invocation.misuse(unknown) }
-    let lastEvent = try invocation.control.events().last?.sequence ?? 0
-    if order.what != .thawShard, !invocation.arguments.has(.yes) {
-        var warning = order.warning
-        if order.isOfShard {
-            // For clients, a failure is like a restart at once.
-            let body = OrderBody(group: order.group, dryRun: true, atOnce: true)
-            let restart: PreviewAnswer = try invocation.control.post("/v1/restart", body)
-            if restart.preview.interrupts {
-                warning += ". No request is answered until it serves again"
-            }
-        }
+extension DrillOrder {
+    /// A drill with the times of the command line.
+    init(_ what: DrillKind, _ target: String, _ invocation: Invocation) throws {
+        self.init(
+            what: what, target: target,
+            seconds: try invocation.number(.freezeTime, in: 1...60) ?? 10,
+            limit: try invocation.waitLimit(or: .seconds(what.isOfShard ? 3600 : 120)))
+    }
+}
 
-        guard try invocation.confirms(warning) else { return .failure }
+extension ControlClient {
+    /// Whether no request is answered while the group is down. For clients, a failure is like a restart at once.
+    func failureInterrupts(_ group: String) throws -> Bool {
+        let body = OrderBody(group: group, dryRun: true, atOnce: true)
+        return (try post("/v1/restart", body) as PreviewAnswer).preview.interrupts
     }
-    let injection: DrillAnswer = try invocation.control.post(
-        "/v1/drill",
-        DrillBody(what: order.what, target: order.target, seconds: UInt64(order.seconds)))
+
+    fileprivate func inject(_ order: DrillOrder) throws -> DrillAnswer {
+        let body = DrillBody(what: order.what, target: order.target, seconds: UInt64(order.seconds))
+        return try post("/v1/drill", body)
+    }
+}
+
+/// Causes the fault, and waits for the result.
+func perform(_ order: DrillOrder, _ invocation: Invocation) throws -> (
+    report: DrillReport, text: String
+) {
+    let before = try invocation.control.status()
+    let lastEvent = try invocation.control.events().last?.sequence ?? 0
+    let injection = try invocation.control.inject(order)
     var watch = DrillWatch(order: order, before: before, lastEvent: lastEvent, injection: injection)
-    guard order.what != .thawShard else {
-        return invocation.show(injection) { _ in "\(order.target) goes on\n" }
-    }
-    if !invocation.isJSON { invocation.console.show(watch.opening) }
+    invocation.prose?.show(watch.opening)
     let report = try follow(&watch, invocation)
-    invocation.show(report) { _ in watch.text(of: report) }
-    return report.passed ? .success : .failure
+    return (report, watch.text(of: report))
 }
 
 /// Polls the cluster until the drill has a result. The agent that is asked may itself be the target.

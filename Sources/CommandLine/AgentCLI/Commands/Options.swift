@@ -24,6 +24,9 @@ extension OptionSpec {
     static let drillLimit = OptionSpec(
         "timeout", value: "DURATION",
         "how long to wait for the result, such as 90s (default: 1h; for an agent, 2m)")
+    static let drillReport = OptionSpec(
+        "output", value: "FILE", completion: .file,
+        "the report of `all` (default: glm-agent-drills.txt)")
     static let diff = OptionSpec(
         "diff", value: "FILE", completion: .file,
         "show what this configuration file would change, and which groups would restart")

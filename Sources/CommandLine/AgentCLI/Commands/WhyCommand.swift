@@ -4,7 +4,6 @@ import Supervision
 import Base
 import ClusterState
 import ControlAPI
-import EventLoop
 import Node
 import Planning
 import Profiles
@@ -40,18 +39,9 @@ func showWhy(_ invocation: Invocation) throws -> ExitCode {
         return answer.state == .ready ? .success : .notReady
     }
     let path = arguments[.bundleFile] ?? "why-\(answer.group).txt"
-    let text = try Bundle(answer, from: invocation.control, onProgress: invocation.console.complain)
-        .text
-    do throws(UVError) {
-        try Files.replace(path, with: Array(text.utf8), permissions: 0o600)
-    } catch {
-        throw CommandFailure(
-            "\(path) cannot be written: \(error.message)",
-            whatToDo: "Name another file with --output.", exitCode: .failure)
-    }
+    var bundle = Bundle(from: invocation.control, status: try invocation.control.status())
+    bundle.collect(groups: [answer.group], onProgress: invocation.console.complain)
+    try bundle.write(to: path)
     struct Written: Encodable { let file: String }
-    return invocation.show(Written(file: path)) { _ in
-        "Wrote \(path). Addresses and secrets are replaced.\n"
-            + "Read it before you publish it: it has node names and paths, and logs may have prompts.\n"
-    }
+    return invocation.show(Written(file: path)) { _ in Bundle.advice(for: path) }
 }

@@ -82,7 +82,7 @@ struct DrillWatch {
             injection.processes.count > 3
             ? "\(injection.processes.count) processes"
             : "process \(injection.processes.map(String.init).joined(separator: ", "))"
-        return "\(order.what.rawValue) \(order.target) on \(injection.node): \(processes) at "
+        return "\(order.title) on \(injection.node): \(processes) at "
             + "\(injection.injectedAt)\n"
     }
 
@@ -137,8 +137,7 @@ struct DrillWatch {
     private var progress: String {
         if trouble != nil { return "the agent asked does not answer" }
         guard order.isOfShard else {
-            return
-                "lost: \(lostAt == nil ? "not noticed yet" : "noticed"); back: \(isBack ? "yes" : "no")"
+            return lostAt == nil ? "not noticed yet" : isBack ? "the agent is back" : "noticed"
         }
         guard record != nil else { return "not noticed yet" }
         return parts.map { "\($0.name) \(time($0.seconds, or: "…"))" }.joined(separator: ", ")
