@@ -57,6 +57,24 @@ extension EndToEnd {
             }
         }
     }
+
+    @Suite struct RehearsalKeyTests {
+        @Test func `a key takes a node away, the spare serves, and the key brings the node back`() {
+            let terminal = Terminal(
+                columns: 200, rows: 70, running: "\(Command.program) rehearse --spares 1")
+            defer { terminal.close() }
+            _ = terminal.screen { $0.contains("Press x to take node-4 away") }
+            terminal.press("x")
+            _ = terminal.screen {
+                $0.contains("node-4 is away") && $0.contains(/serving +yes/)
+                    && $0.contains(/1  node-5  ready/)
+            }
+            terminal.press("x")
+            _ = terminal.screen {
+                $0.contains("Press x to take node-5 away") && $0.contains(/node-4 .* alive/)
+            }
+        }
+    }
 }
 
 /// A program that runs in a terminal of a given size.

@@ -46,7 +46,7 @@ def ask(url, body=None, over=None):
 @contextlib.contextmanager
 def rehearsal():
     with tempfile.TemporaryDirectory() as directory:
-        command = [PROGRAM, "rehearse", "--count", str(len(NODES)), "--dir", directory, "--profile", PROFILE]
+        command = [PROGRAM, "rehearse", "--spares", "1", "--dir", directory, "--profile", PROFILE]
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
             try:
                 output = ""

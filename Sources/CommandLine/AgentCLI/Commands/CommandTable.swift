@@ -260,9 +260,9 @@ extension CommandSpec {
             leader, plan, and launch the built-in engine. Then the command sends a request through the router,
             and compares the answer with the known correct one. Each node has its files in DIR/NODE. To ask
             a node, use `glm-agent status --socket DIR/NODE/agent.sock`. When the command ends, it stops
-            everything that it has started.
+            everything that it has started. In the live view, the key x takes a node away or brings it back.
             """,
-        options: [.profileFile, .once, .directory, .nodeCount, .keyFile, .timeLimit, .json],
+        options: [.profileFile, .once, .directory, .spares, .keyFile, .timeLimit, .json],
         positionals: [
             PositionalSpec(
                 "PROFILE", optional: true, completion: .profile,

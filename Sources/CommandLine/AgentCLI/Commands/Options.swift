@@ -77,8 +77,8 @@ extension OptionSpec {
     static let keyFile = OptionSpec(
         "api-key-file", value: "FILE", completion: .file,
         "let the router demand the key in this file")
-    static let nodeCount = OptionSpec(
-        "count", value: "N", "how many nodes; those that the profile does not need are spares")
+    static let spares = OptionSpec(
+        "spares", value: "N", "start N more nodes than the profile needs")
     static let dryRun = OptionSpec(
         "dry-run", "print the command and its differences from the publication; run nothing")
     static let requests = OptionSpec(

@@ -16,12 +16,7 @@ func runRehearsal(_ invocation: Invocation) throws -> ExitCode {
     }
     // A key that cannot be read would only show as a router that does not start.
     _ = try profile.clientKey()
-    let needed = profile.nodesNeeded
-    let count = try invocation.number(.nodeCount, in: 1...250) ?? needed
-    guard count >= needed else {
-        throw invocation.misuse(
-            "--count \(count): \(profile.name) needs \(counted(needed, "node"))")
-    }
+    let count = try profile.nodesNeeded + (invocation.number(.spares, in: 0...200) ?? 0)
     let limit = try invocation.waitLimit(or: .seconds(120))
     let named = invocation.arguments[.directory]
     if let named { try Files.makeDirectories(named, permissions: 0o700) }
@@ -58,13 +53,26 @@ private func stay(_ cluster: RehearsalCluster, _ console: Console) {
         if !console.isTerminal { console.out(kill) }
     }
     while !cluster.isInterrupted, cluster.failedAgent == nil {
-        if console.isTerminal, let status = cluster.status() {
-            let page = "In a browser: \(status.page.shown)"
-            live.draw(status, below: ([hint, page] + Array(kills.suffix(3))).text + "\n")
+        let status = console.isTerminal ? cluster.status() : nil
+        // The last rank of the last group is a decode rank, if there is one.
+        let victim = status?.groups.last { $0.role.isEngine }?.ranks.last?.node
+        if let status {
+            let key =
+                cluster.absent.map { "\($0.name) is away. Press x to bring it back." }
+                ?? victim.map { "Press x to take \($0) away, as a power failure would." }
+            let head = [hint, "In a browser: \(status.page.shown)", key].compactMap { $0 }
+            live.draw(status, below: (head + Array(kills.suffix(3))).text + "\n")
         }
         for _ in 0..<10 where !cluster.isInterrupted {
-            live.pause(.milliseconds(100))
+            let keys = live.pause(.milliseconds(100), readsKeys: console.isTerminal)
             cluster.wait(.milliseconds(1))
+            guard keys.contains("x") else { continue }
+            if cluster.absent != nil {
+                cluster.bringBack()
+            } else if let victim {
+                cluster.takeAway(victim)
+            }
+            break
         }
     }
     if let failed = cluster.failedAgent {

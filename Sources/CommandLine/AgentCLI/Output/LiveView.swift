@@ -33,16 +33,20 @@ final class LiveView {
     }
 
     /// Waits for about this time. The user can scroll meanwhile, if the text is too high.
-    func pause(_ duration: Duration) {
+    /// - Returns: what the user has typed. Without `readsKeys`, keys are read only while the text is too high.
+    @discardableResult func pause(_ duration: Duration, readsKeys: Bool = false) -> String {
         let end = currentInstant() + duration
+        var typed = ""
         while currentInstant() < end {
-            guard lines.count > drawn?.lines ?? 0 else {
+            guard readsKeys || lines.count > drawn?.lines ?? 0 else {
                 usleep(20_000)
                 continue
             }
-            let keys = readKeys()
-            if !keys.isEmpty { scroll(by: String(decoding: keys, as: UTF8.self)) }
+            let keys = String(decoding: readKeys(), as: UTF8.self)
+            if !keys.isEmpty { scroll(by: keys) }
+            typed += keys
         }
+        return typed
     }
 
     /// Scrolls by the arrow keys, Page Up and Page Down, as the terminal sends them.

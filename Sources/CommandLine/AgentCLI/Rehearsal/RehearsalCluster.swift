@@ -25,6 +25,8 @@ final class RehearsalCluster {
     private var agents: [Agent] = []
     private var kills = AgentKills()
     private(set) var isInterrupted = false
+    /// The node that `takeAway` has ended.
+    private(set) var absent: RehearsalSite.Node?
     private var signals: [SignalWatcher] = []
 
     /// The same delay as in the systemd unit (RestartSec), so that the other agents notice.
@@ -85,7 +87,7 @@ final class RehearsalCluster {
 
     /// Restarts an agent that a drill has killed, as systemd would do. Any other end is a failure.
     private func ended(_ node: RehearsalSite.Node, _ exit: ChildExit) {
-        guard let onKill, exit == .signalled(SIGKILL),
+        guard let onKill, node != absent, exit == .signalled(SIGKILL),
             let index = agents.firstIndex(where: { $0.node == node }),
             kills.mayRestart(after: node.name, at: loop.now)
         else { return }
@@ -103,6 +105,21 @@ final class RehearsalCluster {
         agents[index].restart = nil
     }
 
+    /// Kills the agent of a node and all that it has started.
+    func takeAway(_ name: String) {
+        guard let index = agents.firstIndex(where: { $0.node.name == name }) else { return }
+        absent = agents[index].node
+        agents[index].restart = nil
+        try? agents[index].process.kill(SIGKILL)
+        _ = killLeftovers(in: agents[index].node.directory)
+    }
+
+    func bringBack() {
+        guard let index = agents.firstIndex(where: { $0.node == absent }) else { return }
+        startAgain(index)
+        absent = nil
+    }
+
     /// Waits until an agent ends, the time is over, or the user interrupts.
     func wait(_ limit: Duration) {
         _ = loop.run(within: limit) { isInterrupted || failedAgent != nil }
@@ -110,7 +127,7 @@ final class RehearsalCluster {
 
     /// The first agent that has ended by itself; nil if all run or will be restarted.
     var failedAgent: (node: RehearsalSite.Node, exit: ChildExit)? {
-        for agent in agents where agent.restart == nil {
+        for agent in agents where agent.restart == nil && agent.node != absent {
             if let exit = agent.process.exit { return (agent.node, exit) }
         }
         return nil
@@ -171,11 +188,16 @@ final class RehearsalCluster {
         if !endAgents(by: SIGTERM, within: .seconds(8)) {
             _ = endAgents(by: SIGKILL, within: .seconds(2))
         }
-        var left = leftovers()
+        return killLeftovers(in: site.directory)
+    }
+
+    /// Returns the processes that remain.
+    private func killLeftovers(in directory: String) -> [ProcessEntry] {
+        var left = leftovers(in: directory)
         for _ in 0..<20 where !left.isEmpty {
             for process in left { process.identity.send(signal: SIGKILL) }
             _ = loop.run(within: .milliseconds(100)) { false }
-            left = leftovers()
+            left = leftovers(in: directory)
         }
         return left
     }
@@ -188,29 +210,29 @@ final class RehearsalCluster {
 
     private func stopDeployment() {
         guard order("/v1/stop") else { return }
-        _ = loop.run(within: .seconds(10)) { leftovers().allSatisfy(isAgent) }
+        _ = loop.run(within: .seconds(10)) { leftovers(in: site.directory).allSatisfy(isAgent) }
     }
 
     private func isAgent(_ process: ProcessEntry) -> Bool {
         agents.contains { $0.process.pid == process.processID }
     }
 
-    /// All processes of this rehearsal. They have its directory in their stamp, or they are shims with a shard's
+    /// All processes of this rehearsal, or of one node. They have its directory in their stamp, or they are shims with a shard's
     /// directory there.
-    private func leftovers() -> [ProcessEntry] {
+    private func leftovers(in directory: String) -> [ProcessEntry] {
         ProcessTable().entries.filter { process in
             guard process.processID != getpid(), !process.hasEnded else { return false }
-            let stamp = "\(Stamp.state)=\(site.directory)/"
+            let stamp = "\(Stamp.state)=\(directory)/"
             return process.environment.contains { ($0 + "/").hasPrefix(stamp) }
-                || isShim(process)
+                || isShim(process, in: directory)
         }
     }
 
     /// A shim has no stamp, but the shard's directory is among its arguments.
-    private func isShim(_ process: ProcessEntry) -> Bool {
+    private func isShim(_ process: ProcessEntry, in directory: String) -> Bool {
         let words = process.arguments
         return words.count >= 3 && ["shim", "shim-exec", "run"].contains(words[1])
-            && words.dropFirst(2).contains { $0.hasPrefix(site.directory + "/") }
+            && words.dropFirst(2).contains { $0.hasPrefix(directory + "/") }
             && process.isThisProgram
     }
 

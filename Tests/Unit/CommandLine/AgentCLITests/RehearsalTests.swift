@@ -198,7 +198,7 @@ import YAML
     }
 
     @Test(arguments: [
-        "rehearse --count 0", "rehearse --count many", "rehearse --timeout -1", "rehearse nothing",
+        "rehearse --spares 201", "rehearse --spares x", "rehearse --timeout -1", "rehearse nothing",
         "rehearse --dir", "render", "render x --nodes a --interface b --model /c",
         "profiles show nothing", "profiles validate /nonexistent.yaml",
     ])
