@@ -64,7 +64,7 @@ class Lab:
         self.stranger = count + spares + 1
         self.network = Network(f"glm-{directory.name}", SUBNET, self.stranger)
         self.agents, self.lost, self.apart = {}, [], []
-        self.last_status = {}
+        self.address, self.last_status = ADDRESS, {}
         self.settings = settings | {
             "cluster": "outage", "endpoint": f"{ADDRESS}:{PORT}", "model_path": "/nonexistent/weights",
             "nodes": [{"name": f"node-{n}", "address": self.network.address(n)} for n in self.nodes],
@@ -139,6 +139,15 @@ class Lab:
             return {}
         self.last_status = status
         return status
+
+    def is_ready(self):
+        return self.status().get("ready")
+
+    def finish(self):
+        """Checks what must hold at the end of every scenario."""
+        self.step_await_holders(1, 2)
+        if self.has_mixed():
+            raise LabError("a request passed between engines with different weights")
 
     def ready_groups(self):
         return sum(group["state"] == "ready" and group["role"] != "store" for group in self.status().get("groups", []))

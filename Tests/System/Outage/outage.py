@@ -17,7 +17,8 @@ import sys
 import tempfile
 import time
 
-from lab import ADDRESS, LOAD_SECONDS, PORT, Lab, LabError, wait_for
+from lab import LOAD_SECONDS, PORT, Lab, LabError, wait_for
+from scripts import ScriptLab
 
 HERE = pathlib.Path(__file__).resolve().parent
 # A scenario ends when no chat has failed for CALM_SECONDS, but not before WATCH_SECONDS after its last step.
@@ -27,10 +28,10 @@ ROW = "{:7}{:62}{:>15}{:>7}{:>8}{:>8}   {}"
 
 def measure(lab, scenario):
     """Returns the seconds without an answer (None for never again), the loads, the failed chats and the ready groups."""
-    wait_for("the cluster to be ready", lambda: lab.status().get("ready"), 180)
+    wait_for("the cluster to be ready", lab.is_ready, 180)
     path = lab.directory / "client.jsonl"
     with open(path, "ab") as file:
-        command = lab.network.inside("switch", sys.executable, str(HERE / "client.py"), ADDRESS, str(PORT))
+        command = lab.network.inside("switch", sys.executable, str(HERE / "client.py"), lab.address, str(PORT))
         client = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=file)
 
     def chats():
@@ -52,9 +53,7 @@ def measure(lab, scenario):
         while not is_calm() and time.monotonic() < deadline:
             time.sleep(1)
         ended = time.monotonic()
-    lab.step_await_holders(1, 2)
-    if lab.has_mixed():
-        raise LabError("a request passed between engines with different weights")
+    lab.finish()
     answers = sorted(chat["ended"] for chat in chats() if chat["is_short"] and not chat["error"])
     times = [max(t for t in answers if t <= begun), *(t for t in answers if begun < t < ended), ended]
     gap = None if ended - times[-2] > CALM_SECONDS else max(b - a for a, b in zip(times, times[1:]))
@@ -65,15 +64,18 @@ def judge(program, scenario):
     """Whether the scenario meets its goal, and its row of the table."""
     directory = pathlib.Path(tempfile.mkdtemp(prefix="outage-"))
     try:
-        with Lab(program, scenario["layout"], scenario.getint("spares"), scenario["router"], directory) as lab:
+        kind = ScriptLab if scenario.getboolean("scripts") else Lab
+        with kind(program, scenario["layout"], scenario.getint("spares"), scenario["router"], directory) as lab:
             try:
                 gap, loads, failed, groups = measure(lab, scenario)
             finally:
-                (directory / "status.txt").write_text(lab.command("status").stdout)
+                if kind is Lab:
+                    (directory / "status.txt").write_text(lab.command("status").stdout)
     except LabError as error:
         return False, f"ERROR  {scenario.name}: {error}; see {directory}"
     most_failed = scenario.getint("failed")
-    holds = (gap is not None and gap <= scenario.getint("seconds") and loads <= scenario.getint("loads")
+    is_in_time = gap is None if scenario["seconds"] == "never" else gap is not None and gap <= scenario.getint("seconds")
+    holds = (is_in_time and loads <= scenario.getint("loads")
              and (most_failed is None or failed <= most_failed) and groups == scenario.getint("groups"))
     goal = ", ".join(scenario.get(key, "any") for key in ("seconds", "loads", "failed", "groups"))
     if holds:
