@@ -6,14 +6,15 @@
 #
 #   ETCD=PROGRAM Tests/Benchmarks/idle.sh [SECONDS] [PROFILE]     30 seconds and the default profile
 #
-# It uses the program that GLM_AGENT names, or else the release build (swift build -c release). The limits are 20
-# MiB of memory, and the processor time of an average etcd member. The exit code is 1 if a limit is exceeded.
+# It uses the program that GLM_AGENT names, or else the release build (swift build -c release). The limits are 10
+# MiB of private memory, and the processor time of an average etcd member. The exit code is 1 if a limit is exceeded.
+# The rest of RSS is files in the page cache. The kernel decides how much of them it maps, and can take them back.
 # shellcheck disable=SC2317  # what a trap runs
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 seconds=${1:-30}
 profile=${2:-}
-memory_bar_kib=$((20 * 1024))
+memory_bar_kib=$((10 * 1024))
 
 program=${GLM_AGENT:-.build/release/glm-agent}
 [ -x "$program" ] || { echo "nothing is built; run: swift build -c release" >&2; exit 2; }
@@ -86,11 +87,11 @@ declare -A before
 for process in "${agents[@]}" "${members[@]}"; do before[$process]=$(ticks "$process"); done
 sleep "$seconds"
 
-# row NAME PROCESS prints the memory and processor time of a process, and stores them in rss and used.
+# row NAME PROCESS prints the memory and processor time of a process, and stores them in private and used.
 row() {
     used=$(($(ticks "$2") - before[$2]))
-    rss=$(awk '/^VmRSS/ { print $2 }' "/proc/$2/status")
-    printf '%-8s %10s %14s %9s\n' "$1" "$rss" "$(awk '/^RssAnon/ { print $2 }' "/proc/$2/status")" \
+    private=$(awk '/^RssAnon/ { print $2 }' "/proc/$2/status")
+    printf '%-8s %10s %14s %9s\n' "$1" "$(awk '/^VmRSS/ { print $2 }' "/proc/$2/status")" "$private" \
         "$(awk -v t="$used" -v s="$seconds" -v hz="$(getconf CLK_TCK)" \
             'BEGIN { printf "%.2f", 100 * t / hz / s }')"
 }
@@ -105,8 +106,8 @@ done
 broken=0
 for process in "${agents[@]}"; do
     row "$(basename "$(dirname "$(tr '\0' '\n' <"/proc/$process/cmdline" | tail -1)")")" "$process"
-    if [ "$rss" -ge "$memory_bar_kib" ]; then
-        echo "    more than $memory_bar_kib KiB"
+    if [ "$private" -ge "$memory_bar_kib" ]; then
+        echo "    more than $memory_bar_kib KiB of private memory"
         broken=1
     fi
     if [ ${#members[@]} -gt 0 ] && [ $((used * ${#members[@]})) -gt "$peers" ]; then
