@@ -270,8 +270,7 @@ public enum PeerAnswer: Hashable, Sendable {
 // MARK: - Frames
 
 extension WireMessage: CBORRecord {
-    /// Increases with every change of a message or a command that an older agent would misread or refuse. Agents of
-    /// different versions drop each other's frames, so no agent receives a command that it cannot read.
+    /// Agents of different versions drop each other's frames. So this stays 1 in all releases 1.x: Protocols/README.md.
     public static let version: UInt64 = 1
 
     /// The frame with this message.

@@ -7,7 +7,7 @@ import Node
 import YAML
 
 /// The version of this program.
-public let programVersion = "0.1.0"
+public let programVersion = "1.0.0"
 
 func showVersion(_ invocation: Invocation) throws -> ExitCode {
     struct Report: Encodable { let program, version: String }

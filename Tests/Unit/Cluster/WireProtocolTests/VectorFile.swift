@@ -19,10 +19,12 @@ struct VectorFile {
 
     let path: String
 
-    init(_ name: String) {
-        let root = #filePath.split(separator: "/Tests/").dropLast().joined(separator: "/Tests/")
-        path = "\(root)/Protocols/vectors/wire/\(name).json"
-    }
+    private static let root = #filePath.split(separator: "/Tests/").dropLast()
+        .joined(separator: "/Tests/")
+
+    init(_ name: String) { path = "\(Self.root)/Protocols/vectors/wire/\(name).json" }
+
+    init(release: String) { path = "\(Self.root)/Tests/Support/Releases/\(release)/messages.json" }
 
     static var isWriting: Bool { getenv("UPDATE_GOLDEN") != nil }
 
