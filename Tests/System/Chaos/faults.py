@@ -14,7 +14,7 @@ import time
 
 from cluster import wait_until
 
-# If the disk cannot be written, the agent ends with exit code 6 (Deploy/Guide/commands.md), and its log contains the
+# If the disk cannot be written, the agent ends with exit code 6 (Deploy/Guide/failures.md), and its log contains the
 # system's error name.
 STORAGE_EXIT, FULL, READ_ONLY = 6, "ENOSPC", "EROFS"
 ORDER_SECONDS = 60

@@ -14,7 +14,7 @@ FILE = "/etc/glm-agent/agent.yaml"
 SECRET = "/etc/glm-agent/secret"
 INSTALLED = f"cat /usr/local/bin/glm-agent /etc/systemd/system/glm-agent.service {FILE} | cksum"
 UNIT = HERE / "../../../Deploy/Packaging/glm-agent.service"
-PRIVILEGES = (HERE / "../../../Deploy/Guide/privileges.md").read_text()
+PRIVILEGES = (HERE / "../../../Deploy/Packaging/README.md").read_text()
 PARTIAL = "/data/model/.glm-agent-partial"
 CONFIGURATION = """\
 cluster: test

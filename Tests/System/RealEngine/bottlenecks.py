@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """bottlenecks.py PROGRAM produces each answer of `why --slow` with real agents and rehearsal engines.
 
-Each case changes the model of load (Deploy/Guide/rehearsal-engine.md) and sends the same requests. The logs remain after a failure.
+Each case changes the model of load (Tests/Support/rehearsal.md) and sends the same requests. The logs remain after a failure.
 """
 
 import concurrent.futures
