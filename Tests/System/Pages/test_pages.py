@@ -1,0 +1,157 @@
+#!/usr/bin/env python3
+"""Runs the commands of the README and of the page for the first hour, in their order, against agents with rehearsal engines.
+
+GLM_AGENT names the program. The test moves into network, mount and process namespaces of its own, so nothing of it remains.
+"""
+
+import contextlib
+import os
+import pty
+import re
+import shlex
+import signal
+import subprocess
+import sys
+import time
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[3]
+PROGRAM = Path(os.environ.get("GLM_AGENT", ROOT / ".build/debug/glm-agent")).resolve()
+PAGES = ["README.md", "Deploy/Guide/first-hour.md"]
+# New weights for 1P1D need four spares, or the service pauses.
+NODES = [f"node-{number}" for number in range(1, 9)]
+HOME = Path("/run/pages")
+ENVIRONMENT = {**os.environ, "PATH": f"{HOME}:{os.environ['PATH']}", "GLM_AGENT_SOCKET": f"{HOME}/node-1/agent.sock"}
+INSTALL = "Tests/System/Install/test_install.py"
+FOUR = "--nodes node-1,node-2,node-3,node-4"
+PUSH = "glm-agent config push agent.yaml"
+
+# The commands that need ssh, pip, systemd or SGLang, and the file that runs each. Here only their options are checked.
+ELSEWHERE = {
+    "Deploy/try": ".ci/run",
+    "Tests/run": ".ci/run",
+    "pip install glm_agent-*_$(uname -m).whl": "Tests/System/Package/test_packages.py",
+    f"glm-agent install {FOUR} --model /data/glm-5.1-w4a8 --profile glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms-2026-12":
+        "Tests/System/Package/test_packages.py",
+    "glm-agent install --config agent.yaml": INSTALL,
+    f"glm-agent upgrade {FOUR}": INSTALL,
+    "glm-agent weights copy --from node-1": INSTALL,
+    "glm-agent weights copy --from node-1 --model /data/glm-5.1-next": INSTALL,
+    "glm-agent config show --with-secrets > agent.yaml": INSTALL,
+    PUSH: INSTALL,
+    "glm-agent maintain -- 'dnf -y upgrade && reboot'": "Tests/System/Outage/test_maintain.py",
+    "glm-agent bench": "Tests/System/Containers/test_containers.py",
+}
+
+# `glm-agent rehearse` writes its files again at each restart of an agent, so it would undo a `config push`.
+CONFIGURATION = """\
+cluster: glm
+nodes: [{nodes}]
+node: {node}
+secret_file: secret
+state_directory: {node}
+control_socket: {node}/agent.sock
+http_listen: "off"
+profile: glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms-2026-12
+model_path: /data/glm-5.1-w4a8
+engine: rehearsal
+overrides: {{environment: {{GLM_REHEARSAL_LOAD_SECONDS: 0.2}}}}
+timing: {{unresponsive_after: 15s, stop_grace: 3s, backoff_initial: 500ms}}
+"""
+# Restarts an agent as systemd does.
+SUPERVISOR = 'while :; do glm-agent run --config $0.yaml & echo $! > $0.pid; wait; sleep 2; done &>> $0.log'
+
+# All nodes are this machine, so `ssh` runs its command here, and `scp` has nothing to copy.
+ONE_MACHINE = 'set -o pipefail; ssh() { "${@:2}"; }; scp() { test -f "$2"; }; '
+
+
+def commands(page):
+    """Every line of an indented block, and every call of the program in a sentence or a table."""
+    text = re.sub(r"\\\n +", "", (ROOT / page).read_text())
+    assert "```" not in text, f"{page}: indent the block, so that its commands are run"
+    return [block or inline for block, inline in re.findall(r"^ {4}(\S.*)|`(glm-agent [^`]+)`", text, re.M)]
+
+
+class Pages(unittest.TestCase):
+    def test_the_commands_that_run_elsewhere_are_on_a_page_and_have_real_options(self):
+        on_pages = [command for page in PAGES for command in commands(page)]
+        for command, file in ELSEWHERE.items():
+            with self.subTest(command):
+                self.assertIn(command, on_pages)
+                self.assertTrue((ROOT / file).exists(), file)
+                program, *words = shlex.split(re.split(" -- | > ", command)[0])
+                if program == "glm-agent":
+                    done = subprocess.run([PROGRAM, *words, "--help"], capture_output=True, text=True)
+                    self.assertEqual(done.returncode, 0, done.stderr)
+
+    def test_every_other_command_succeeds(self):
+        self.start_cluster()
+        for page in PAGES:
+            for command in commands(page):
+                if command == PUSH:
+                    self.push()
+                elif command not in ELSEWHERE:
+                    began = time.monotonic()
+                    self.shell(self.localized(command))
+                    print(f"{time.monotonic() - began:5.1f} s  {command[:100]}", flush=True)
+
+    def start_cluster(self):
+        HOME.mkdir()
+        (HOME / "glm-agent").symlink_to(PROGRAM)
+        self.shell("umask 077; openssl rand -hex 32 > secret")
+        nodes = ", ".join(f"{{name: {node}, address: 127.0.0.{number}}}" for number, node in enumerate(NODES, 1))
+        for node in NODES:
+            (HOME / f"{node}.yaml").write_text(CONFIGURATION.format(nodes=nodes, node=node))
+            self.shell(f"setsid --fork bash -c '{SUPERVISOR}' {node} &> /dev/null < /dev/null")
+        self.wait_for_agents()
+
+    def wait_for_agents(self):
+        for node in NODES:
+            self.shell(f"until glm-agent status --confirmed --socket {node}/agent.sock; do "
+                       f"((SECONDS < 120)) || {{ tail {node}.log; exit 1; }}; sleep 0.5; done")
+
+    def localized(self, command):
+        """The command with the paths and addresses of the rehearsal. No address can float on the loopback interface."""
+        command = command.replace("/etc/glm-agent", str(HOME))
+        command = command.replace("endpoint: 10.0.0.100:6688", "endpoint: balancer")
+        if "http://10.0.0.100:6688" in command:
+            router = re.search(r"^ +router .*(http://\S+)", self.shell("glm-agent plan | cat"), re.M)[1]
+            command = command.replace("http://10.0.0.100:6688", router)
+        return command
+
+    def push(self):
+        """Does what `config push` does over ssh, with the lines that the page has added to agent.yaml."""
+        for node in NODES:
+            with open(HOME / f"{node}.yaml", "a") as file:
+                file.write((HOME / "agent.yaml").read_text())
+            pid = int((HOME / f"{node}.pid").read_text())
+            os.kill(pid, signal.SIGTERM)
+            self.shell(f"tail --pid {pid} --sleep-interval 0.05 --follow /dev/null")
+        self.wait_for_agents()
+
+    def shell(self, command):
+        """Runs a command in a terminal, whose operator answers a question with yes. Returns the output."""
+        operator, terminal = pty.openpty()
+        os.write(operator, b"yes\n")
+        process = subprocess.Popen(["timeout", "600", "bash", "-c", ONE_MACHINE + command], cwd=HOME, env=ENVIRONMENT,
+                                   stdin=terminal, stdout=terminal, stderr=terminal)
+        os.close(terminal)
+        output = b""
+        # Linux reports the end of a terminal's output as an error.
+        with contextlib.suppress(OSError):
+            while part := os.read(operator, 65536):
+                output += part
+        os.close(operator)
+        text = output.decode(errors="replace")
+        self.assertEqual(process.wait(), 0, f"{command}\n{text}")
+        return text
+
+
+if __name__ == "__main__":
+    if "GLM_PAGES_ISOLATED" not in os.environ:
+        os.environ["GLM_PAGES_ISOLATED"] = "1"
+        # The shell stays process 1, and reaps orphans.
+        os.execvp("unshare", ["unshare", "--map-root-user", "--net", "--pid", "--mount-proc", "--kill-child", "bash", "-c",
+                              'ip link set lo up && mount -t tmpfs -o mode=755 tmpfs /run && "$@"; exit', "-", sys.executable, *sys.argv])
+    unittest.main()
