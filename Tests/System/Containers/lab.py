@@ -18,7 +18,8 @@ SECRET = "the secret that all nodes of a test share"
 # A file system in memory that only the namespaces of the tests have.
 HOME = Path("/run/lab")
 SYSTEM_PATH = HOME / "bin"
-PODMAN_LIMITS = "[containers]\npids_limit = 0\ndefault_ulimits = ['nofile=1024:1024', 'nproc=4096:4096']\n"
+LIMITS = ["nofile=1024:1024", "nproc=4096:4096"]
+PODMAN_LIMITS = f"[containers]\npids_limit = 0\ndefault_ulimits = {LIMITS}\n"
 
 # The modules of the image's SGLang. The engine is the rehearsal engine, and it writes a CANN log.
 ENGINE = """import os, pathlib, sys

@@ -49,8 +49,12 @@ class UnderSystemd(NodesTest):
         docker, podman = self.nodes
         devices = [f"davinci{n}" for n in range(16)] + ["davinci_manager", "hisi_hdc"]
         options = ["--ipc=host", "--volume=/data/root/usr/local/Ascend/driver:/usr/local/Ascend/driver"]
+        # The agent passes --ulimit=core=0. With any --ulimit, Podman ignores the limits of containers.conf, and asks for
+        # more than a machine without CAP_SYS_RESOURCE gives.
+        options += [f"--ulimit={limit}" for limit in lab.LIMITS]
         settings = {
             "cluster": "test", "secret_file": "secret", "host_root": "/data/root", "model_path": "/data/glm-5.1",
+            "preflight": "off",  # The SGLang of the image has no parser.
             "profile": "glm-5.1-w4a8-16p-in3k5-out1k5-50ms", "nodes": [node.address for node in self.nodes],
             "engine": {"image": lab.IMAGE, "docker_options": options + [f"--device=/dev/null:/dev/{n}" for n in devices]}}
         self.glm("install", "-y", "--config", self.write("agent.yaml", json.dumps(settings)))
