@@ -13,6 +13,8 @@ spec:
       labels: {app: glm-agent}
     spec:
       nodeSelector: {glm-agent: member}
+      # Without this, the kubelet evicts the pod when a disk of the node is nearly full.
+      priorityClassName: system-node-critical
       hostNetwork: true
       hostIPC: true
       automountServiceAccountToken: false
@@ -22,7 +24,8 @@ spec:
         - name: glm-agent
           image: IMAGE
           imagePullPolicy: IfNotPresent
-          command: [/usr/local/bin/glm-agent, run]
+          # Kubernetes has no field for these limits. A core dump would contain the secrets.
+          command: [/bin/bash, -c, "ulimit -n 1048576; ulimit -l unlimited; ulimit -c 0; exec /usr/local/bin/glm-agent run"]
           securityContext: {privileged: true}
           # There is no liveness probe, because its failure would end the container with its serving engines.
           # Both probes need an http_listen that includes 127.0.0.1:7601, as the default and 0.0.0.0:7601 do.
