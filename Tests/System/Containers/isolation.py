@@ -1,12 +1,17 @@
 """Namespaces and cgroups for the container tests, so that no process, file or cgroup remains on the machine."""
 
 import contextlib
+import os
 import subprocess
+import sys
 import tempfile
+import unittest
 from pathlib import Path
 
+import lab
 from lab import run, wait
 
+SKIPPED = 77
 UNSHARE = ["unshare", "--net", "--pid", "--ipc", "--cgroup", "--mount-proc", "--kill-child"]
 
 
@@ -31,10 +36,17 @@ def child_cgroup(hierarchy, kind, options):
         wait(f"the removal of {cgroup}", lambda: not run("find", cgroup, "-type", "d", "-delete", check=False))
 
 
+def new_cgroups(stack):
+    """Makes a cgroup in each hierarchy, until `stack` closes. Returns a function that moves its caller into them."""
+    cgroups = [stack.enter_context(child_cgroup(*hierarchy)) for hierarchy in hierarchies()]
+    return lambda: [(cgroup / "cgroup.procs").write_text("0") for cgroup in cgroups]
+
+
 def traces():
     """The files and cgroups on this machine that have the name of a container runtime."""
-    places = [hierarchy for hierarchy, _, _ in hierarchies()] + ["/etc", "/opt", "/run", "/var/lib", "/var/cache", Path.home()]
-    names = ("docker", "container", "libpod", "podman", "cni")
+    places = [hierarchy for hierarchy, _, _ in hierarchies()]
+    places += ["/etc", "/opt", "/run", "/usr/libexec", "/var/lib", "/var/cache", Path.home()]
+    names = ("docker", "container", "libpod", "podman", "cni", "kube")
     return {path for place in places for name in names for path in Path(place).glob(f"*{name}*")}
 
 
@@ -42,14 +54,8 @@ def run_isolated(*command):
     """Runs a command in new namespaces and cgroups. Returns its exit code."""
     before = traces()
     with contextlib.ExitStack() as stack:
-        cgroups = [stack.enter_context(child_cgroup(*hierarchy)) for hierarchy in hierarchies()]
-
-        def enter_cgroups():
-            for cgroup in cgroups:
-                (cgroup / "cgroup.procs").write_text("0")
-
         # The shell stays process 1, and reaps orphans.
-        code = subprocess.call([*UNSHARE, "bash", "-c", '"$@"; exit', "-", *command], preexec_fn=enter_cgroups)
+        code = subprocess.call([*UNSHARE, "bash", "-c", '"$@"; exit', "-", *command], preexec_fn=new_cgroups(stack))
     assert traces() <= before, f"the tests have left {traces() - before}"
     return code
 
@@ -69,3 +75,19 @@ def prepare_namespaces():
         run("mkdir", "-p", f"{changes}/upper", f"{changes}/work")
         options = f"lowerdir={directory},upperdir={changes}/upper,workdir={changes}/work"
         run("mount", "-t", "overlay", "-o", options, "overlay", directory)
+
+
+def main():
+    """Runs the tests of the calling script in new namespaces. Returns the exit code."""
+    if "GLM_TEST_ISOLATED" not in os.environ:
+        if error := run(*UNSHARE, "true", check=False):
+            print(f"skipped: no container runtime can start here: {error}")
+            return SKIPPED
+        return run_isolated("env", "GLM_TEST_ISOLATED=1", sys.executable, *sys.argv)
+    prepare_namespaces()
+    lab.make_image_files(lab.HOME)
+    lab.make_system_path()
+    result = unittest.main(exit=False, verbosity=2).result
+    if not result.wasSuccessful():
+        return 1
+    return SKIPPED if result.skipped else 0

@@ -72,6 +72,12 @@ def ask(url):
         return answer.read().decode()
 
 
+def ready_group(text, after):
+    """The first group in the output of `status --json`, if the cluster is ready and the group has a later generation."""
+    status = json.JSONDecoder().raw_decode(text)[0] if text.startswith("{") else {}
+    return status.get("ready") and status["groups"][0]["generation"] > after and status["groups"][0]
+
+
 def children(pid):
     return [int(word) for word in run("pgrep", "-P", str(pid), check=False).split()]
 
@@ -234,11 +240,8 @@ class Node:
 
     def ready(self, after=0):
         """Waits until the cluster is ready, with a later generation of its first group. Returns that group."""
-        def group():
-            text = self("status", "--json")
-            status = json.JSONDecoder().raw_decode(text)[0] if text.startswith("{") else {}
-            return status.get("ready") and status["groups"][0]["generation"] > after and status["groups"][0]
-        return wait("a ready cluster", group, lambda: self("status") + self("events"))
+        return wait("a ready cluster", lambda: ready_group(self("status", "--json"), after),
+                    lambda: self("status") + self("events"))
 
     def expect(self, text, *command):
         """Waits until a command prints the text. Returns the output."""

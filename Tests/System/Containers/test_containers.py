@@ -19,7 +19,6 @@ from lab import IMAGE, PROGRAM, children, exists, parent, run, wait
 
 MIXED = {"profile": "glm-5.1-w4a8-16p-in3k5-out1k5-50ms", "nodes": ["127.0.0.1", "127.0.0.2"]}
 ROUTED = {"profile": "glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms", "nodes": [f"127.0.0.{n}" for n in range(1, 5)]}
-SKIPPED = 77
 
 
 class EveryRuntime:
@@ -236,20 +235,5 @@ class Docker(EveryRuntime, unittest.TestCase):
         self.assertIn("peer_port", self.runtime("logs", container, check=False))
 
 
-def main():
-    if "GLM_TEST_ISOLATED" not in os.environ:
-        if error := run(*isolation.UNSHARE, "true", check=False):
-            print(f"skipped: no container runtime can start here: {error}")
-            return SKIPPED
-        return isolation.run_isolated("env", "GLM_TEST_ISOLATED=1", sys.executable, *sys.argv)
-    isolation.prepare_namespaces()
-    lab.make_image_files(lab.HOME)
-    lab.make_system_path()
-    result = unittest.main(exit=False, verbosity=2).result
-    if not result.wasSuccessful():
-        return 1
-    return SKIPPED if result.skipped else 0
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(isolation.main())
