@@ -47,8 +47,8 @@ profile: glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms
 # either value, every profile gets two routers on this port, unless groups has another number.
 # endpoint: 10.0.0.100:6688
 
-# The file with the key that clients must send. Every node needs it, with the mode 600. A mixed profile gets a router,
-# which demands the key.
+# The file with the key that clients must send. `install` and `config push` copy it to every node. A mixed profile
+# gets a router, which demands the key.
 # api_key_file: /etc/glm-agent/api-key
 
 # The profiles to run when not even one group of each role fits on the usable nodes. The first one that fits is used.

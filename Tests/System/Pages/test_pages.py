@@ -35,10 +35,9 @@ ELSEWHERE = {
     f"glm-agent install {FOUR} --model /data/glm-5.1-w4a8 --profile glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms-2026-12":
         "Tests/System/Package/test_packages.py",
     "glm-agent install --config agent.yaml": INSTALL,
-    f"glm-agent upgrade {FOUR}": INSTALL,
+    "glm-agent upgrade glm_agent-NEW-*.whl": "Tests/System/Package/test_packages.py",
     "glm-agent weights copy --from node-1": INSTALL,
     "glm-agent weights copy --from node-1 --model /data/glm-5.1-next": INSTALL,
-    "glm-agent config show --with-secrets > agent.yaml": INSTALL,
     PUSH: INSTALL,
     "glm-agent maintain -- 'dnf -y upgrade && reboot'": "Tests/System/Outage/test_maintain.py",
     "glm-agent bench": "Tests/System/Containers/test_containers.py",
@@ -62,8 +61,8 @@ timing: {{unresponsive_after: 15s, stop_grace: 3s, backoff_initial: 500ms}}
 # Restarts an agent as systemd does.
 SUPERVISOR = 'while :; do glm-agent run --config $0.yaml & echo $! > $0.pid; wait; sleep 2; done &>> $0.log'
 
-# All nodes are this machine, so `ssh` runs its command here, and `scp` has nothing to copy.
-ONE_MACHINE = 'set -o pipefail; ssh() { "${@:2}"; }; scp() { test -f "$2"; }; '
+# All nodes are this machine, so `ssh` runs its command here.
+ONE_MACHINE = 'set -o pipefail; ssh() { "${@:2}"; }; '
 
 
 def commands(page):
@@ -115,6 +114,7 @@ class Pages(unittest.TestCase):
         """The command with the paths and addresses of the rehearsal. No address can float on the loopback interface."""
         command = command.replace("/etc/glm-agent", str(HOME))
         command = command.replace("endpoint: 10.0.0.100:6688", "endpoint: balancer")
+        command = command.replace("glm-agent config show --with-secrets", "cat node-1.yaml")
         if "http://10.0.0.100:6688" in command:
             router = re.search(r"^ +router .*(http://\S+)", self.shell("glm-agent plan | cat"), re.M)[1]
             command = command.replace("http://10.0.0.100:6688", router)
@@ -122,9 +122,10 @@ class Pages(unittest.TestCase):
 
     def push(self):
         """Does what `config push` does over ssh, with the lines that the page has added to agent.yaml."""
+        added = (HOME / "agent.yaml").read_text().removeprefix((HOME / "node-1.yaml").read_text())
         for node in NODES:
             with open(HOME / f"{node}.yaml", "a") as file:
-                file.write((HOME / "agent.yaml").read_text())
+                file.write(added)
             pid = int((HOME / f"{node}.pid").read_text())
             os.kill(pid, signal.SIGTERM)
             self.shell(f"tail --pid {pid} --sleep-interval 0.05 --follow /dev/null")

@@ -265,7 +265,7 @@ extension CommandSpec {
         name: "config diff", run: compareConfigurations,
         summary: "compare the configuration of all nodes, over ssh",
         discussion: """
-            This command compares agent.yaml, the profile file and the secret. It never shows the secret. If this
+            This command compares agent.yaml and the files that it names. It never shows a secret. If this
             machine has no file, it compares with the first node. The exit code is 3 if something differs.
             """,
         options: [.hosts, .ssh], positionals: [.configuration], ownExitCodes: [.notReady],
@@ -275,6 +275,7 @@ extension CommandSpec {
         name: "config push", run: pushConfiguration,
         summary: "copy a configuration to all nodes, over ssh",
         discussion: """
+            The files of `profile_file` and `api_key_file` are copied too.
             Every node checks the file first. Then the agents restart one after the other. If an agent does not
             come back, the nodes get their old files again. Each node keeps its lines `node` and `join`, and every
             line without indentation that ends with `# only this node`. The deployment stays as it is: only

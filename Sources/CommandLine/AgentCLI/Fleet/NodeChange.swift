@@ -78,7 +78,7 @@ struct NodeChange {
         if let file = wanted[defaultConfiguration] {
             // The copy for the check names the files in the stage.
             var text = ConfigurationText(file.text, origin: node.name)
-            for field in ["secret_file", "profile_file"] {
+            for (field, _) in SharedConfiguration.fileFields {
                 guard let path = try text.path(field), let named = wanted[path] else { continue }
                 put(named, "\(stage)/check\(path)")
                 if try text.value(field)?.scalarText == path {

@@ -1,4 +1,4 @@
-// The configuration that all nodes share: agent.yaml, and the secret and the profile that it names. This code reads
+// The configuration that all nodes share: agent.yaml, and the files that it names. This code reads
 // only the fields that it needs. The program of each node checks the rest, because it may have another version.
 
 import AgentRuntime
@@ -82,15 +82,25 @@ struct ConfigurationText {
 }
 
 struct SharedConfiguration {
+    /// The fields of agent.yaml that name a shared file, with the mode of that file on a node.
+    static let fileFields: [(name: String, mode: String)] = [
+        ("secret_file", "600"), ("api_key_file", "600"), ("profile_file", "640"),
+    ]
+
     var text: ConfigurationText
-    var secret: NodeFile?
-    var profile: NodeFile?
+    /// The files by their fields.
+    private var named: [String: NodeFile]
     /// The secret file of a node that has joined with a token. It belongs to that node alone.
     private var token: NodeFile?
 
-    init(text: ConfigurationText, secret: NodeFile? = nil, profile: NodeFile? = nil) {
-        (self.text, self.profile) = (text, profile)
-        if secret?.isJoinToken == true { token = secret } else { self.secret = secret }
+    var secret: NodeFile? {
+        get { named["secret_file"] }
+        set { named["secret_file"] = newValue }
+    }
+
+    init(text: ConfigurationText, named: [String: NodeFile] = [:]) {
+        (self.text, self.named) = (text, named)
+        if secret?.isJoinToken == true { token = self.named.removeValue(forKey: "secret_file") }
     }
 
     /// The files that a node should have, by their paths. `current` is what the node has now.
@@ -100,9 +110,8 @@ struct SharedConfiguration {
         var own = text.adapted(to: current?.text)
         for line in lines { own.set(line) }
         var files = [defaultConfiguration: NodeFile(own.lines.text.utf8, mode: "640")]
-        for (field, file, mode) in [
-            ("secret_file", current?.token ?? secret, "600"), ("profile_file", profile, "640"),
-        ] {
+        for (field, mode) in Self.fileFields {
+            let file = (field == "secret_file" ? current?.token : nil) ?? named[field]
             if let file, let path = try own.path(field) {
                 files[path] = NodeFile(file.bytes, mode: mode)
             }
@@ -110,24 +119,28 @@ struct SharedConfiguration {
         return files
     }
 
-    /// How the configuration of a node differs from this one. The secret is never shown.
+    /// How the configuration of a node differs from this one. The secret and the key are never shown.
     func differences(of node: SharedConfiguration?) -> [String] {
         guard let node else { return ["there is no \(defaultConfiguration)"] }
-        let inProfile = changedLines(from: node.profile?.text ?? "", to: profile?.text ?? "")
+        let inProfile = changedLines(
+            from: node.named["profile_file"]?.text ?? "", to: named["profile_file"]?.text ?? "")
+        let hasSameKey = node.named["api_key_file"]?.key == named["api_key_file"]?.key
         return changedLines(from: node.text.lines.text, to: text.adapted(to: node.text).lines.text)
             + (inProfile.isEmpty ? [] : ["in the profile file:"] + inProfile)
             + (node.secret?.key == secret?.key || token != nil || node.token != nil
                 ? [] : ["the secret is different"])
+            + (hasSameKey ? [] : ["the API key is different"])
     }
 
     /// Takes the files that this machine does not have from the first node that has them.
     mutating func complete(from nodes: [SharedConfiguration?]) throws {
         for case let node? in nodes {
             secret = secret ?? node.secret
-            if profile == nil, node.profile != nil,
-                try node.text.path("profile_file") == text.path("profile_file")
-            {
-                profile = node.profile
+            for (field, _) in Self.fileFields where named[field] == nil {
+                guard node.named[field] != nil else { continue }
+                if try node.text.path(field) == text.path(field) {
+                    named[field] = node.named[field]
+                }
             }
         }
     }
@@ -137,24 +150,25 @@ extension SharedConfiguration {
     /// Reads a configuration on this machine.
     init(file: String) throws {
         let text = try ConfigurationText(file: file)
-        func read(_ field: String) throws -> NodeFile? {
+        var named: [String: NodeFile] = [:]
+        for (field, _) in Self.fileFields {
             guard let path = try text.path(field, beside: file), Files.exists(path) else {
-                return nil
+                continue
             }
-            return NodeFile(try Files.read(path))
+            named[field] = NodeFile(try Files.read(path))
         }
-        try self.init(text: text, secret: read("secret_file"), profile: read("profile_file"))
+        self.init(text: text, named: named)
     }
 
     /// Reads the configuration of a node. Nil if the node has none.
     init?(of node: RemoteNode) throws {
         guard let text = try node.configurationText() else { return nil }
         // A file with a syntax error names no other files. `config push` must be able to replace it.
-        let (secret, profile) = (try? text.path("secret_file"), try? text.path("profile_file"))
-        let files = try node.files([secret, profile].compactMap { $0 })
-        self.init(
-            text: text, secret: secret.flatMap { files[$0] }, profile: profile.flatMap { files[$0] }
-        )
+        let paths = Self.fileFields.compactMap { field in
+            (try? text.path(field.name)).map { (field: field.name, path: $0) }
+        }
+        let files = try node.files(paths.map(\.path))
+        self.init(text: text, named: paths.reduce(into: [:]) { $0[$1.field] = files[$1.path] })
     }
 
     /// The example configuration with these nodes.
