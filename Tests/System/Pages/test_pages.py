@@ -29,7 +29,7 @@ PUSH = "glm-agent config push agent.yaml"
 
 # The commands that need ssh, pip, systemd or SGLang, and the file that runs each. Here only their options are checked.
 ELSEWHERE = {
-    "Deploy/try": ".ci/run",
+    "Deploy/try": "Tests/run",
     "Tests/run": ".ci/run",
     "pip install glm_agent-*_$(uname -m).whl": "Tests/System/Package/test_packages.py",
     f"glm-agent install {FOUR} --model /data/glm-5.1-w4a8 --profile glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms-2026-12":
@@ -94,6 +94,14 @@ class Pages(unittest.TestCase):
                     began = time.monotonic()
                     self.shell(self.localized(command))
                     print(f"{time.monotonic() - began:5.1f} s  {command[:100]}", flush=True)
+        report = (HOME / "glm-agent-drills.txt").read_text()
+        self.assertEqual(len(re.findall(r"^===== (kill|freeze)-", report, re.M)), len(re.findall("^passed$", report, re.M)))
+        self.assertIn("===== doctor", report)
+        for private in (HOME / "api-key").read_text().strip(), "127.0.0.2":
+            self.assertNotIn(private, report)
+
+        failed = self.shell("glm-agent drill all --timeout 1s --output failed.txt; test $? = 1 && grep ===== failed.txt")
+        self.assertEqual(re.findall(r"===== (?:kill|freeze)-\w+", failed), ["===== freeze-agent"])
 
     def start_cluster(self):
         HOME.mkdir()
