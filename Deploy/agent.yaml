@@ -1,7 +1,8 @@
 # The configuration of glm-agent. Every node can have the same file, at /etc/glm-agent/agent.yaml.
 # A line that is commented out shows a default or an example. Relative paths start at this file.
-# The settings profile, profile_file, groups, overrides, model_path, engine, launch_gate, preflight and timing are
-# the deployment. This file only seeds the first one. After that, `glm-agent apply FILE` changes it.
+# The settings profile, profile_file, groups, overrides, model_path, engine, endpoint, api_key_file, fallback,
+# launch_gate, preflight and timing are the deployment. This file only seeds the first one. After that,
+# `glm-agent apply FILE` changes it.
 
 # The name of the cluster. An agent rejects agents of other clusters.
 cluster: glm
