@@ -29,7 +29,7 @@ LANES = {"waiting": 6, "fixed ports": 1, "computing": 3}
 # The longest suites begin first, so that all lanes end at about the same time. These take longer than the number of
 # their tests suggests.
 LONG = re.compile("SimulationTests|.*/(Canary|HungDisk|RealRouter|Bench|LostDisks|Drill|TwoClusters|Loading)Tests")
-# These tests run only at night, or if PATTERN is given. Tests/README.md gives the reasons.
+# These tests run only in `Tests/run thorough`, or if PATTERN is given. They test the simulator and the real router.
 NIGHTLY = "PlantedBugTests|RealRouterTests/(?!`the real router drops)"
 IS_NIGHT = "GLM_TEST_NIGHTLY" in os.environ
 # This limit only ends a suite that hangs.

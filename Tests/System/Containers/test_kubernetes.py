@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The manifest and the kubectl commands of Deploy/Guide/containers.md, under a real Kubernetes with two nodes.
 
-`Tests/run containers` provides containerd and runc. The arguments are those of unittest. The exit code is 77 without
+`Tests/run kubernetes` provides containerd and runc. The arguments are those of unittest. The exit code is 77 without
 root or micromamba.
 """
 

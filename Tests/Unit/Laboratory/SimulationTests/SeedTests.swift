@@ -1,4 +1,4 @@
-// Tests simulations with many different seeds on all processor cores. `Tests/run nightly` runs 10,000.
+// Tests simulations with many different seeds on all processor cores. `Tests/run histories` runs more.
 // A failure prints the command that repeats it.
 
 import Planning
