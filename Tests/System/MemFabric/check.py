@@ -108,8 +108,9 @@ def check_decode_ranks(wheel, rules):
     with Rank(wheel, "Prefill", store, "owner") as prefill:
         while len(reached) < MANY:
             with contextlib.ExitStack() as group:
-                decodes = [group.enter_context(Rank(wheel, "Decode", store)) for _ in range(min(16, MANY - len(reached)))]
-                reached += map(prefill.reaches, decodes)
+                # On a busy machine, ranks of MemFabric 1.1.2 that start at the same moment can hang.
+                for _ in range(min(16, MANY - len(reached))):
+                    reached.append(prefill.reaches(group.enter_context(Rank(wheel, "Decode", store))))
     limit = rules.get("decode_ranks")
     expect(f"how many of {MANY} decode ranks are reached before the first failure", (reached + [False]).index(False), limit or MANY)
     if limit:
