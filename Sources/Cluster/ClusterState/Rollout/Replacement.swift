@@ -59,7 +59,7 @@ extension Rollout {
             )
             if let wait = turn(of: next, after: earlier[kind]), !isInTheWay(record) {
                 waits[record.name] = wait
-            } else if let step = replace(next, &waits) {
+            } else if let step = replace(next, among: engines, &waits) {
                 return step
             }
             if waits[record.name] != .interruption { earlier[kind] = earlier[kind] ?? record.name }
@@ -132,7 +132,9 @@ extension Rollout {
 
     // MARK: - Where the successor loads
 
-    private func replace(_ next: Outdated, _ waits: inout [GroupName: GroupWait]) -> RolloutStep? {
+    private func replace(
+        _ next: Outdated, among engines: [Outdated], _ waits: inout [GroupName: GroupWait]
+    ) -> RolloutStep? {
         let record = next.record
         var (beside, pause) = (RolloutStep(), RolloutStep())
         beside.retire(record, because: next.reason, keepsTraffic: true)
@@ -159,7 +161,19 @@ extension Rollout {
             waits[record.name] = .spare
             return nil
         }
-        return interruption([next], &waits)
+        // A group that would interrupt the service a second time for the same revision loads now too.
+        let others = engines.filter {
+            $0.record.id != record.id && waits[$0.record.name] == nil
+                && [next.reason, $0.reason].allSatisfy { $0 == .deploymentChanged }
+                && mustInterrupt($0)
+        }
+        return interruption([next] + others, &waits)
+    }
+
+    private func mustInterrupt(_ group: Outdated) -> Bool {
+        var beside = RolloutStep()
+        beside.retire(group.record, because: group.reason, keepsTraffic: true)
+        return !hasPeer(group.record) && lenders(for: beside) == nil
     }
 
     /// A decode successor needs a prefill group that can still meet its ranks. If there is none, and no room to load one at

@@ -164,6 +164,7 @@ import Testing
 
     @Test(arguments: [
         ("1P1D", 4, "change decode", Strategy(), "1.3.0", 1),
+        ("1P1D", 4, "change prefill decode", Strategy(), "1.3.0", 2),
         ("1P1D", 5, "drain n4", Strategy(), "1.3.0", 1),
         ("1P1D", 6, "weights", Strategy(), "1.3.0", 2),
         ("4P1D", 6, "change decode", Strategy(mayBorrow: false), "1.3.0", 1),
