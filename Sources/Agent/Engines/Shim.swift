@@ -183,7 +183,11 @@ final class Shim {
         let end = loop.now + grace
         if !status.isStopRequested {
             status.isStopRequested = true
-            if let keeper { keeper.leave { [weak self] in self?.terminate() } } else { terminate() }
+            if let keeper {
+                keeper.leave { [weak self] in self?.terminate($0) }
+            } else {
+                terminate(.gracefully)
+            }
             enter(.ending)
         }
         if let graceEnd, graceEnd <= end { return }
@@ -191,8 +195,8 @@ final class Shim {
         graceTimer?.arm(at: end)
     }
 
-    private func terminate() {
-        try? engine?.kill(SIGTERM)
+    private func terminate(_ stop: AddressKeeper.Stop) {
+        try? engine?.kill(stop == .atOnce ? SIGKILL : SIGTERM)
         // A stopped process could not handle SIGTERM before the grace time ends.
         try? engine?.kill(SIGCONT)
     }

@@ -146,7 +146,9 @@ class Maintenance(unittest.TestCase):
         self.form()
         (holder,) = wait_for("a holder of the address", self.lab.holders, 30)
         self.mark("reboots", 1, 3, 5)
-        self.assertLessEqual(len(self.measure(ADDRESS, self.maintain)), 8)
+        errors = self.measure(ADDRESS, self.maintain)
+        self.assertLessEqual(len(errors), 8)
+        self.assertNotIn("Timeout", " ".join(errors), "a client must learn that its request is cut")
         self.assertEqual(self.read("patched").split()[5:], [f"node-{holder}"])
         shutil.rmtree(self.directory, ignore_errors=True)
 

@@ -9,6 +9,13 @@ import Supervision
 
 /// The floating address on this node.
 final class AddressKeeper {
+    enum Stop {
+        case gracefully
+        /// The address must move, so the open requests are lost. Their clients learn that only if the router ends while
+        /// this node still has the address.
+        case atOnce
+    }
+
     /// A router that is silent for this time hangs.
     private static let probeLimit = Duration.seconds(2)
 
@@ -39,7 +46,7 @@ final class AddressKeeper {
     private var timer: LoopTimer?
     private var probeTimer: LoopTimer?
     private var leaveTimer: LoopTimer?
-    private var stopRouter: (() -> Void)?
+    private var stopRouter: ((Stop) -> Void)?
 
     init(
         _ loop: Loop, _ endpoint: Endpoint, routerPort: UInt16,
@@ -66,7 +73,7 @@ final class AddressKeeper {
 
     /// The router must stop, and will then refuse connections. Calls `stopRouter` when they go to another router, or when
     /// it is known that there is none. In that case the address stays, so that the open requests can finish.
-    func leave(then stopRouter: @escaping () -> Void) {
+    func leave(then stopRouter: @escaping (Stop) -> Void) {
         (self.stopRouter, probeTimer) = (stopRouter, nil)
         leaveTimer = loop.every(Self.pollInterval) { [weak self, since = loop.now] in
             guard let self else { return }
@@ -85,9 +92,9 @@ final class AddressKeeper {
             // The other routers may be stopping too.
             return
         } else if election?.hasStandby(at: loop.now) == true {
-            close()
+            stopRouter.take()?(.atOnce)
         }
-        stopRouter.take()?()
+        stopRouter.take()?(.gracefully)
     }
 
     private func probeRouter() {
