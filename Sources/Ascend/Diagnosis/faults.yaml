@@ -2207,9 +2207,9 @@ process-stuck:
 agent-away:
   title: the engine ended while its agent was away
   role: unknown
-  meaning: the node runs, but its agent was out of reach, so no agent saw how the engine ended
+  meaning: the agent of the node has ended or was out of reach, so no agent saw how the engine ended
   remedy: >-
-    start the agent of that node (`systemctl start glm-agent` there): it reports how the engine ended. If
+    check that the node runs, and start its agent (`systemctl start glm-agent`): it reports how the engine ended. If
     the agent runs, `glm-agent why` tells whether the other nodes refuse it
   source: glm-agent
 
