@@ -50,7 +50,7 @@ extension NodeNote {
         case .planWaits(let wait): "no new plan can be made: \(wait.text)"
         case .deploymentDifference(let file, let settings, let more):
             "on \(node) in \(settings.joined(separator: ", "))\(more > 0 ? " and \(more) more" : ""). "
-                + "To apply that file, run there: glm-agent apply \(file)"
+                + "To compare them, run there: glm-agent plan --diff \(file)"
         case .nodesDifference(let differences):
             "its file differs from the cluster: it \(differences.map(\.text).joined(separator: ", ")); "
                 + "the cluster uses the agreed nodes: make "

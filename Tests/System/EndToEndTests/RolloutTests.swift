@@ -47,6 +47,7 @@ extension EndToEnd {
                 }
                 #expect(try cluster.status(cluster.nodes[0]).launches == before.launches)
 
+                #expect(asked.output.prefix { $0 != "\n" }.contains(" -> "), "\(asked.output)")
                 let applied = try cluster.ask(cluster.nodes[2], ["apply", file, "--yes"])
                 #expect(applied.code == 0, "\(applied.output)")
                 #expect(applied.output.contains("done: every group runs the wanted deployment"))

@@ -141,8 +141,8 @@ import WireProtocol
         #expect(
             status.notes == [
                 "node-1, node-2 started with a file that has no effect, because it differs from "
-                    + "revision 1: on node-1 in timing.settle_after. To apply that file, run there: "
-                    + "glm-agent apply agent.yaml"
+                    + "revision 1: on node-1 in timing.settle_after. To compare them, run there: "
+                    + "glm-agent plan --diff agent.yaml"
             ])
         #expect(status.members.allSatisfy { $0.fileDifferences == nil })
         #expect(try cluster.ask(0, .propose(.apply(new))).isAccepted)

@@ -55,6 +55,11 @@ func applyDeployment(_ invocation: Invocation) throws -> ExitCode {
     let earlier = controlPath("/v1/deployment", ["revision": revision, "before": "\(isUndone)"])
     // A majority must confirm that no newer change is missing.
     let deployment = try path.map(invocation.deployment) ?? invocation.control.confirmed(earlier)
+    // An old file can take back changes that its user does not know of. If the comparison fails, the order tells why.
+    let question = OrderBody(deployment: deployment, dryRun: true)
+    if let difference: DeploymentDifference = try? invocation.control.post("/v1/diff", question) {
+        invocation.prose?.show(DifferenceView(answer: difference).settings.text)
+    }
     return try invocation.order("/v1/apply", OrderBody(deployment: deployment)) {
         RolloutGoal(undoneBefore: $1.undone?.revision)
     }

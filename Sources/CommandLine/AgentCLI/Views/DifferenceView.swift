@@ -9,7 +9,10 @@ struct DifferenceView {
     let answer: DeploymentDifference
     var screen = Screen()
 
-    var text: String {
+    var text: String { (settings + answer.groups.flatMap { [""] + describe($0) }).text }
+
+    /// One line for each changed setting.
+    var settings: [String] {
         var lines: [String] = []
         if answer.from != answer.profile {
             lines.append("the profile changes from \(answer.from ?? "none") to \(answer.profile)")
@@ -19,8 +22,7 @@ struct DifferenceView {
                 "\(change.setting): \(change.old ?? "nothing") -> \(change.new ?? "nothing")"
                     .printable)
         }
-        for group in answer.groups { lines += [""] + describe(group) }
-        return lines.text
+        return lines
     }
 
     private func describe(_ group: DeploymentDifference.Group) -> [String] {
