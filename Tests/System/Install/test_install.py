@@ -293,6 +293,15 @@ class ServingCluster(NodesTest):
         self.glm(*copy, "-y", "--checksum", says=["node-4 needs 1 file"])
         self.assert_same_weights()
 
+    def test_weights_copy_takes_the_directory_of_the_deployment_and_not_of_an_older_file(self):
+        source = self.nodes[0]
+        self.make_weights(source)
+        source.sh("""mv /data/model /data/next; glm-agent deployment | sed 's|^model_path:.*|model_path: /data/next|' >/tmp/new.yaml
+            glm-agent apply /tmp/new.yaml --yes""")
+        self.addCleanup(source.sh, "glm-agent apply --undo --yes")
+        self.glm("weights", "copy", "--from", "node-1", says=["the weights are in /data/next"])
+        self.everywhere("test -s /data/next/a.bin")
+
     def interrupt_copy(self, source, target, entry):
         """Presses Ctrl-C during a copy over a slow link."""
         def arrived():

@@ -3,11 +3,13 @@
 import Ascend
 import Base
 import Host
+import Planning
 import YAML
 
 func listWeights(_ invocation: Invocation) throws -> ExitCode {
     let directory = try invocation.weightsDirectory {
-        try ConfigurationText(file: defaultConfiguration)
+        try (try? invocation.control.deployment())?.modelPath
+            ?? ConfigurationText(file: defaultConfiguration).value("model_path")?.scalarText
     }
     let files = try weightFiles(in: directory, recursive: true)
     return invocation.show(files) { screen in
@@ -26,17 +28,18 @@ func copyWeights(_ invocation: Invocation) throws -> ExitCode {
         throw invocation.misuse(unknown("node", name, known: nodes.map(\.name)))
     }
     try nodes.requireProgram()
-    let directory = try invocation.weightsDirectory(in: source.configurationText)
+    let directory = try invocation.weightsDirectory {
+        try (source.deploymentText() ?? source.configurationText())?.value("model_path")?.scalarText
+    }
+    invocation.console.out("the weights are in \(directory.printable)")
     let copy = WeightsCopy(invocation: invocation, source: source, directory: directory)
     return try copy.run(to: nodes.filter { $0.name != name })
 }
 
 extension Invocation {
-    fileprivate func weightsDirectory(in configuration: () throws -> ConfigurationText?) throws
-        -> String
-    {
-        guard let path = try arguments[.model] ?? configuration()?.value("model_path")?.scalarText,
-            path.hasPrefix("/")
+    /// `deployed` gives the path in the deployment. The file agent.yaml counts only without an agent, as it may be older.
+    fileprivate func weightsDirectory(or deployed: () throws -> String?) throws -> String {
+        guard let path = try arguments[.model] ?? deployed(), path.hasPrefix("/")
         else { throw misuse("name the directory of the weights with --model and an absolute path") }
         return path
     }

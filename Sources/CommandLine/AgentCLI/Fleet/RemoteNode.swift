@@ -80,6 +80,13 @@ struct RemoteNode {
         return answers ? try Status(json: JSONValue(parsing: job.output())) : nil
     }
 
+    /// The deployment in force. Nil if the agent does not answer, or knows none.
+    func deploymentText() throws -> ConfigurationText? {
+        let job = try start(["ask", "glm-agent", "deployment"])
+        if job.wait() == .exited(code: 255) { try job.value() }
+        return job.succeeds() ? ConfigurationText(try job.output(), origin: name) : nil
+    }
+
     /// The groups whose processes the agent reports, such as `decode-0 generation 3`.
     func reportedGroups(onlyServing: Bool = false) throws -> [String] {
         try (status()?.groups ?? [])
