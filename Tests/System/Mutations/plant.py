@@ -10,6 +10,7 @@ so that the copy is built once and a bug costs no more than its own run. The sou
 """
 
 import argparse
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -222,8 +223,8 @@ def main():
     chosen = [bug for bug in bugs if arguments.words in bug["bug"]]
     runner = build(bugs, chosen)
     missed = simulated = 0
-    for bug in chosen:
-        isFound, said, seconds = run(runner, bug)
+    pool = concurrent.futures.ThreadPoolExecutor(os.cpu_count())
+    for bug, (isFound, said, seconds) in zip(chosen, pool.map(lambda bug: run(runner, bug), chosen)):
         missed += not isFound
         simulated += isFound and is_simulated(bug)
         print(f"{'found ' if isFound else 'MISSED'} {seconds:5.1f} s  {bug['bug']}\n"
