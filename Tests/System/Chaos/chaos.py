@@ -38,6 +38,8 @@ RECOVERY_SECONDS = 120
 # If a recovery takes longer, the output says what it waited for.
 SLOW_SECONDS = 4
 WIDTH = 96
+# After a clock was set, the leader needs a round of probes until it knows the offsets again.
+CLOCK_ROUND_SECONDS = 80
 
 
 def nodes_of(target):
@@ -77,7 +79,7 @@ class Test(Watch):
         self.kinds = [fault for fault in chosen if FAKETIME or not fault.moves_clock]
         # The faults that this machine cannot produce.
         self.left_out = [fault.name for fault in chosen if fault not in self.kinds]
-        self.begun = time.monotonic()
+        self.begun = self.clocks_known_from = time.monotonic()
 
     # Faults
 
@@ -180,7 +182,9 @@ class Test(Watch):
             problem, waited_for = self.recovery()
         steady = time.monotonic()
         after = frozenset(self.cluster.engines())
-        one_clock = self.term() == term and not any(fault.moves_clock for fault, _ in drawn)
+        if any(fault.moves_clock for fault, _ in drawn):
+            self.clocks_known_from = steady + CLOCK_ROUND_SECONDS
+        one_clock = self.term() == term and begun >= self.clocks_known_from
         faults = [fault for fault, _ in drawn]
         self.history.rounds.append(Round(
             text, begun, steady, disturbed, may_fail=any(fault.fails for fault in faults),

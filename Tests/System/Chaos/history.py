@@ -144,7 +144,7 @@ class History:
         yield from self.events
 
     def generations_rise(self):
-        """Each launch of a group is of a newer generation, and follows the end of the one before."""
+        """Each launch of a group is of a newer generation, and follows the end or the retirement of the one before."""
         running = {}
         for _, event in sorted(self.events.known.items()):
             group, generation = event["group"], event["generation"]
@@ -157,7 +157,7 @@ class History:
                 else:
                     yield None
                 running[group] = (generation, False)
-            elif event["kind"] in ("ended", "failed", "restarted") and group in running:
+            elif event["kind"] in ("ended", "failed", "restarted", "retired") and group in running:
                 running[group] = (running[group][0], True)
 
     def no_rank_of_a_generation_runs_twice(self):
