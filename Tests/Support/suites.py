@@ -25,7 +25,7 @@ COMPUTING = re.compile(
 # These suites use fixed ports, or the first free addresses as `glm-agent rehearse` does.
 FIXED_PORTS = re.compile("(AgentCLI|AgentRuntime)Tests|.*Rehears.*")
 # How many suites of each kind run at once. All other suites mostly wait, and have addresses of their own.
-LANES = {"waiting": 6, "fixed ports": 1, "computing": 3}
+LANES = {"waiting": int(os.environ.get("GLM_TEST_WAITING_SUITES", 6)), "fixed ports": 1, "computing": 3}
 # The longest suites begin first, so that all lanes end at about the same time. These take longer than the number of
 # their tests suggests.
 LONG = re.compile("SimulationTests|.*/(Canary|HungDisk|RealRouter|Bench|LostDisks|Drill|TwoClusters|Loading)Tests")

@@ -42,6 +42,8 @@ extension EndToEnd {
                 .profile(extending: Topology.mixed.rawValue)
             (settings.weights, settings.hostRoots) = ("/data/glm-5.1", hosts.map(\.directory))
             settings.environment = ["GLM_REHEARSAL_LOAD_SECONDS": "3"]
+            // The second generation must be killed during its load.
+            try Files.replace("\(directory)/python/endless-load-2", with: [])
             try TestCluster.run(settings) { cluster in
                 let ready = try cluster.waitUntilReady()
                 let ranks = ready.json.elements("groups").first?.elements("ranks") ?? []

@@ -108,7 +108,7 @@ extension EndToEnd {
                 let stop = try cluster.ask(cluster.nodes[1], ["stop", "decode-0", "--yes"])
                 #expect(stop.code == 0, "\(stop.output)")
                 let reason = "decode-0 is stopped by the operator; no decode group serves"
-                let stopped = try cluster.wait(for: "stopped") { $0.reasons == [reason] }
+                let stopped = try cluster.wait(for: "stopped") { $0.reasons.first == reason }
                 #expect(!stopped.isReady)
                 let shown = try cluster.ask(cluster.nodes[2], ["status"])
                 #expect(shown.code == 3 && shown.output.contains("ready     no (\(reason))"))

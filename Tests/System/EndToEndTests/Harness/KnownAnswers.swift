@@ -31,7 +31,7 @@ struct KnownAnswers {
         {
             let addresses = group.elements("ranks").map { $0.text("address") }
             let shard = shards.first {
-                $0.text("group") == group.text("name") && $0.number("node_rank") == 0
+                $0.text("role") == group.text("role") && $0.number("node_rank") == 0
             }
             let argv = shard?.elements("argv").compactMap(\.stringValue) ?? []
             let shape = try WorldShape(EngineArguments(command: argv), nodes: addresses)

@@ -103,6 +103,8 @@ struct StandInPython {
                 shift
             done
             exit 0 ;;
+        "-m sglang.launch_server")
+            if [ -e "$here/endless-load-$GLM_AGENT_GENERATION" ]; then export GLM_REHEARSAL_LOAD_SECONDS=1000; fi ;;
         "-m sglang_router.launch_router") echo "the router of the stand-in" ;;
         esac
         exec \(Command.program) rehearsal-engine python3 "$@"

@@ -38,7 +38,7 @@ extension TransportTests {
             var listener: StreamListener?
             listener = try StreamListener(loop, on: b.endpoint) { connection in
                 connection.close()
-                listener?.close()
+                listener.take()?.close()
             }
             try a.start(loop, peers: [b])
             #expect(loop.run(within: timeout) { a.failed.count >= 3 })

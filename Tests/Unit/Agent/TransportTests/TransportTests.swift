@@ -2,6 +2,7 @@
 // share ports.
 
 import Base
+import COpenSSL
 import ClusterState
 import EventLoop
 import Testing
@@ -93,7 +94,9 @@ final class Agent {
 
 /// Agents `a`, `b`, `c` and so on. Each has its own address and a port that was free just before.
 func agents(_ count: Int, on loop: Loop) throws -> [Agent] {
-    try (0..<count).map { index in
+    // At the exit, OpenSSL would forget the random generators of other threads, and the leak sanitizer would report them.
+    OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil)
+    return try (0..<count).map { index in
         // Other suites take free ports of 127.0.0.1 at the same time.
         let host = "127.78.0.\(index + 1)"
         let probe = try StreamListener(loop, on: Endpoint(host: host, port: 0)) { _ in }
