@@ -7,17 +7,15 @@ stranger. `ss` tells which ports listen. The arguments are those of check.py.
 
 import contextlib
 import json
-import pathlib
 import re
 import shutil
 import socket
 import subprocess
 import sys
-import tempfile
 import types
 
 from agents import WITH_OWN_SHARED_MEMORY, Agents, ask, expect, wait_for
-from node_loss import ENDPOINT, SUBNET, Network, enter, first_answer, mixed_profile, on_switch
+from node_loss import SUBNET, Network, enter, first_answer, on_switch, prepare
 
 STRANGER, TRUSTED = "switch", 4
 AGENT_PORTS, ROUTER_PORT = {7600, 7601}, 6688
@@ -165,15 +163,8 @@ def expect_service_without_router(lab):
 
 
 def main(program, engine, model):
-    model = pathlib.Path(model).resolve()
-    known = json.loads((model / "chat.json").read_text())
-    directory = pathlib.Path(tempfile.mkdtemp(prefix="glm-firewall-"))
-    print(f"    the logs are in {directory}", flush=True)
-    (directory / "mixed.yaml").write_text(json.dumps(mixed_profile()))
-    settings = {
-        "engine": engine, "model_path": str(model), "profile_file": "mixed.yaml", "endpoint": ENDPOINT,
-        "access": {"anonymous": "view"}, "firewall": "apply", "firewall_trusted": [f"{SUBNET}.{TRUSTED}/32"],
-    }
+    known, directory, settings = prepare(engine, model)
+    settings |= {"firewall": "apply", "firewall_trusted": [f"{SUBNET}.{TRUSTED}/32"]}
     with Network("glm-firewall", SUBNET, 4) as network, on_switch(network), contextlib.ExitStack() as stack:
         lab = Lab(network, program, directory)
         lab.run(STRANGER, "ip", "address", "add", "fd00::fe/64", "dev", "bridge", "nodad")

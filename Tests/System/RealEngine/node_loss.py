@@ -63,7 +63,8 @@ def first_answer(request):
     return choices[0]["message"]["content"].strip()
 
 
-def main(program, engine, model):
+def prepare(engine, model):
+    """The known chat of the model, a new directory with the mixed profile, and the settings of the agents."""
     model = pathlib.Path(model).resolve()
     known = json.loads((model / "chat.json").read_text())
     directory = pathlib.Path(tempfile.mkdtemp(prefix="glm-real-"))
@@ -73,6 +74,11 @@ def main(program, engine, model):
         "engine": engine, "model_path": str(model), "profile_file": "mixed.yaml", "endpoint": ENDPOINT,
         "access": {"anonymous": "view"},
     }
+    return known, directory, settings
+
+
+def main(program, engine, model):
+    known, directory, settings = prepare(engine, model)
     with Network("glm-real", SUBNET, 3) as network, on_switch(network):
         agents = Agents(program, directory, settings, network)
 

@@ -66,14 +66,18 @@ import Testing
         #expect(bench.log == "", "nothing is missed: \(bench.log)")
     }
 
+    private func render(_ profile: Profile) throws -> RenderedPlan {
+        let fixture = try PublishedFixture(profile.name)
+        return try RenderedPlan(
+            profile: profile, modelPath: fixture.model, plan: try fixture.plan(profile),
+            interface: { _ in "eth9" })
+    }
+
     @Test func `a script extends the value that the sourced files have set`() throws {
         var profile = try ProfileCatalog.profile(named: ProfileCatalog.names[0])
         profile.environment.append(NamedValue("PREPARED", "/a:{inherited}"))
         profile.environment.append(NamedValue("NEW", "{inherited}:/b"))
-        let fixture = try PublishedFixture(profile.name)
-        let rendered = try RenderedPlan(
-            profile: profile, modelPath: fixture.model, plan: try fixture.plan(profile),
-            interface: { _ in "eth9" })
+        let rendered = try render(profile)
         let bench = try ScriptBench()
         defer { bench.remove() }
         #expect(try bench.execute(rendered.scripts[0].text, part: "prefill-0", settings: "") == 0)
@@ -83,10 +87,7 @@ import Testing
 
     @Test func `a script can skip the host settings, and refuses an unknown group`() throws {
         let profile = try ProfileCatalog.profile(named: ProfileCatalog.names[2])
-        let fixture = try PublishedFixture(profile.name)
-        let rendered = try RenderedPlan(
-            profile: profile, modelPath: fixture.model, plan: try fixture.plan(profile),
-            interface: { _ in "eth9" })
+        let rendered = try render(profile)
         let bench = try ScriptBench()
         defer { bench.remove() }
         #expect(
