@@ -135,6 +135,29 @@ extension Rollout {
     private func replace(
         _ next: Outdated, among engines: [Outdated], _ waits: inout [GroupName: GroupWait]
     ) -> RolloutStep? {
+        switch way(toReplace: next) {
+        case .step(let step): return step
+        case .needsSpare:
+            waits[next.record.name] = .spare
+            return nil
+        case .interruption:
+            // A group that would interrupt the service a second time for the same revision loads now too.
+            let others = engines.filter {
+                next.record.name.role != .router && $0.record.id != next.record.id
+                    && waits[$0.record.name] == nil
+                    && [next.reason, $0.reason].allSatisfy { $0 == .deploymentChanged }
+                    && way(toReplace: $0) == .interruption
+            }
+            return interruption([next] + others, &waits)
+        }
+    }
+
+    private enum Way: Equatable {
+        case step(RolloutStep)
+        case needsSpare, interruption
+    }
+
+    private func way(toReplace next: Outdated) -> Way {
         let record = next.record
         var (beside, pause) = (RolloutStep(), RolloutStep())
         beside.retire(record, because: next.reason, keepsTraffic: true)
@@ -144,36 +167,21 @@ extension Rollout {
                 holdsAddress(record) && facts.addressHolder?.canRedirect == true
                 && state.deployment?.endpoint?.address != nil
             if redirects || state.plan?.group(record.name)?.ranks != record.launched?.ranks {
-                return beside
+                return .step(beside)
             }
-            return hasPeer(record) || next.reason == .workersChanged
-                ? pause : interruption([next], &waits)
+            return hasPeer(record) || next.reason == .workersChanged ? .step(pause) : .interruption
         }
         // Without a router, clients would not find a successor at another address.
         let lenders =
             state.plan?.routers.isEmpty == false && !isInTheWay(record) ? lenders(for: beside) : nil
-        if lenders != nil, let first = prefillStep(before: beside, of: record) { return first }
-        if lenders?.isEmpty == true { return beside }
-        if hasPeer(record) { return pause }
-        if lenders != nil { return beside }
-        guard plan(after: pause)?.groups.contains(where: { $0.role == record.name.role }) == true
-        else {
-            waits[record.name] = .spare
-            return nil
+        if lenders != nil, let first = prefillStep(before: beside, of: record) {
+            return .step(first)
         }
-        // A group that would interrupt the service a second time for the same revision loads now too.
-        let others = engines.filter {
-            $0.record.id != record.id && waits[$0.record.name] == nil
-                && [next.reason, $0.reason].allSatisfy { $0 == .deploymentChanged }
-                && mustInterrupt($0)
-        }
-        return interruption([next] + others, &waits)
-    }
-
-    private func mustInterrupt(_ group: Outdated) -> Bool {
-        var beside = RolloutStep()
-        beside.retire(group.record, because: group.reason, keepsTraffic: true)
-        return !hasPeer(group.record) && lenders(for: beside) == nil
+        if lenders?.isEmpty == true { return .step(beside) }
+        if hasPeer(record) { return .step(pause) }
+        if lenders != nil { return .step(beside) }
+        let hasNodes = plan(after: pause)?.groups.contains { $0.role == record.name.role } == true
+        return hasNodes ? .interruption : .needsSpare
     }
 
     /// A decode successor needs a prefill group that can still meet its ranks. If there is none, and no room to load one at
