@@ -82,6 +82,7 @@ final class AddressKeeper {
     }
 
     private func tryToLeave(after time: Duration) {
+        var stop = Stop.gracefully
         if waiting == nil, (try? KeeperLock(.successor, of: endpoint)) == nil {
             // The address stays on the interface. The successor frees its name when it has taken over.
             (timer, link, election, lock) = (nil, nil, nil, nil)
@@ -92,9 +93,9 @@ final class AddressKeeper {
             // The other routers may be stopping too.
             return
         } else if election?.hasStandby(at: loop.now) == true {
-            stopRouter.take()?(.atOnce)
+            stop = .atOnce
         }
-        stopRouter.take()?(.gracefully)
+        stopRouter.take()?(stop)
     }
 
     private func probeRouter() {
