@@ -55,14 +55,21 @@ func applyDeployment(_ invocation: Invocation) throws -> ExitCode {
     let earlier = controlPath("/v1/deployment", ["revision": revision, "before": "\(isUndone)"])
     // A majority must confirm that no newer change is missing.
     let deployment = try path.map(invocation.deployment) ?? invocation.control.confirmed(earlier)
-    // An old file can take back changes that its user does not know of. If the comparison fails, the order tells why.
+    // An old file can take back changes that its user does not know of.
     let question = OrderBody(deployment: deployment, dryRun: true)
-    if let difference: DeploymentDifference = try? invocation.control.post("/v1/diff", question) {
+    var warnings: [String] = []
+    do {
+        let difference: DeploymentDifference = try invocation.control.post("/v1/diff", question)
         invocation.prose?.show(DifferenceView(answer: difference).settings.text)
+    } catch {
+        // The order usually fails for the same reason, and tells it.
+        warnings = ["the changed settings could not be shown: \(error)"]
     }
-    return try invocation.order("/v1/apply", OrderBody(deployment: deployment)) {
+    let code = try invocation.order("/v1/apply", OrderBody(deployment: deployment)) {
         RolloutGoal(undoneBefore: $1.undone?.revision)
     }
+    invocation.console.warn(warnings)
+    return code
 }
 
 extension Invocation {
