@@ -37,6 +37,7 @@ final class RehearsalCluster {
         var process: ChildProcess
         /// Set if the agent was killed. The agent is restarted when the timer fires.
         var restart: LoopTimer?
+        var startError: (any Error)?
     }
 
     init(site: RehearsalSite) throws {
@@ -98,9 +99,10 @@ final class RehearsalCluster {
     }
 
     private func startAgain(_ index: Int) {
-        // If the start fails, the agent's previous end counts as its failure.
-        if let process = try? startAgent(of: agents[index].node) {
-            agents[index].process = process
+        do {
+            agents[index].process = try startAgent(of: agents[index].node)
+        } catch {
+            agents[index].startError = error
         }
         agents[index].restart = nil
     }
@@ -125,10 +127,11 @@ final class RehearsalCluster {
         _ = loop.run(within: limit) { isInterrupted || failedAgent != nil }
     }
 
-    /// The first agent that has ended by itself; nil if all run or will be restarted.
-    var failedAgent: (node: RehearsalSite.Node, exit: ChildExit)? {
+    /// The first agent that has ended by itself, and what happened to it; nil if all run or will be restarted.
+    var failedAgent: (node: RehearsalSite.Node, exit: String)? {
         for agent in agents where agent.restart == nil && agent.node != absent {
-            if let exit = agent.process.exit { return (agent.node, exit) }
+            if let error = agent.startError { return (agent.node, "cannot start again: \(error)") }
+            if let exit = agent.process.exit { return (agent.node, "\(exit)") }
         }
         return nil
     }
