@@ -59,7 +59,7 @@ private func stay(_ cluster: RehearsalCluster, _ console: Console) {
         if let status {
             let key =
                 cluster.absent.map { "\($0.name) is away. Press x to bring it back." }
-                ?? victim.map { "Press x to take \($0) away, as a power failure would." }
+                ?? victim.map { "Press x to take \($0) away." }
             let head = [hint, "In a browser: \(status.page.shown)", key].compactMap { $0 }
             live.draw(status, below: (head + Array(kills.suffix(3))).text + "\n")
         }
