@@ -9,6 +9,9 @@ import Supervision
 import WireProtocol
 
 extension ClusterSimulation {
+    /// The leader sends its view every two seconds.
+    private static let oldestViewSeconds = 2.5
+
     /// After all repairs, the cluster must converge in time and then stay stable.
     mutating func awaitConvergence() {
         // Random launch obstacles continue after the repairs, and each delays a launch by up to ten seconds.
@@ -74,6 +77,8 @@ extension ClusterSimulation {
                 return false
             }
             let status = machine.status(at: now, wall: wall(of: index))
+            // The leader sends no view to a node that it does not hear. Such a node still shows its last one.
+            guard let age = status.ageSeconds, age <= Self.oldestViewSeconds else { return false }
             // During a rollout everything may serve, but not yet with the wanted deployment.
             return status.ready && status.rollout == nil
         }
