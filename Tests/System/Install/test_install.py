@@ -244,6 +244,16 @@ class ServingCluster(NodesTest):
         self.glm("config", "push", "-y", file, code=1, says=["the secret is different on node-3"])
         self.assertEqual(node.sh(f"cat {other}"), "another")
 
+    def test_config_push_copies_the_api_key_and_shows_it_nowhere(self):
+        first, path, key = self.nodes[0], "/etc/glm-agent/api-key", "a-key-for-clients-0123456789"
+        self.addCleanup(self.everywhere, f"rm -f {path}")
+        self.addCleanup(self.glm, "config", "push", "-y", self.write("old.yaml", self.shown()))
+        self.give_key(first)
+        shutil.copy(self.directory / "known", first.path("/root/.ssh/known_hosts"))
+        first.sh(f"(umask 077; echo {key} >{path}); echo 'api_key_file: {path}' | cat {FILE} - >/tmp/new.yaml")
+        self.assertNotIn(key, first.sh("glm-agent config push --yes /tmp/new.yaml 2>&1"))
+        self.assertEqual(self.everywhere(f"stat -c '%a %U' {path}; cat {path}"), [f"600 root\n{key}"] * 4)
+
     def test_config_diff_hides_keys(self):
         file = self.write("new.yaml", self.shown() + "# HF_TOKEN: abcdefgh\n")
         self.assertNotIn("abcdefgh", self.glm("config", "diff", file, code=3, says=["HF_TOKEN: <secret>"]))

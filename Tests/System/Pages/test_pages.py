@@ -100,6 +100,9 @@ class Pages(unittest.TestCase):
         for private in (HOME / "api-key").read_text().strip(), "127.0.0.2":
             self.assertNotIn(private, report)
 
+        listed = self.shell("rm glm-agent-drills.txt; glm-agent drill all --dry-run && test ! -e glm-agent-drills.txt")
+        self.assertEqual(re.findall(r"^\d+\. ([\w-]+)", listed, re.M), re.findall(r"^===== ((?:kill|freeze)-\w+)", report, re.M))
+
         failed = self.shell("glm-agent drill all --timeout 1s --output failed.txt; test $? = 1 && grep ===== failed.txt")
         self.assertEqual(re.findall(r"===== (?:kill|freeze)-\w+", failed), ["===== freeze-agent"])
 
