@@ -181,6 +181,7 @@ struct GateReconciler: Sendable {
             let key = Unfitness.Key(group: group.name, node: node)
             guard let finding = findings.obstacle(of: node, among: group.nodes) else {
                 unfit[key] = nil
+                if group.role.isEngine { forgetFormerGroups(of: node, cluster) }
                 continue
             }
             let wasUnfit = schedulerInput(cluster).isUnfit(node)
@@ -195,6 +196,13 @@ struct GateReconciler: Sendable {
                     "\(node) cannot run a rank of \(group.name), and is passed over where another "
                         + "can: \(finding.text)")
             }
+        }
+    }
+
+    /// A group that has left a node does not examine it again, so its findings would remain after a repair.
+    private mutating func forgetFormerGroups(of node: NodeID, _ cluster: ClusterKnowledge) {
+        unfit = unfit.filter { key, _ in
+            key.node != node || cluster.state.plan?.group(key.group)?.rank(of: node) != nil
         }
     }
 }

@@ -255,6 +255,28 @@ import WireProtocol
         cluster.wait(.seconds(60)) { (try? $0.group("prefill-0", by: 0).state) == .ready }
     }
 
+    @Test func `a node that was unfit for one group is fit again when it passes for another`()
+        throws
+    {
+        var cluster = try cluster(obstructed: nil, nodes: 5)
+        cluster.settle()
+        let (repaired, lost) = (
+            try cluster.nodes(of: "decode-0")[1], try cluster.nodes(of: "prefill-0")[1]
+        )
+        cluster.simulation.hosts[repaired].defect = Self.holdsDie
+        try cluster.killShard("decode-0", rank: 1)
+        cluster.wait(.seconds(120)) { (try? $0.nodes(of: "decode-0")[1]) != repaired }
+        cluster.simulation.hosts[repaired].defect = nil
+        cluster.simulation.crashHost(lost)
+        cluster.wait(.seconds(120)) { (try? $0.nodes(of: "prefill-0")[1]) == repaired }
+        cluster.simulation.boot(lost)
+        cluster.settle()
+        #expect(try cluster.ask(0, .propose(.uncordon(NodeID(cluster.name(lost))))).isAccepted)
+        try cluster.killShard("prefill-0", rank: 0)
+        cluster.pass(.seconds(30))
+        #expect(try cluster.nodes(of: "prefill-0")[1] == repaired)
+    }
+
     @Test func `a rank moves from the only node that lacks the weights to a spare`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 5) { $0.deployment.engine = .sglang }
         cluster.settle()
