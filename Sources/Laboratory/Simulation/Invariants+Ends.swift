@@ -76,9 +76,10 @@ extension Invariants {
             let isBorrowed = state.predecessors.contains {
                 $0.name.role == taker.role && $0.name != record.name
             }
-            return planned == nil
-                && (mustLeave || isBorrowed || wasObsolete(record, state)
-                    || mayPreempt(record, for: taker, state))
+            // The next plan may be committed together with the end.
+            guard planned == nil else { return yieldsNodes(record, state) }
+            return mustLeave || isBorrowed || wasObsolete(record, state)
+                || mayPreempt(record, for: taker, state)
         case .jointRestart:
             return fabric.breaksLoneRestarts
                 && histories.values.contains(where: \.hasFailedTransfer)
