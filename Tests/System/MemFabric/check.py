@@ -50,14 +50,14 @@ class Rank(contextlib.AbstractContextManager):
         self.process.kill()
         self.process.communicate()
 
-    def answer(self, number):
+    def answer(self, number, seconds=120):
         def answers():
             if self.process.poll() is not None:
                 raise ChildProcessError(f"a rank has ended; see {self.log}")
             lines = self.log.read_text(errors="replace").split("\n")[:-1]
             return [line.removeprefix("answer ") for line in lines if line.startswith("answer ")][number:]
 
-        return json.loads(wait_for(f"an answer in {self.log}", answers)[0])
+        return json.loads(wait_for(f"an answer in {self.log}", answers, seconds)[0])
 
     def ask(self, order):
         print(json.dumps(order), file=self.process.stdin, flush=True)
@@ -108,9 +108,13 @@ def check_decode_ranks(wheel, rules):
     with Rank(wheel, "Prefill", store, "owner") as prefill:
         while len(reached) < MANY:
             with contextlib.ExitStack() as group:
-                # On a busy machine, ranks of MemFabric 1.1.2 that start at the same moment can hang.
+                decodes = []
                 for _ in range(min(16, MANY - len(reached))):
-                    reached.append(prefill.reaches(group.enter_context(Rank(wheel, "Decode", store))))
+                    decodes.append(group.enter_context(Rank(wheel, "Decode", store)))
+                    # Ranks of 1.1.2 that start at the same moment can hang. Those of 1.0.8 need ten seconds, and may overlap.
+                    with contextlib.suppress(TimeoutError):
+                        decodes[-1].answer(0, seconds=2)
+                reached += map(prefill.reaches, decodes)
     limit = rules.get("decode_ranks")
     expect(f"how many of {MANY} decode ranks are reached before the first failure", (reached + [False]).index(False), limit or MANY)
     if limit:
