@@ -65,9 +65,13 @@ extension EndToEnd {
                     "--accept-loss",
                 ])
                 #expect(try recover.exitCode() == 0)
-                for node in cluster.nodes { try cluster.start(node) }
-                try cluster.wait(for: "the others to be told", on: cluster.nodes[1]) {
-                    $0.reasons.contains { $0.contains("was removed from the cluster") }
+                try cluster.start(survivor)
+                // Two others that start together may elect a leader first, and then believe only that leader.
+                for node in cluster.nodes.dropFirst() {
+                    try cluster.start(node)
+                    try cluster.wait(for: "\(node.name) to be told", on: node) {
+                        $0.reasons.contains { $0.contains("was removed from the cluster") }
+                    }
                 }
                 // Longer than a node without such an order stays separate from a larger cluster.
                 cluster.pause(.seconds(7))
