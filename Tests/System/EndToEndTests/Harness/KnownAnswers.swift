@@ -8,7 +8,7 @@ let knownPrompt = "every rank has its place"
 let knownLength = 6
 
 struct KnownAnswers {
-    /// One answer per prefill group, since the router chooses the group.
+    /// One answer for each choice of groups that the router has.
     let all: [String]
 
     /// The expected answers for the current plan of the cluster.
@@ -24,7 +24,7 @@ struct KnownAnswers {
         let (code, text) = try cluster.ask(node, ["plan", "--json"])
         try cluster.check(code == 0, "plan: \(text)")
         var prefills: [WorldShape?] = []
-        var last: WorldShape?
+        var writers: [WorldShape] = []
         for group in try JSONValue(parsing: text).elements("groups")
         where !["router", "store"].contains(group.text("role"))
             && !without.contains(group.text("name"))
@@ -35,12 +35,15 @@ struct KnownAnswers {
             }
             let argv = shard?.elements("argv").compactMap(\.stringValue) ?? []
             let shape = try WorldShape(EngineArguments(command: argv), nodes: addresses)
-            if shape.role == .prefill { prefills.append(shape) } else { last = shape }
+            if shape.role == .prefill { prefills.append(shape) } else { writers.append(shape) }
         }
-        guard let last else { throw TestFailure("the plan has nothing that writes: \(text)") }
-        all = (prefills.isEmpty ? [nil] : prefills).map {
-            KnownAnswer.expected(
-                prompt: knownPrompt, maxTokens: knownLength, prefill: $0, decodeOrMixed: last)
+        try cluster.check(!writers.isEmpty, "the plan has nothing that writes: \(text)")
+        all = (prefills.isEmpty ? [nil] : prefills).flatMap { prefill in
+            writers.map {
+                KnownAnswer.expected(
+                    prompt: knownPrompt, maxTokens: knownLength, prefill: prefill, decodeOrMixed: $0
+                )
+            }
         }
     }
 }
