@@ -268,7 +268,7 @@ class ServingCluster(NodesTest):
     def test_config_push_leaves_the_deployment_to_apply(self):
         file = self.write("new.yaml", self.shown() + "overrides: {roles: {decode: {environment: {A: 1}}}}\n")
         self.glm("config", "push", "-y", file)
-        wait_until("the status has the note", lambda: f"glm-agent apply {FILE}" in self.nodes[0].sh("glm-agent status"))
+        wait_until("the status has the note", lambda: f"glm-agent plan --diff {FILE}" in self.nodes[0].sh("glm-agent status"))
         self.assertEqual(self.ready_engines(), self.engines)
         self.nodes[0].sh(f"glm-agent apply --yes {FILE}")
         wait_until("decode-0 has restarted", lambda: self.ready_engines()[3:] != self.engines[3:])
@@ -308,9 +308,12 @@ class ServingCluster(NodesTest):
         self.make_weights(source)
         source.sh("""mv /data/model /data/next; glm-agent deployment | sed 's|^model_path:.*|model_path: /data/next|' >/tmp/new.yaml
             glm-agent apply /tmp/new.yaml --yes""")
-        self.addCleanup(source.sh, "glm-agent apply --undo --yes")
-        self.glm("weights", "copy", "--from", "node-1", says=["the weights are in /data/next"])
-        self.everywhere("test -s /data/next/a.bin")
+        try:
+            self.glm("weights", "copy", "--from", "node-1", says=["the weights are in /data/next"])
+            self.everywhere("test -s /data/next/a.bin")
+        finally:
+            source.sh("glm-agent apply --undo --yes")
+            self.engines = self.ready_engines()
 
     def interrupt_copy(self, source, target, entry):
         """Presses Ctrl-C during a copy over a slow link."""
