@@ -39,6 +39,8 @@ struct ScaleTrial {
         var configuration = SimulationConfiguration(
             seed: 1, nodeCount: nodeCount, deployment: deployment)
         configuration.hangChance = 0
+        // MemFabric 1.3.0 allows only two such decode groups.
+        if decodeGroups > 2 { configuration.memfabric = "1.1.4" }
         simulation = ClusterSimulation(configuration)
     }
 
