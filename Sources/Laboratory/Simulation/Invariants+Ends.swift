@@ -50,6 +50,7 @@ extension Invariants {
         case .canaryFailed: return history.hasFailed || history.hasFailedTransfer
         case .rankFailed, .loadStalled, .accused:
             return history.hasFailed || wasDelayedInLoad(record, at: now)
+                || servedTooLate(record, cause.reason)
         case .nodeLost, .failedAfterLoss:
             let index = cause.node.flatMap { indexOfNode[$0] } ?? 0
             // If loading takes too long, the cause may be a node that is absent at that moment.
@@ -164,17 +165,31 @@ extension Invariants {
         }
     }
 
-    /// Whether a node was absent while the generation loaded, or started its rank late because its devices were not free.
-    /// The simulated load limit is short, so even a short delay may exceed it.
+    /// The simulated load limit is short. A load that is delayed for longer than this may exceed it.
+    private static let loadSlack =
+        ClusterSimulation.loadLimit - ClusterSimulation.probeLimit - ClusterSimulation.longestLoad
+
+    /// Whether a rank started late, for example because its devices were not free.
+    private func hasLateRank(_ record: GroupRecord) -> Bool {
+        let starts = self[Launch(record)].starts
+        guard let first = starts.first, let last = starts.last else { return false }
+        return last - first > Self.loadSlack
+    }
+
+    /// Whether a delayed load has ended after its limit, but before the leader heard that the limit had passed.
+    private func servedTooLate(_ record: GroupRecord, _ reason: EndReason) -> Bool {
+        guard case .rankFailed(let problem, _, _) = reason, case .loadTimedOut = problem.reason
+        else { return false }
+        return hasLateRank(record)
+    }
+
+    /// Whether a rank started late, or a node was absent while the generation loaded.
     private func wasDelayedInLoad(_ record: GroupRecord, at now: Instant) -> Bool {
         guard record.servesSince == nil else { return false }
-        let slack =
-            ClusterSimulation.loadLimit - ClusterSimulation.probeLimit
-            - ClusterSimulation.longestLoad
-        let starts = self[Launch(record)].starts
-        if let first = starts.first, let last = starts.last, last - first > slack { return true }
+        if hasLateRank(record) { return true }
         return (record.launched?.ranks ?? []).compactMap { indexOfNode[$0.node] }.contains {
-            disturbances.lasted(slack, of: $0, within: ClusterSimulation.loadLimit, at: now)
+            disturbances.lasted(
+                Self.loadSlack, of: $0, within: ClusterSimulation.loadLimit, at: now)
         }
     }
 }
