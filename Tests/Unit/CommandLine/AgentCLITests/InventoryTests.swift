@@ -23,7 +23,8 @@ struct InventoryTests {
         #expect(lines.filter { $0.contains("DOWN") }.count == 1)
         #expect(lines.contains { $0.contains("4711  sglang") && $0.contains("davinci4") })
         #expect(lines.contains { $0.hasPrefix("/data/glm-5.1: 5 files") })
-        #expect(printed.out.contains("NOT KNOWN\n  /etc/hccn.conf is not installed"))
+        // On a busy machine, this list also has the optional questions that were skipped.
+        #expect(lines.drop { $0 != "NOT KNOWN" }.contains("  /etc/hccn.conf is not installed"))
     }
 
     @Test func `a missing CANN has its own row`() throws {
