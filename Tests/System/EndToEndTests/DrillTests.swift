@@ -41,7 +41,9 @@ extension EndToEnd {
         func `a drill names a killed shard as the first failure, and does nothing without --yes`()
             throws
         {
-            try TestCluster.run { cluster in
+            // Rank 0 must not end so soon that a busy machine sees its end first.
+            let settings = ClusterSettings(environment: ["GLM_REHEARSAL_PEER_LOSS_SECONDS": "5"])
+            try TestCluster.run(settings) { cluster in
                 let before = try cluster.waitUntilReady()
                 let timid = try cluster.ask(
                     cluster.nodes[0], ["drill", "kill-shard", "decode-0/1"])
@@ -57,7 +59,7 @@ extension EndToEnd {
                 #expect(try cluster.status(cluster.nodes[1]).launches == before.launches)
                 let drill = try report(
                     cluster, ["kill-shard", "decode-0/1", "--yes", "--timeout", "60"])
-                #expect(drill["passed"] == true && drill["named_right"] == true)
+                #expect(drill["passed"] == true && drill["named_right"] == true, "\(drill.compact)")
                 #expect(drill["restart"]?["seconds"]?["detect"]?.numberValue != nil)
                 let help = try cluster.begin(["drill"])
                 #expect(try help.exitCode() == 0)
