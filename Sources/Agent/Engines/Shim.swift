@@ -196,9 +196,10 @@ final class Shim {
     }
 
     private func terminate(_ stop: AddressKeeper.Stop) {
-        try? engine?.kill(stop == .atOnce ? SIGKILL : SIGTERM)
-        // A stopped process could not handle SIGTERM before the grace time ends.
+        // A stopped process could not handle SIGTERM before the grace time ends. SIGCONT comes first, because a process
+        // with the leak sanitizer hangs if it gets SIGCONT while it exits.
         try? engine?.kill(SIGCONT)
+        try? engine?.kill(stop == .atOnce ? SIGKILL : SIGTERM)
     }
 
     private func beginSweeping() {
