@@ -24,7 +24,9 @@ struct InventoryTests {
         #expect(lines.contains { $0.contains("4711  sglang") && $0.contains("davinci4") })
         #expect(lines.contains { $0.hasPrefix("/data/glm-5.1: 5 files") })
         // On a busy machine, this list also has the optional questions that were skipped.
-        #expect(lines.drop { $0 != "NOT KNOWN" }.contains("  /etc/hccn.conf is not installed"))
+        let unknown = lines.drop { $0 != "NOT KNOWN" }.dropFirst()
+            .filter { !$0.hasSuffix("earlier calls took too long") }
+        #expect(unknown.first == "  /etc/hccn.conf is not installed", "\(unknown)")
     }
 
     @Test func `a missing CANN has its own row`() throws {
