@@ -49,7 +49,8 @@ def kind_of(suite):
 
 def run(program, suite, pattern, lane):
     """Runs one suite. Returns whether it has passed."""
-    command = [*program, "--no-parallel", "--filter", rf"^(?=.*(?:{pattern})){re.escape(suite)}[./]"]
+    # Only the name of a test has a parenthesis. A filter that matches a suite selects all its tests.
+    command = [*program, "--no-parallel", "--filter", rf"^(?=.*(?:{pattern})){re.escape(suite)}[./].*\("]
     if kind_of(suite) == "computing":
         command = ["chrt", "--idle", "0", *command]
     started = time.monotonic()
