@@ -174,7 +174,9 @@ extension TestCluster {
 
     /// Status, logs and processes for the report of a failed test.
     var story: String {
-        var parts: [String] = []
+        var parts = commands.filter { $0.words.contains("-f") }.map {
+            "== glm-agent \($0.words.joined(separator: " "))\n\($0.output)\($0.errorOutput)"
+        }
         for node in nodes {
             if let asked = try? ask(node, ["status"]) {
                 parts.append("== status of \(node.name), exit code \(asked.code)\n\(asked.output)")

@@ -16,7 +16,7 @@ final class TestCluster {
     let schema: StatusSchema
     private(set) var agents: [TestNode: ChildProcess] = [:]
     private var commandCount = 0
-    private var commands: [Command] = []
+    private(set) var commands: [Command] = []
 
     /// Starts a cluster, runs the test on it, and ends the cluster.
     static func run(
