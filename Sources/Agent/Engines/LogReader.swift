@@ -21,16 +21,20 @@ public struct LogReader: Sendable {
     /// The last lines, oldest first, across rotated files.
     /// - Throws: ENOENT if the shard has no log here.
     public func tail(lines wanted: Int) throws(UVError) -> [String] {
-        var text: [UInt8] = []
-        var index = 0
-        while true {
-            let path = EngineLog.file(index, in: directory)
-            guard index == 0 || Files.exists(path) else { break }
-            text = try Files.end(of: path, upTo: Self.tailLimitBytes - text.count) + text
+        let current = try Files.end(of: EngineLog.current(in: directory), upTo: Self.tailLimitBytes)
+        return try tail(lines: wanted, endingWith: current)
+    }
+
+    private func tail(lines wanted: Int, endingWith current: [UInt8]) throws(UVError) -> [String] {
+        var text = current
+        for index in 1... {
             // N complete lines need N + 1 newlines. The additional one ends the line before them.
             let newlines = text.lazy.filter { $0 == UInt8(ascii: "\n") }.count
-            if newlines > wanted || text.count >= Self.tailLimitBytes { break }
-            index += 1
+            let path = EngineLog.file(index, in: directory)
+            guard newlines <= wanted, text.count < Self.tailLimitBytes, Files.exists(path) else {
+                break
+            }
+            text = try Files.end(of: path, upTo: Self.tailLimitBytes - text.count) + text
         }
         if text.last == UInt8(ascii: "\n") { text.removeLast() }
         guard !text.isEmpty else { return [] }
@@ -47,9 +51,12 @@ public struct LogReader: Sendable {
         lastLines: Int, from offset: UInt64?
     ) throws(UVError) -> (text: String, next: UInt64) {
         let current = try OpenFile(EngineLog.current(in: directory), .read)
+        // The file may grow meanwhile. What comes after this length belongs to the next piece.
         let length = try current.length()
         guard let offset else {
-            let lines = try tail(lines: lastLines)
+            let count = min(length, Self.tailLimitBytes)
+            let end = try current.read(at: length - count, count: count)
+            let lines = try tail(lines: lastLines, endingWith: end)
             return (lines.map { $0 + "\n" }.joined(), UInt64(length))
         }
         var text: [UInt8] = []
@@ -61,11 +68,10 @@ public struct LogReader: Sendable {
             }
             start = 0
         }
-        text += try current.read(at: start, count: Self.tailLimitBytes - text.count)
-        let next = start + text.count
-        return (String(decoding: text, as: UTF8.self), UInt64(min(next, length)))
+        let count = min(length - start, Self.tailLimitBytes - text.count)
+        text += try current.read(at: start, count: count)
+        return (String(decoding: text, as: UTF8.self), UInt64(start + count))
     }
-
 }
 
 extension Files {

@@ -78,6 +78,23 @@ extension EnginesTests {
                 ])
         }
 
+        @Test(arguments: [0, nil] as [UInt64?])
+        func `a piece of a growing log ends at the offset that it names`(start: UInt64?) throws {
+            let bench = try Workbench()
+            bench.launch(script: "for n in $(seq 100); do echo $n; sleep 0.002; done")
+            let reader = LogReader(bench.directory)
+            let whole = (1...100).map { "\($0)\n" }.joined()
+            try #require(
+                bench.loop.run(within: .seconds(120)) { (try? reader.tail(lines: 1)) != nil })
+            let deadline = Loop.now + .seconds(120)
+            var piece = (text: "", next: UInt64(0))
+            while piece.next < whole.count {
+                piece = try reader.piece(lastLines: 100, from: start)
+                try #require(piece.text == whole.prefix(Int(piece.next)) && Loop.now < deadline)
+            }
+            #expect(bench.runToEnd())
+        }
+
         @Test func `the error for a shard without a log names it`() throws {
             let bench = try Workbench()
             let error = #expect(throws: UVError.self) {
