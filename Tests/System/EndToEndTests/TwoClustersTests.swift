@@ -66,13 +66,12 @@ extension EndToEnd {
                 ])
                 #expect(try recover.exitCode() == 0)
                 try cluster.start(survivor)
-                // Two others that start together may elect a leader first, and then believe only that leader.
-                for node in cluster.nodes.dropFirst() {
-                    try cluster.start(node)
-                    try cluster.wait(for: "\(node.name) to be told", on: node) {
-                        $0.reasons.contains { $0.contains("was removed from the cluster") }
-                    }
+                try cluster.start(cluster.nodes[1])
+                try cluster.wait(for: "node-2 to be told", on: cluster.nodes[1]) {
+                    $0.reasons.contains { $0.contains("was removed from the cluster") }
                 }
+                // Together the two are a majority of the old cluster. They may elect a leader, and believe only that one.
+                try cluster.start(cluster.nodes[2])
                 // Longer than a node without such an order stays separate from a larger cluster.
                 cluster.pause(.seconds(7))
                 #expect(try cluster.status(survivor).members == ["node-1": "alive"])
