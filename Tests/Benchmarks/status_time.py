@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Measures `glm-agent status` against a rehearsed cluster. The exit code is 1 if it takes more than 10 ms.
+"""Measures `glm-agent status` against a rehearsed cluster, beside curl with the same request.
 
     Tests/Benchmarks/status_time.py PROGRAM
 
 PROGRAM is the portable program of an archive. Other work on the machine delays most runs, so the fastest one is judged.
+The exit code is 1 if `status` takes more than 1.5 times as long as curl.
 """
 
 import subprocess
@@ -11,7 +12,7 @@ import sys
 import tempfile
 import time
 
-LIMIT_SECONDS = 0.010
+LIMIT_RATIO = 1.5
 
 
 def seconds_of(command):
@@ -26,12 +27,17 @@ def main(program):
         try:
             if not any("Ctrl-C ends it" in line for line in rehearsal.stdout):
                 return "the rehearsal has ended before it was ready"
-            seconds = sorted(seconds_of([program, "status", "--socket", f"{directory}/node-1/agent.sock"]) for _ in range(101))
+            socket = f"{directory}/node-1/agent.sock"
+            commands = [[program, "status", "--socket", socket],
+                        ["curl", "--silent", "--show-error", "--fail", "--unix-socket", socket, "http://localhost/v1/status"]]
+            rounds = [[seconds_of(command) for command in commands] for _ in range(101)]
         finally:
             rehearsal.terminate()
             rehearsal.stdout.read()
-    print(f"status: fastest {seconds[0] * 1000:.1f} ms, median {seconds[50] * 1000:.1f} ms")
-    return 0 if seconds[0] <= LIMIT_SECONDS else 1
+    status, curl = map(sorted, zip(*rounds))
+    for name, seconds in ("status", status), ("curl", curl):
+        print(f"{name}: fastest {seconds[0] * 1000:.1f} ms, median {seconds[50] * 1000:.1f} ms")
+    return 0 if status[0] <= LIMIT_RATIO * curl[0] else 1
 
 
 if __name__ == "__main__":
