@@ -70,13 +70,20 @@ struct SchedulerInput: ClusterReader {
         if let since = absentSince(node) {
             let isRecent = now - since < timing.stableView && !state.ranks(of: node).isEmpty
             // A router that runs on without its agent must not keep an engine from another node.
-            let holdsEngine = state.ranks(of: node).contains { $0.group.role?.isEngine == true }
-            let keeps = running.contains { $0.name.role != .router || !holdsEngine }
+            let keeps = running.contains { $0.name.role != .router || !holdsEngine(node) }
             return isRecent || keeps ? closed : .unusable
         }
         // A router starts within seconds, so it does not keep the ranks of other groups on a blocked node.
         guard running.allSatisfy({ $0.launched?.role == .router }) else { return closed }
         return ordered == .eligible && !orphans.isOccupied(node) ? .avoided : .draining
+    }
+
+    /// A group that no longer fits counts too. Otherwise one plan would take the node from it, and the next would give it back.
+    private func holdsEngine(_ node: NodeID) -> Bool {
+        guard let plan = state.plan else { return false }
+        return plan.names.contains {
+            $0.role?.isEngine == true && plan.nodes(of: $0).contains(node)
+        }
     }
 
     /// Whether a node has not stayed long enough since a loss. After a single short loss it keeps the ranks that it has.

@@ -90,6 +90,21 @@ import Testing
         }
     }
 
+    @Test(arguments: [4, 5])
+    func `the plan comes to rest while a router runs on without its agent`(nodes: Int) throws {
+        var cluster = try Cluster(.onePrefill, nodes: nodes)
+        cluster.settle()
+        cluster.simulation.crashAgent(0)
+        try cluster.killShard("prefill-0", rank: 1)
+        cluster.pass(.seconds(40))
+        let plan = try #require(cluster.machine(1).state.plan)
+        cluster.pass(.seconds(5))
+        #expect(try cluster.machine(1).state.plan?.epoch == plan.epoch)
+        #expect(plan.group(GroupName("prefill-0"))?.rank(of: NodeID("node-1")) == nil)
+        cluster.simulation.startAgent(0)
+        cluster.settle(within: .seconds(180))
+    }
+
     private func withFallback() throws -> Cluster {
         var cluster = try Cluster(.onePrefill, nodes: 4) {
             $0.hasFallback = true
