@@ -111,9 +111,12 @@ def check_decode_ranks(wheel, rules):
                 decodes = []
                 for _ in range(min(16, MANY - len(reached))):
                     decodes.append(group.enter_context(Rank(wheel, "Decode", store)))
-                    # Ranks of 1.1.2 that start at the same moment can hang. Those of 1.0.8 need ten seconds, and may overlap.
-                    with contextlib.suppress(TimeoutError):
-                        decodes[-1].answer(0, seconds=2)
+                    # Ranks of 1.1.2 that start at the same moment can hang or fail. Those of 1.0.8 need ten seconds, and may overlap.
+                    if wheel.name == "1.0.8":
+                        with contextlib.suppress(TimeoutError):
+                            decodes[-1].answer(0, seconds=2)
+                    else:
+                        decodes[-1].answer(0)
                 reached += map(prefill.reaches, decodes)
     limit = rules.get("decode_ranks")
     expect(f"how many of {MANY} decode ranks are reached before the first failure", (reached + [False]).index(False), limit or MANY)
