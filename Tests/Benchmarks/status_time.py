@@ -37,7 +37,10 @@ def main(program):
     status, curl = map(sorted, zip(*rounds))
     for name, seconds in ("status", status), ("curl", curl):
         print(f"{name}: fastest {seconds[0] * 1000:.1f} ms, median {seconds[50] * 1000:.1f} ms")
-    return 0 if status[0] <= LIMIT_RATIO * curl[0] else 1
+    if status[0] > LIMIT_RATIO * curl[0]:
+        return (f"status takes {status[0] / curl[0]:.2f} times as long as curl, and the limit is {LIMIT_RATIO}. "
+                f"Check with `ldd {program}` that it loads only glibc. If it does, profile `status`.")
+    return 0
 
 
 if __name__ == "__main__":
