@@ -21,12 +21,14 @@ public struct LogReader: Sendable {
     /// The last lines, oldest first, across rotated files.
     /// - Throws: ENOENT if the shard has no log here.
     public func tail(lines wanted: Int) throws(UVError) -> [String] {
-        let current = try Files.end(of: EngineLog.current(in: directory), upTo: Self.tailLimitBytes)
-        return try tail(lines: wanted, endingWith: current)
+        let current = try OpenFile(EngineLog.current(in: directory), .read)
+        return try tail(lines: wanted, of: current, length: current.length())
     }
 
-    private func tail(lines wanted: Int, endingWith current: [UInt8]) throws(UVError) -> [String] {
-        var text = current
+    private func tail(lines wanted: Int, of current: OpenFile, length: Int) throws(UVError)
+        -> [String]
+    {
+        var text = try current.read(before: length, upTo: Self.tailLimitBytes)
         for index in 1... {
             // N complete lines need N + 1 newlines. The additional one ends the line before them.
             let newlines = text.lazy.filter { $0 == UInt8(ascii: "\n") }.count
@@ -54,9 +56,7 @@ public struct LogReader: Sendable {
         // The file may grow meanwhile. What comes after this length belongs to the next piece.
         let length = try current.length()
         guard let offset else {
-            let count = min(length, Self.tailLimitBytes)
-            let end = try current.read(at: length - count, count: count)
-            let lines = try tail(lines: lastLines, endingWith: end)
+            let lines = try tail(lines: lastLines, of: current, length: length)
             return (lines.map { $0 + "\n" }.joined(), UInt64(length))
         }
         var text: [UInt8] = []
@@ -78,8 +78,14 @@ extension Files {
     /// The last bytes of a file.
     static func end(of path: String, upTo limit: Int) throws(UVError) -> [UInt8] {
         let file = try OpenFile(path, .read)
-        let length = try file.length()
-        let count = min(length, max(0, limit))
-        return try file.read(at: length - count, count: count)
+        return try file.read(before: file.length(), upTo: limit)
+    }
+}
+
+extension OpenFile {
+    /// The last bytes before an offset.
+    fileprivate func read(before offset: Int, upTo limit: Int) throws(UVError) -> [UInt8] {
+        let count = min(offset, max(0, limit))
+        return try read(at: offset - count, count: count)
     }
 }
