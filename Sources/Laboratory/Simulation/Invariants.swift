@@ -40,6 +40,7 @@ struct Invariants {
     /// The applied index of each node at its last check.
     private(set) var checked: [LogIndex?]
     var plans: [Epoch: Plan] = [:]
+    private var planning = PlanWatch()
     private var generations: [GroupName: Generation] = [:]
     /// The generation of each group up to which all ends are committed. `History.isOver` has the later ones.
     private var endedUpTo: [GroupName: Generation] = [:]
@@ -308,6 +309,7 @@ struct Invariants {
             } else {
                 plans[plan.epoch] = plan
                 broken(maintenance.violation(of: plan))
+                broken(planning.violation(of: plan, at: now))
                 for group in plan.groups
                 where Set(group.ranks.map(\.node)).count != group.ranks.count {
                     broken("a node holds two ranks of \(group.name) in epoch \(plan.epoch)")
