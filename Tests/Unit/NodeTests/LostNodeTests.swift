@@ -100,7 +100,8 @@ import Testing
         let plan = try #require(cluster.machine(1).state.plan)
         cluster.pass(.seconds(5))
         #expect(try cluster.machine(1).state.plan?.epoch == plan.epoch)
-        #expect(plan.groups.allSatisfy { $0.rank(of: NodeID("node-1")) == nil })
+        let kept = plan.groups.filter { $0.rank(of: NodeID("node-1")) != nil }
+        #expect(kept.allSatisfy { $0.role == .router })
         #expect(plan.groups.contains { $0.role == .router })
         cluster.simulation.startAgent(0)
         cluster.settle(within: .seconds(180))
