@@ -18,7 +18,7 @@ import urllib.parse
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.path.append(str(ROOT / "Tests/System/RealEngine"))
-from agents import ask, wait_for
+from agents import ask, wait_for, wait_for_shims
 
 SHIPPED = ROOT / "Deploy/Monitoring"
 PROGRAM = os.environ.get("GLM_AGENT", ROOT / ".build/debug/glm-agent")
@@ -74,8 +74,7 @@ class Lab(unittest.TestCase):
         (self.directory / "secret").write_text(os.urandom(32).hex())
         self.agents, self.messages, self.settings = {}, [], {}
         self.environment = {"PATH": os.environ["PATH"]}
-        self.addCleanup(wait_for, "the end of all engines", lambda: all(
-            json.loads(file.read_text())["phase"] == "ended" for file in self.directory.glob("*/shards/*/status.json")))
+        self.addCleanup(wait_for_shims, self.directory)
 
     def spawn(self, name, *command):
         """The engines of an agent end when its input is closed."""

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import pathlib
+import re
 import secrets
 import signal
 import subprocess
@@ -48,6 +49,12 @@ def wait_for(what, condition, seconds=120):
     return value
 
 
+def wait_for_shims(directory):
+    """Waits until no shim of the agents in this directory runs. A shim that has just started has no status file yet."""
+    search = ["pgrep", "--full", f" shim {re.escape(str(directory.resolve()))}/"]
+    wait_for("the end of all shims", lambda: subprocess.run(search, stdout=subprocess.DEVNULL).returncode == 1)
+
+
 class Agents:
     """Use it in `with`. Agents and engines end with this process, even if it is killed."""
 
@@ -88,9 +95,7 @@ class Agents:
     def __exit__(self, *_):
         for process in self.processes:
             process.communicate(timeout=60)
-        wait_for("the end of all engines", lambda: all(
-            json.loads(file.read_text())["phase"] == "ended"
-            for file in self.directory.glob("*/shards/*/status.json")))
+        wait_for_shims(self.directory)
 
     @contextlib.contextmanager
     def frozen(self):
