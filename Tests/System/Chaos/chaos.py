@@ -184,7 +184,7 @@ class Test(Watch):
         after = frozenset(self.cluster.engines())
         if any(fault.moves_clock for fault, _ in drawn):
             self.clocks_known_from = steady + CLOCK_ROUND_SECONDS
-        one_clock = self.term() == term and begun >= self.clocks_known_from
+        clocks_known = begun >= self.clocks_known_from
         faults = [fault for fault, _ in drawn]
         self.history.rounds.append(Round(
             text, begun, steady, disturbed, may_fail=any(fault.fails for fault in faults),
@@ -192,7 +192,8 @@ class Test(Watch):
             restarts=tuple(self.compare_agents()),
             causes=frozenset().union(*(fault.causes for fault in faults)),
             ordered=any(fault.ordered for fault in faults), struck=self.struck_shard(drawn),
-            names=len(faults) == 1 and faults[0].names, one_clock=one_clock))
+            names=len(faults) == 1 and faults[0].names and clocks_known,
+            one_clock=clocks_known and self.term() == term))
         restarts = len(self.history.rounds[-1].restarts)
         failed, outage = self.history.outage(self.history.rounds[-1])
         print("BROKEN" if problem else
