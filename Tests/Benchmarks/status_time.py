@@ -17,8 +17,11 @@ LIMIT_RATIO = 1.5
 
 def seconds_of(command):
     start = time.monotonic()
-    subprocess.run(command, stdout=subprocess.DEVNULL, check=True)
-    return time.monotonic() - start
+    result = subprocess.run(command, stdout=subprocess.PIPE, text=True)
+    seconds = time.monotonic() - start
+    if result.returncode:
+        sys.exit(f"{' '.join(command)} ended with exit code {result.returncode}:\n{result.stdout}")
+    return seconds
 
 
 def main(program):
@@ -28,6 +31,8 @@ def main(program):
             if not any("Ctrl-C ends it" in line for line in rehearsal.stdout):
                 return "the rehearsal has ended before it was ready"
             socket = f"{directory}/node-1/agent.sock"
+            # The rehearsal is ready when one node says so. This node may learn it later.
+            seconds_of([program, "wait", "ready", "--timeout", "1m", "--socket", socket])
             commands = [[program, "status", "--socket", socket],
                         ["curl", "--silent", "--show-error", "--fail", "--unix-socket", socket, "http://localhost/v1/status"]]
             rounds = [[seconds_of(command) for command in commands] for _ in range(101)]
