@@ -30,7 +30,7 @@ public struct Revision: Hashable, Sendable {
 
 extension ReplicatedState {
     /// The limits of the history. Every node keeps it in its memory, and a snapshot must fit into one frame.
-    static let historyLimit = 20
+    public static let historyLimit = 20
     static let historyLimitBytes = 1 << 20
 
     /// The deployment in force. Nil before the first one.

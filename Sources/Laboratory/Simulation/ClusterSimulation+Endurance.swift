@@ -92,6 +92,8 @@ extension ClusterSimulation {
             "agreed.state.restartLedger.records": RestartLedger.limit,
             "agreed.state.service.downtimes": ServiceRecord.limit,
             "agreed.state.roster.departures": Roster.departureLimit,
+            // Older revisions stay while a group runs them, or while they are proven or wanted.
+            "agreed.state.revisions": ReplicatedState.historyLimit + nodes.count + 2,
             // The content of the snapshot is also counted separately.
             "consensus.log.snapshot.state":
                 (ReplicatedState.ledgerLimit + RestartLedger.limit) * 1024,
