@@ -23,7 +23,7 @@ class Node:
         self.name, self.address = f"node-{number}", cluster.network.address(number)
         self.home = cluster.directory / self.name
         self.file, self.socket, self.log = (self.home / name for name in ("agent.yaml", "agent.sock", "agent.log"))
-        self.home.mkdir()
+        self.home.mkdir(parents=True)
 
     def __str__(self):
         return self.name
@@ -41,7 +41,7 @@ class Node:
         # A namespace ends with all its processes. On loopback, the engines end with the input of their agent.
         options = [] if isinstance(self.cluster.network, Network) else ["--with-input"]
         command = [*self.cluster.wrapper, *wrapper, PROGRAM, "run", *options, "--config", self.configure(**settings)]
-        self.agent = self.cluster.spawn(self.log, *self.inside(*command))
+        self.agent = self.cluster.spawn(self.log, *self.inside(*command), stdin=subprocess.PIPE if options else subprocess.DEVNULL)
 
     def end(self, how=signal.SIGKILL):
         """Ends only the agent, and returns its exit code. Its shims and engines go on."""
@@ -79,13 +79,15 @@ class Cluster(contextlib.ExitStack):
     The first `count` nodes of the network belong to the cluster; the default is all.
     """
 
-    def __init__(self, network, count=None, **settings):
+    node_class = Node
+
+    def __init__(self, network, count=None, directory=None, **settings):
         super().__init__()
-        self.directory = pathlib.Path(tempfile.mkdtemp(prefix="glm-lab-"))
+        self.directory = directory or pathlib.Path(tempfile.mkdtemp(prefix="glm-lab-"))
         self.push(self._remove_directory)
         self.callback(self._wait_for_shims)
         self.network = self.enter_context(network)
-        self.nodes = [Node(self, number) for number in network.nodes[:count]]
+        self.nodes = [self.node_class(self, number) for number in network.nodes[:count]]
         self.environment, self.wrapper = {"PATH": os.environ["PATH"]}, []
         self.settings = {
             "cluster": "lab", "nodes": [{"name": node.name, "address": node.address} for node in self.nodes],

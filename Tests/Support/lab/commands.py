@@ -16,10 +16,17 @@ class LabError(AssertionError):
 def run(*words, check=True, timeout=600, **options):
     """Runs a command without input. Returns its `CompletedProcess`, with the output as text."""
     words = list(map(str, words))
-    done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout, **options)
+    options = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE} | options
+    done = subprocess.run(words, text=True, timeout=timeout, **options)
     if check and done.returncode != 0:
         raise LabError(f"{' '.join(words)}: exit code {done.returncode}\n{done.stdout}{done.stderr}")
     return done
+
+
+def output(*words, **options):
+    """All that a command prints, whatever its exit code is. The errors come last."""
+    done = run(*words, check=False, **options)
+    return done.stdout + done.stderr
 
 
 def write(path, text, mode=0o644):
