@@ -15,12 +15,11 @@ import resource
 import select
 import socket
 import ssl
-import sys
 import time
 import unittest
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Monitoring"))
-from lab import NODES, Lab, ask, isolate, wait_for
+from lab import Question, ask, chat, isolate, wait_for
+from lab.testcase import ClusterTest
 
 SECONDS = 12
 # The clients of the flood for each agent, and how often each of them connects at most.
@@ -91,23 +90,19 @@ def flood(target, first, later, results):
     asyncio.run(run())
 
 
-class Floods(Lab):
-    nodes = dict(list(NODES.items())[:4])
-
+class Floods(ClusterTest):
     def setUp(self):
         super().setUp()
         _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
         self.directory.chmod(0o755)
-        self.settings["access"] = {"users": {str(OTHER_USER): "view"}}
-        for node in self.nodes:
-            self.start(node, ["prlimit", "--nofile=1024"])
-        self.wait_until_ready()
+        self.cluster.wrapper = ["prlimit", "--nofile=1024"]
+        self.form(access={"users": {str(OTHER_USER): "view"}})
         self.router = self.status()["routers"][0]["url"]
 
     def use(self):
         """The most open files and the most memory in MB of an agent."""
-        homes = [pathlib.Path(f"/proc/{agent.pid}") for agent in self.agents.values()]
+        homes = [pathlib.Path(f"/proc/{node.agent.pid}") for node in self.nodes]
         return (max(len(os.listdir(home / "fd")) for home in homes),
                 max(int(re.search(r"VmRSS:\s*(\d+)", (home / "status").read_text())[1]) for home in homes) // 1024)
 
@@ -121,15 +116,15 @@ class Floods(Lab):
             process.start()
             self.addCleanup(process.join)
         checks = {
-            "answer": lambda node: ask(f"{self.router}/generate", {"text": "a", "sampling_params": {"max_new_tokens": 2}})[0] == 200,
-            "probe": lambda node: ask(f"http://{NODES[node]}:7601/readyz")[0] == 200,
+            "answer": lambda node: not chat(self.router, Question(tokens=2)).error,
+            "probe": lambda node: ask(f"http://{node.address}:7601/readyz")[0] == 200,
             "order": lambda node: self.glm("start", "--no-wait", check=False).returncode == 0,
         }
         times, uses, failed = collections.defaultdict(list), [], []
         while any(process.is_alive() for process in floods):
             for check, passes in checks.items():
                 start = time.monotonic()
-                if not passes(list(self.nodes)[len(uses) % 4]):
+                if not passes(self.nodes[len(uses) % 4]):
                     failed.append(check)
                 times[check].append(time.monotonic() - start)
             uses.append(self.use())
@@ -155,7 +150,7 @@ class Floods(Lab):
     def test_floods_of_the_http_port_leave_the_cluster_serving(self):
         for name, (first, later) in HTTP.items():
             with self.subTest(name):
-                self.survive(name, lambda node: (NODES[node], 7601), first, later)
+                self.survive(name, lambda node: (node.address, 7601), first, later)
         self.assertNotIn('"lost"', self.get("/v1/events"))
 
     def test_floods_of_the_socket_leave_the_cluster_serving(self):
@@ -163,25 +158,25 @@ class Floods(Lab):
             self.skipTest("only root can act as another user")
         for name in "silent", "unread answers", "ask and leave":
             with self.subTest(name):
-                self.survive(name, lambda node: str(self.directory / f"{node}.sock"), *HTTP[name])
+                self.survive(name, lambda node: str(node.socket), *HTTP[name])
         self.assertNotIn('"lost"', self.get("/v1/events"))
 
     def test_floods_of_the_peer_port_leave_the_cluster_serving(self):
         for name, (first, later) in PEER.items():
             with self.subTest(name):
-                self.survive(name, lambda node: (NODES[node], 7600), first, later)
+                self.survive(name, lambda node: (node.address, 7600), first, later)
         self.assertNotIn('"lost"', self.get("/v1/events"))
 
     def test_a_restarted_agent_joins_during_a_flood_of_the_peer_port(self):
-        node = next(node for node in reversed(self.nodes) if node != self.status()["leader"])
+        node = next(node for node in reversed(self.nodes) if node.name != self.status()["leader"])
 
         def restart():
-            self.end(node)
+            node.end()
             start = time.monotonic()
-            self.start(node, ["prlimit", "--nofile=1024"])
-            wait_for("the agent", lambda: self.status(node).get("ready"), seconds=SECONDS / 2)
+            node.start()
+            wait_for("the agent", lambda: node.status().get("ready"), seconds=SECONDS / 2)
             print(f"\n    {node} was back after {time.monotonic() - start:.1f} s", end="")
-        self.survive("slow handshakes", lambda node: (NODES[node], 7600), *PEER["slow handshakes"], meanwhile=restart)
+        self.survive("slow handshakes", lambda node: (node.address, 7600), *PEER["slow handshakes"], meanwhile=restart)
 
 
 if __name__ == "__main__":

@@ -4,66 +4,73 @@
 import concurrent.futures
 import contextlib
 import json
+import os
+import pathlib
 import re
 import signal
 import socket
-import subprocess
-import threading
+import tempfile
 import time
 import unittest
+import urllib.parse
 
-from lab import NODES, PROMETHEUS, ROOT, SHIPPED, Lab, ask, isolate, wait_for
+from lab import ROOT, Client, Question, ask, isolate, run, wait_for, write
+from lab.testcase import ClusterTest
+
+SHIPPED = ROOT / "Deploy/Monitoring"
+PROMETHEUS = pathlib.Path(os.environ.get("PROMETHEUS", "prometheus"))
 
 
-class Webhooks(Lab):
+class Webhooks(ClusterTest):
+    count = 5
+
     def test_no_event_is_sent_twice_when_leaders_die_freeze_and_return(self):
-        self.receive(8080)
-        self.settings["notify"] = [{"url": "http://127.0.0.1:8080/all"}, {"url": "http://127.0.0.1:8080/silent"},
-                                   {"url": "http://127.0.0.1:8081/late", "events": ["ready"]}]
-        for node in NODES:
-            self.start(node)
-        wait_for("three ready groups", lambda: len(self.received("all", kind="ready")) == 3)
+        self.receivers.listen(8080)
+        self.cluster.settings["notify"] = [{"url": "http://127.0.0.1:8080/all"}, {"url": "http://127.0.0.1:8080/silent"},
+                                           {"url": "http://127.0.0.1:8081/late", "events": ["ready"]}]
+        self.cluster.start()
+        wait_for("three ready groups", lambda: len(self.receivers.events("all", kind="ready")) == 3)
         self.assertIn("notify[2] fails: connection refused", self.glm("status", check=False).stdout)
-        self.receive(8081)
-        wait_for("the repeated message", lambda: self.received("late") == self.received("all", kind="ready"))
+        self.receivers.listen(8081)
+        wait_for("the repeated message", lambda: self.receivers.events("late") == self.receivers.events("all", kind="ready"))
         wait_for("the end of the note", lambda: "notify[2]" not in self.get("/v1/status"))
 
         for fault in signal.SIGKILL, signal.SIGSTOP:
             leader = wait_for("a leader", lambda: self.status().get("leader"))
             with self.message("lost", leader):
-                self.agents[leader].send_signal(fault)
+                self.cluster[leader].agent.send_signal(fault)
             with self.message("joined", leader):
-                self.start(leader) if fault == signal.SIGKILL else self.agents[leader].send_signal(signal.SIGCONT)
+                self.cluster[leader].start() if fault == signal.SIGKILL else self.cluster[leader].agent.send_signal(signal.SIGCONT)
 
-        majority = list(NODES)[:3]
         with self.message("leaderless", "node-4"):
-            for node in majority:
-                self.end(node)
-        for node in majority:
-            self.start(node)
-        self.wait_until_ready()
+            for node in self.nodes[:3]:
+                node.end()
+        self.form()
         with self.message("stopped", None):
             self.glm("stop", "--yes")
-        self.assertEqual(len(self.received("all", kind="leaderless")), 1)
+        self.assertEqual(len(self.receivers.events("all", kind="leaderless")), 1)
         for receiver in "all", "silent", "late":
-            sequences = [event["sequence"] for event in self.received(receiver)]
+            sequences = [event["sequence"] for event in self.receivers.events(receiver)]
             self.assertTrue(sequences)
             self.assertCountEqual(sequences, set(sequences))
 
     @contextlib.contextmanager
     def message(self, kind, node):
-        before, start = self.received("all", kind=kind, node=node), time.monotonic()
+        before, start = self.receivers.events("all", kind=kind, node=node), time.monotonic()
         yield
-        wait_for(f"the message {kind} {node}", lambda: self.received("all", kind=kind, node=node) != before)
+        wait_for(f"the message {kind} {node}", lambda: self.receivers.events("all", kind=kind, node=node) != before)
         print(f"    {kind} arrived after {time.monotonic() - start:.1f} s")
 
     def test_each_receiver_gets_its_own_result_and_none_delays_the_agent(self):
         silent_name_server = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
         silent_name_server.bind(("127.0.0.1", 53))
-        self.receive(8080)
-        self.receive(8444, "IP:127.0.0.1")
-        self.environment |= {
-            "SSL_CERT_FILE": self.receive(8443, "IP:127.0.0.1,DNS:proxied.test"),
+        resolver = write(self.directory / "resolv.conf", "nameserver 127.0.0.1\noptions timeout:30 attempts:5\n")
+        run("mount", "--bind", resolver, "/etc/resolv.conf")
+        self.addCleanup(run, "umount", "/etc/resolv.conf")
+        self.receivers.listen(8080)
+        self.receivers.listen(8444, "IP:127.0.0.1")
+        self.cluster.environment |= {
+            "SSL_CERT_FILE": self.receivers.listen(8443, "IP:127.0.0.1,DNS:proxied.test"),
             "https_proxy": "http://127.0.0.1:8080", "no_proxy": "127.0.0.1,localhost"}
         results = {
             "http://hanging.test/lookup": "no connection could be made",
@@ -76,12 +83,12 @@ class Webhooks(Lab):
             "https://proxied.test:8443/gone": "status 404",
             "http://127.0.0.1:8080/dingtalk": "error 310000: wrong signature",
         }
-        self.start("node-1", notify=[
+        self.cluster[1].start(notify=[
             {"url": f"{url}/PRIVATE", "format": "dingtalk" if "dingtalk" in url else "json"} for url in results])
         wait_for("the agent", self.status)
         pool = self.enterContext(concurrent.futures.ThreadPoolExecutor())
         command = pool.submit(self.glm, "notify", check=False)
-        wait_for("the working receiver", lambda: self.received("tls"))
+        wait_for("the working receiver", lambda: self.receivers.events("tls"))
         answered = []
         wait_for("the command", lambda: answered.append(self.status()) or command.done())
         # The command waits ten seconds for the receivers that hang. The agent answers meanwhile.
@@ -90,25 +97,53 @@ class Webhooks(Lab):
         self.assertEqual(command.result().returncode, 1)
         for expected, line in zip(results.values(), command.result().stdout.splitlines(), strict=True):
             self.assertIn(expected, line)
-        for text in self.get("/v1/status"), self.get("/metrics"), (self.directory / "node-1.log").read_text():
+        for text in self.get("/v1/status"), self.get("/metrics"), self.cluster[1].log.read_text():
             self.assertIn("notify[0]", text)
             self.assertNotRegex(text, "PRIVATE|hanging")
 
         pool.submit(self.glm, "notify", check=False)
-        wait_for("the second message", lambda: len(self.received("tls")) == 2)
-        self.assertEqual(self.end("node-1", signal.SIGTERM), 0)
+        wait_for("the second message", lambda: len(self.receivers.events("tls")) == 2)
+        self.assertEqual(self.cluster[1].end(signal.SIGTERM), 0)
 
     def test_https_trusts_the_bundle_of_debian_or_openeuler(self):
-        certificate = self.receive(8443, "IP:127.0.0.1")
+        certificate = self.receivers.listen(8443, "IP:127.0.0.1")
         for bundle in "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt":
             script = f'mount -t tmpfs none /etc && install -D {certificate} {bundle} && exec "$@"'
-            self.start("node-1", ["unshare", "--mount", "sh", "-c", script, "-"], notify=[{"url": "https://127.0.0.1:8443/"}])
+            self.cluster[1].start("unshare", "--mount", "sh", "-c", script, "-", notify=[{"url": "https://127.0.0.1:8443/"}])
             wait_for("the agent", self.status)
             self.assertEqual(self.glm("notify").stdout, "notify[0]: delivered\n")
-            self.end("node-1")
+            self.cluster[1].end()
 
 
-class Prometheus(Lab):
+class Prometheus(ClusterTest):
+    count = 5
+
+    def start_prometheus(self):
+        """Uses the shipped files with other addresses and shorter times."""
+        for name in "prometheus.yml", "alerts.yml":
+            text = (SHIPPED / name).read_text().replace("10.0.0.", f"{self.cluster.network.subnet}.")
+            (self.directory / name).write_text(re.sub(r"(for|_interval): \w+", r"\1: 2s", text))
+        return self.cluster.spawn("prometheus.log", PROMETHEUS, f"--config.file={self.directory}/prometheus.yml",
+                                  f"--storage.tsdb.path={tempfile.mkdtemp(dir=self.directory)}", "--web.listen-address=127.0.0.1:9090")
+
+    def prometheus(self, path, **query):
+        code, text = ask(f"http://127.0.0.1:9090/api/v1/{path}?{urllib.parse.urlencode(query)}")
+        self.assertIn(code, (200, 503, None), text)
+        return json.loads(text)["data"] if code == 200 else {}
+
+    def query(self, expression):
+        """None if Prometheus does not answer."""
+        return self.prometheus("query", query=expression).get("result")
+
+    def break_starts(self, name):
+        """Lets the ranks of a group fail at each start, until their agents restart. The result is the last node."""
+        for rank in self.cluster.group(name)["ranks"]:
+            node = self.cluster[rank["node"]]
+            node.end()
+            node.start("env", "GLM_REHEARSAL_FAULT=crash-at-start/" + name.split("-")[0])
+            self.wait_until_ready()
+        return node
+
     def firing(self):
         return [alert for alert in self.prometheus("alerts").get("alerts", []) if alert["state"] == "firing"]
 
@@ -124,56 +159,38 @@ class Prometheus(Lab):
         print(f"    {name}: {alert['annotations']['summary']}")
         self.fired.add(name)
 
-    @contextlib.contextmanager
-    def load(self):
-        url, is_over = self.status()["routers"][0]["url"], threading.Event()
-
-        def client():
-            while not is_over.is_set():
-                code, text = ask(f"{url}/generate", {"text": "hello", "sampling_params": {"max_new_tokens": 16, "ignore_eos": True}})
-                self.assertEqual(code, 200, text)
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            clients = [pool.submit(client) for _ in range(4)]
-            try:
-                yield
-            finally:
-                is_over.set()
-        for ended in clients:
-            ended.result()
-
     def check_metrics_and_dashboard(self):
         promtool = PROMETHEUS.with_name("promtool")
-        subprocess.run([promtool, "check", "config", "--lint-fatal", SHIPPED / "prometheus.yml"], check=True)
-        subprocess.run([promtool, "check", "metrics"], input=self.get("/metrics"), text=True, check=True)
+        run(promtool, "check", "config", "--lint-fatal", SHIPPED / "prometheus.yml")
+        run(promtool, "check", "metrics", stdin=None, input=self.get("/metrics"))
         for panel in json.loads((SHIPPED / "dashboard.json").read_text())["panels"]:
             for target in panel["targets"]:
                 wait_for(target["expr"], lambda: self.query(target["expr"].replace("$cluster", "lab")), seconds=30)
 
     def test_a_fault_raises_each_alert_and_every_panel_has_data(self):
         self.fired = set()
-        self.settings["notify"] = [{"url": "http://127.0.0.1:8081/dead", "events": ["diagnosed", "ended"]}]
-        self.settings["overrides"] = {"environment": {"GLM_REHEARSAL_TOKEN_SECONDS": 0.15}}
+        self.cluster.settings["notify"] = [{"url": "http://127.0.0.1:8081/dead", "events": ["diagnosed", "ended"]}]
+        self.cluster.settings["overrides"] = {"environment": {"GLM_REHEARSAL_TOKEN_SECONDS": 0.15}}
         # Probes of engines must not use the proxy. Nothing listens there.
-        self.environment["http_proxy"] = "http://127.0.0.1:9"
-        for node in NODES:
-            self.start(node)
-        self.wait_until_ready()
+        self.cluster.environment["http_proxy"] = "http://127.0.0.1:9"
+        self.form()
         prometheus = self.start_prometheus()
-        wait_for("all nodes", lambda: len(self.query("count_over_time(glm_agent_ready[1m]) > 3")) == len(NODES))
-        self.assertEqual(len(self.prometheus("targets")["activeTargets"]), len(NODES))
+        wait_for("all nodes", lambda: len(self.query("count_over_time(glm_agent_ready[1m]) > 3") or []) == self.count)
+        self.assertEqual(len(self.prometheus("targets")["activeTargets"]), self.count)
         self.assertEqual(self.firing(), [])
 
         with self.raises("GlmDieUnhealthy", node="node-5"):
-            subprocess.run([ROOT / "Tests/Support/PretendNode/make-root", self.directory / "root", "alarm=5"], check=True)
-            self.end("node-5")
-            self.start("node-5", host_root=str(self.directory / "root"))
+            run(ROOT / "Tests/Support/PretendNode/make-root", self.directory / "root", "alarm=5")
+            self.cluster[5].end()
+            self.cluster[5].start(host_root=str(self.directory / "root"))
         with self.raises("GlmWebhookFailing", webhook="notify[0]"):
             self.glm("drill", "kill-shard", "decode-0/1", "--yes")
         self.wait_until_ready()
         with contextlib.ExitStack() as stack:
             with self.raises("GlmSlow"):
-                stack.enter_context(self.load())
+                client = stack.enter_context(Client(self.status()["routers"][0]["url"], [Question(tokens=16)], users=4, pause=0))
             self.check_metrics_and_dashboard()
+        self.assertEqual(client.errors(), [])
         self.break_starts("decode-0")
         with (self.raises("GlmNotServing"), self.raises("GlmGroupKeepsFailing", group="decode-0"),
               self.raises("GlmGroupNeedsOperator", group="decode-0")):
@@ -181,40 +198,36 @@ class Prometheus(Lab):
 
         with self.raises("GlmNodeLost", member="node-1"):
             # A new Prometheus must find the nodes without the first address of its configuration.
-            self.end("node-1")
+            self.cluster[1].end()
             prometheus.kill()
             prometheus.wait()
             self.start_prometheus()
         self.glm("cordon", "node-1")
         self.glm("stop", "--yes", "--no-wait")
-        wait_for("no alert about planned work", lambda: not self.query('ALERTS{alertname=~"GlmNodeLost|GlmNotServing"}'))
-        for name, nodes in ("GlmNoLeader", ["node-2", "node-3"]), ("GlmNoMetrics", ["node-4", "node-5"]):
+        wait_for("no alert about planned work", lambda: self.query('ALERTS{alertname=~"GlmNodeLost|GlmNotServing"}') == [])
+        for name, nodes in ("GlmNoLeader", self.nodes[1:3]), ("GlmNoMetrics", self.nodes[3:]):
             with self.raises(name):
                 for node in nodes:
-                    self.end(node)
+                    node.end()
         self.assertEqual(self.fired | {"GlmReduced"}, set(re.findall(r"- alert: (\w+)", (SHIPPED / "alerts.yml").read_text())))
 
     def test_a_missing_group_reaches_an_alert_and_a_webhook(self):
         self.fired = set()
-        self.receive(8080)
-        self.settings |= {
-            "profile": "glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms", "groups": {"prefill": 3},
-            "timing": {"restart_budget": 1}, "notify": [{"url": "http://127.0.0.1:8080/all"}]}
-        for node in NODES:
-            self.start(node)
-        self.wait_until_ready()
+        self.receivers.listen(8080)
+        self.form(profile="glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms", groups={"prefill": 3},
+                  timing={"restart_budget": 1}, notify=[{"url": "http://127.0.0.1:8080/all"}])
         self.start_prometheus()
-        wait_for("the first start", lambda: self.received("all", kind="serving"))
+        wait_for("the first start", lambda: self.receivers.events("all", kind="serving"))
         node = self.break_starts("prefill-2")
         with self.raises("GlmReduced"):
             self.glm("drill", "kill-shard", "prefill-2/0", "--yes", check=False)
-        wait_for("the message", lambda: self.received(
+        wait_for("the message", lambda: self.receivers.events(
             "all", kind="reduced", text="the service is reduced, because of a failure: 2 of 3 prefill groups"))
-        before = self.received("all", kind="restored")
-        self.end(node)
-        self.start(node)
+        before = self.receivers.events("all", kind="restored")
+        node.end()
+        node.start()
         self.glm("restart", "prefill-2", "--yes")
-        wait_for("the next message", lambda: self.received("all", kind="restored") != before)
+        wait_for("the next message", lambda: self.receivers.events("all", kind="restored") != before)
 
 
 if __name__ == "__main__":
