@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Real agents, real engines of the rehearsal, real faults; a client asks all along.
 
-    sudo Tests/System/Chaos/chaos.py --program .build/release/glm-agent --minutes 10 --seed 1
+    sudo Tests/run chaos 10 --seed 1
 
 One fault after the other, or two at once on different nodes, is drawn from the seed (`faults.py`): agents,
 shims and engines are killed and frozen, nodes lose power, links go down, lose packets or are parted, disks
@@ -16,20 +16,16 @@ every log. A seed draws the same faults again, not the same timing.
 """
 
 import argparse
-import os
-import pathlib
 import random
 import shutil
-import signal
-import subprocess
 import sys
-import tempfile
 import threading
 import time
 
-from cluster import FAKETIME, Cluster, LabError, run
 from faults import FAULTS, AgentEnded, Refused
 from history import Round
+from lab import LabError, isolate
+from machines import FAKETIME, Engine, Machines
 from summary import summary
 from watch import Watch
 
@@ -43,7 +39,7 @@ CLOCK_ROUND_SECONDS = 80
 
 
 def nodes_of(target):
-    return {getattr(item, "node", item) for item in target}
+    return {item.node if isinstance(item, Engine) else item.number for item in target}
 
 
 class Act(threading.Thread):
@@ -85,7 +81,7 @@ class Test(Watch):
 
     def draw_target(self, fault, engines):
         """Empty where there is none of the kind."""
-        nodes = list(self.cluster.nodes)
+        nodes = self.cluster.nodes
         match fault.target:
             case "node":
                 return [self.random.choice(nodes)]
@@ -98,10 +94,10 @@ class Test(Watch):
                 leader = self.leader()
                 return [leader, self.random.choice([node for node in nodes if node != leader])]
             case "spare":
-                spares = sorted(map(self.cluster.node, self.plan()["spares"]))
+                spares = [self.cluster[name] for name in sorted(self.plan()["spares"])]
                 return [self.random.choice(spares)] if spares else []
             case "holder":
-                return [self.random.choice(sorted({engine.node for engine in engines}))]
+                return [self.cluster[self.random.choice(sorted(nodes_of(engines)))]]
             case "two":
                 return self.random.sample(nodes, 2)
             case "most":
@@ -124,7 +120,7 @@ class Test(Watch):
         if fault.target == "engine":
             hit = {target[0].group}
         else:
-            names = {self.cluster.name(node) for node in target}
+            names = {node.name for node in target}
             hit = {group["name"] for group in plan["groups"]
                    if any(rank["node"] in names for rank in group["ranks"])}
         if any(group["name"] in hit and group["role"] == "decode" for group in plan["groups"]):
@@ -147,7 +143,7 @@ class Test(Watch):
         if len(drawn) > 1 or not fault.strikes:
             return None
         engine = target[0]
-        return engine.group, self.cluster.name(engine.node), int(engine.shard.rpartition(".r")[2])
+        return engine.group, self.cluster[engine.node].name, int(engine.shard.rpartition(".r")[2])
 
     def act(self, drawn):
         """Lets the faults happen; what is wrong about that, as a sentence, or None."""
@@ -214,12 +210,7 @@ class Test(Watch):
 
     def run(self):
         """What went wrong, as sentences."""
-        for node in self.cluster.nodes:
-            self.cluster.start(node)
-        self.router_file.write_text("")
-        client = subprocess.Popen(self.cluster.network.inside(
-            "switch", sys.executable, str(pathlib.Path(__file__).with_name("client.py")),
-            str(self.router_file), str(self.results)))
+        self.cluster.start()
         observer = threading.Thread(target=self.observe)
         observer.start()
         try:
@@ -233,8 +224,6 @@ class Test(Watch):
         finally:
             self.stopped.set()
             observer.join()
-            client.kill()
-            client.wait()
 
     def rounds(self):
         end = self.begun + self.options.minutes * 60
@@ -248,14 +237,12 @@ class Test(Watch):
             deck = deck or self.random.sample(self.kinds, len(self.kinds))
             number += 1
             problem = self.round(number, deck.pop())
-        self.read_requests()
         return [*filter(None, [problem]), *self.history.violations()]
 
 
 def arguments():
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", default=".build/release/glm-agent", help="our binary")
     parser.add_argument("--profile", default="glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms")
     parser.add_argument("--nodes", type=int, default=5, help="one more than the profile's is a spare")
     parser.add_argument("--minutes", type=float, default=10)
@@ -267,53 +254,24 @@ def arguments():
     parser.add_argument("--skew", type=int, default=300, metavar="SECONDS",
                         help="how far a clock may be off, either way")
     parser.add_argument("--keep", metavar="DIRECTORY", help="keep every log there")
-    options = parser.parse_args()
-    options.program = os.path.abspath(options.program)
-    if not os.access(options.program, os.X_OK):
-        parser.error(f"there is no program {options.program}; build it: swift build -c release")
-    return options
-
-
-def in_own_namespaces():
-    """Runs this program anew in mount and process namespaces of its own: with their end, everything
-    that it mounted or started is gone."""
-    os.execvp("unshare", [
-        "unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc",
-        sys.executable, *sys.argv])
+    return parser.parse_args()
 
 
 def main():
     options = arguments()
-    if os.geteuid() != 0:
-        sys.exit("this needs root: it makes network namespaces; run it with sudo")
-    if os.getpid() != 1:
-        in_own_namespaces()
-    # The files of faketime in this directory are named after processes. An earlier run may have used the same
-    # names.
-    run("mount", "-t", "tmpfs", "chaos", "/dev/shm")
-    # The same applies to the network namespaces of another run on this machine.
-    os.makedirs("/run/netns", exist_ok=True)
-    run("mount", "-t", "tmpfs", "chaos", "/run/netns")
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    skews = {}
-    if FAKETIME:
-        drawn = random.Random(options.seed)
-        skews = {node: drawn.randint(-options.skew, options.skew) for node in range(1, options.nodes + 1)}
-    directory = tempfile.mkdtemp(prefix="glm-chaos-")
-    clocks = (f"ahead by {', '.join(f'{skew} s' for skew in skews.values())}" if skews
-              else "equal, since there is no faketime")
-    print(f"seed {options.seed}, clocks {clocks}; logs in {options.keep or directory}", flush=True)
-    try:
-        with Cluster(options.program, options.profile, options.nodes, directory, skews) as cluster:
-            test = Test(cluster, options)
+    isolate()
+    drawn = random.Random(options.seed)
+    skews = [drawn.randint(-options.skew, options.skew) for _ in range(options.nodes)]
+    clocks = f"ahead by {', '.join(f'{skew} s' for skew in skews)}" if FAKETIME else "equal, since there is no faketime"
+    with Machines(options.profile, skews) as cluster:
+        print(f"seed {options.seed}, clocks {clocks}; logs in {cluster.directory}", flush=True)
+        test = Test(cluster, options)
+        with test.client:
             problems = test.run()
-            if options.keep or problems:
-                shutil.copytree(directory, options.keep or f"{directory}-kept", dirs_exist_ok=True,
-                                ignore=shutil.ignore_patterns("*.sock"))
-    except LabError as error:
-        sys.exit(f"chaos: {error}")
-    finally:
-        shutil.rmtree(directory, ignore_errors=True)
+        # The disks of the nodes end with the cluster, so their files are copied.
+        kept = options.keep or f"{cluster.directory}-kept"
+        if options.keep or problems:
+            shutil.copytree(cluster.directory, kept, dirs_exist_ok=True, ignore=shutil.ignore_patterns("*.sock"))
     print(summary(test.history))
     if test.left_out:
         print(f"LEFT OUT, since there is no faketime (apt-get install faketime): skewed clocks, "
@@ -321,7 +279,7 @@ def main():
     for problem in problems:
         print(f"BROKEN  {problem}")
     if problems:
-        print(f"logs: {options.keep or directory + '-kept'}")
+        print(f"logs: {kept}")
     sys.exit(1 if problems else 0)
 
 

@@ -5,6 +5,7 @@ afterwards; `chaos.py` draws from the table, and `history.py` holds the record a
 not be done raises `Refused`: that is a problem where nothing else went on, and may be where two faults met.
 """
 
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -12,7 +13,7 @@ import signal
 import subprocess
 import time
 
-from cluster import wait_until
+from lab import poll
 
 # If the disk cannot be written, the agent ends with exit code 6 (Deploy/Guide/failures.md), and its log contains the
 # system's error name.
@@ -72,21 +73,24 @@ class Fault:
 
 def stop_agents(test, nodes):
     for node in nodes:
-        test.cluster.signal_agent(node, signal.SIGKILL)
+        node.end()
 
 
 def start_agents(test, nodes):
     for node in nodes:
-        test.cluster.start(node)
+        node.start()
 
 
 def on_agents(number):
-    return lambda test, nodes: [test.cluster.signal_agent(node, number) for node in nodes]
+    return lambda test, nodes: [node.agent.send_signal(number) for node in nodes]
 
 
 def on_nodes(method, *arguments):
-    return lambda test, nodes: [getattr(test.cluster.network, method)(node, *arguments)
-                                for node in nodes]
+    return lambda test, nodes: [getattr(test.cluster.network, method)(node.number, *arguments) for node in nodes]
+
+
+def on_pair(method, *arguments):
+    return lambda test, nodes: getattr(test.cluster.network, method)([node.number for node in nodes], *arguments)
 
 
 def on_engine(number):
@@ -106,28 +110,28 @@ def kill_shim(test, engines):
         os.kill(parent, signal.SIGKILL)
 
 
-def supervise(test, node):
+def supervise(node):
     """Starts an agent that has ended, like systemd by our unit."""
     time.sleep(RESTART_SECONDS)
-    test.cluster.start(node)
+    node.start()
 
 
 def upgrade_agents(test, nodes):
     """One node after the other, as in an upgrade: stopped like systemd stops it, started again, and the
     next once this one says that all is well."""
     for node in nodes:
-        test.cluster.signal_agent(node, signal.SIGTERM)
-        if not wait_until(STOP_SECONDS, lambda: test.cluster.agent_has_ended(node) is not None):
-            raise Refused(f"the agent of node {node} had not ended {STOP_SECONDS} s after SIGTERM")
-        if (code := test.cluster.agent_has_ended(node)) != 0:
-            raise AgentEnded(f"the agent of node {node} ended with {code} after SIGTERM")
-        test.cluster.start(node)
+        node.agent.send_signal(signal.SIGTERM)
+        if not poll(node.has_ended, STOP_SECONDS, 0.1):
+            raise Refused(f"the agent of {node} had not ended {STOP_SECONDS} s after SIGTERM")
+        if (code := node.agent.poll()) != 0:
+            raise AgentEnded(f"the agent of {node} ended with {code} after SIGTERM")
+        node.start()
 
         def is_back():
-            status = test.cluster.status(node)
+            status = node.status()
             return bool(status and status["ready"] and status["quorum"]["ok"])
-        if not wait_until(ORDER_SECONDS, is_back):
-            raise Refused(f"node {node} was not ready {ORDER_SECONDS} s after its upgrade")
+        if not poll(is_back, ORDER_SECONDS, 0.1):
+            raise Refused(f"{node} was not ready {ORDER_SECONDS} s after its upgrade")
 
 
 # Disks
@@ -136,59 +140,59 @@ def fill_disk(test, nodes):
     """Fills the disk and lets the cluster agree on something until the agent there has to write: it
     ends, and does so again when its supervisor starts it."""
     for node in nodes:
-        told = test.cluster.log_size(node)
+        told = node.log.stat().st_size
         for number in range(FILLING_ORDERS):
             # The disk is filled again each time, because rotated or compacted files free some space.
-            test.cluster.fill_disk(node)
-            if wait_until(0.1, lambda: test.cluster.agent_has_ended(node) is not None, 0.02):
+            node.fill_disk()
+            if poll(node.has_ended, 0.1, 0.02):
                 break
             try:
-                order(test, "uncordon" if number % 2 else "cordon", test.cluster.name(node),
+                order(test, "uncordon" if number % 2 else "cordon", node.name,
                       seconds=3)
             except Refused:
                 pass
         else:
-            raise Refused(f"the agent of node {node} goes on with a full disk")
-        ended_of_its_disk(test, node, told, FULL)
-        cannot_start(test, node, FULL)
+            raise Refused(f"the agent of {node} goes on with a full disk")
+        ended_of_its_disk(node, told, FULL)
+        cannot_start(node, FULL)
 
 
-def cannot_start(test, node, words):
-    told = test.cluster.log_size(node)
-    supervise(test, node)
-    if not wait_until(ORDER_SECONDS, lambda: test.cluster.agent_has_ended(node) is not None):
-        raise AgentEnded(f"the agent of node {node} started on a disk that takes no writes ({words})")
-    ended_of_its_disk(test, node, told, words)
+def cannot_start(node, words):
+    told = node.log.stat().st_size
+    supervise(node)
+    if not poll(node.has_ended, ORDER_SECONDS, 0.1):
+        raise AgentEnded(f"the agent of {node} started on a disk that takes no writes ({words})")
+    ended_of_its_disk(node, told, words)
 
 
-def ended_of_its_disk(test, node, told, words):
-    code, log = test.cluster.agent_has_ended(node), test.cluster.log(node, told)
+def ended_of_its_disk(node, told, words):
+    code, log = node.agent.poll(), node.log.read_bytes()[told:].decode(errors="replace")
     if code != STORAGE_EXIT or words not in log:
         last = " / ".join(log.splitlines()[-3:])
-        raise AgentEnded(f"the agent of node {node}, its disk {words}, ended with {code}: {last}")
+        raise AgentEnded(f"the agent of {node}, its disk {words}, ended with {code}: {last}")
 
 
 def come_up_read_only(test, nodes):
     """A node loses power and comes up with the disk of its state mounted so that nothing can be written: its
     agent ends at its start, and says why."""
     for node in nodes:
-        test.cluster.power_off(node)
-        test.cluster.set_disk_writable(node, False)
-        cannot_start(test, node, READ_ONLY)
+        node.power_off()
+        node.set_disk_writable(False)
+        cannot_start(node, READ_ONLY)
 
 
 def set_writable(test, nodes):
     for node in nodes:
-        test.cluster.set_disk_writable(node, True)
-        supervise(test, node)
+        node.set_disk_writable(True)
+        supervise(node)
 
 
 def free_disk(test, nodes):
     for node in nodes:
-        test.cluster.free_disk(node)
+        node.free_disk()
         # If an agent ended for another reason, the check of all agents reports it.
-        if test.cluster.agent_has_ended(node) == STORAGE_EXIT:
-            supervise(test, node)
+        if node.agent.poll() == STORAGE_EXIT:
+            supervise(node)
     uncordon(test, nodes)
 
 
@@ -197,19 +201,22 @@ def free_disk(test, nodes):
 def move_clocks(test, nodes):
     jump = test.random.choice(CLOCK_JUMPS)
     for node in nodes:
-        test.cluster.set_clock(node, jump)
+        node.set_clock(jump)
 
 
 def set_clocks_back(test, nodes):
     for node in nodes:
-        test.cluster.set_clock(node, 0)
+        node.set_clock(0)
 
 
 # Orders
 
 def order(test, *words, seconds=ORDER_SECONDS):
     """Gives an order to an agent that nothing happens to, and returns what was printed."""
-    result = test.cluster.command(test.bystander(), *words, seconds=seconds)
+    try:
+        result = test.bystander().glm(*words, check=False, timeout=seconds)
+    except subprocess.TimeoutExpired as error:
+        raise Refused(f"glm-agent {' '.join(words)}: no end after {seconds} s") from error
     if result.returncode != 0:
         raise Refused(f"glm-agent {' '.join(words)}: {result.stderr.strip() or result.stdout}")
     return result.stdout
@@ -219,8 +226,8 @@ def on_members(*words, shows):
     """The order for each of the nodes, until it shows."""
     def act(test, nodes):
         for node in nodes:
-            order(test, *words, test.cluster.name(node))
-            if not wait_until(ORDER_SECONDS, lambda: shows(test, node)):
+            order(test, *words, node.name)
+            if not poll(lambda: shows(test, node), ORDER_SECONDS, 0.1):
                 raise Refused(f"{' '.join(words)}: agreed, and not seen")
     return act
 
@@ -237,9 +244,9 @@ def is_learner(test, node):
 
 def is_removed(test, node):
     """Neither the others nor its own agent list it."""
-    own = test.cluster.status(node)
+    own = node.status()
     return own and not test.member(node) and all(
-        member["node"] != test.cluster.name(node) for member in own["members"])
+        member["node"] != node.name for member in own["members"])
 
 
 def undo(test, node, is_undone, *words):
@@ -251,34 +258,34 @@ def undo(test, node, is_undone, *words):
             order(test, *words)
         except Refused as error:
             refusals.append(error)
-        return wait_until(3, lambda: is_undone(test.member(node)))
-    if not wait_until(ORDER_SECONDS, attempt):
+        return poll(lambda: is_undone(test.member(node)), 3, 0.1)
+    if not poll(attempt, ORDER_SECONDS, 0.1):
         raise Refused(f"not undone after {ORDER_SECONDS} s: {refusals[-1] if refusals else words}")
 
 
 def uncordon(test, nodes):
     for node in nodes:
         undo(test, node, lambda member: member and member["cordon"] is None,
-             "uncordon", test.cluster.name(node))
+             "uncordon", node.name)
 
 
 def drain(test, nodes):
     """To a spare, and watched until it is done; without one the groups there stop."""
     how = () if test.plan()["spares"] else ("--force", "--no-wait")
     for node in nodes:
-        order(test, "drain", test.cluster.name(node), "--yes", *how)
+        order(test, "drain", node.name, "--yes", *how)
 
 
 def promote(test, nodes):
     for node in nodes:
         undo(test, node, lambda member: member and member["role"] == "voter",
-             "members", "promote", test.cluster.name(node))
+             "members", "promote", node.name)
 
 
 def add_again(test, nodes):
     for node in nodes:
         undo(test, node, lambda member: member and member["role"] == "voter",
-             "members", "add", test.cluster.name(node), test.cluster.network.address(node))
+             "members", "add", node.name, node.address)
 
 
 def restart_group(test, engines):
@@ -300,22 +307,16 @@ def drill_shard(what):
 
 def drill_kill_agent(test, nodes):
     for node in nodes:
-        with test.cluster.begin_command(test.bystander(), "drill", "kill-agent",
-                                        test.cluster.name(node), "--yes") as drill:
-            if wait_until(STOP_SECONDS, lambda: test.cluster.agent_has_ended(node) is not None):
-                supervise(test, node)
-            try:
-                _, told = drill.communicate(timeout=ORDER_SECONDS)
-            except subprocess.TimeoutExpired as error:
-                drill.kill()
-                raise Refused("the drill did not end") from error
-            if drill.returncode != 0:
-                raise Refused(f"the drill did not pass: {told.strip()}")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            drill = pool.submit(order, test, "drill", "kill-agent", node.name, "--yes")
+            if poll(node.has_ended, STOP_SECONDS, 0.1):
+                supervise(node)
+            drill.result()
 
 
 def drill_freeze_agent(test, nodes):
     for node in nodes:
-        order(test, "drill", "freeze-agent", test.cluster.name(node), "--for", "5", "--yes")
+        order(test, "drill", "freeze-agent", node.name, "--for", "5", "--yes")
 
 
 CONTROL = {"disturbs": "nothing", "fails": False}
@@ -347,11 +348,9 @@ FAULTS = [
     Fault("a shim is killed", (0, 0), kill_shim, names=True, **ENGINE),
     # Nodes and their links
     Fault("a node loses power", (0, 15),
-          lambda test, nodes: [test.cluster.power_off(node) for node in nodes], start_agents),
+          lambda test, nodes: [node.power_off() for node in nodes], start_agents),
     Fault("a disk comes up read-only", (0, 8), come_up_read_only, set_writable),
-    Fault("a node is frozen", (1, 15),
-          lambda test, nodes: [test.cluster.signal_node(node, signal.SIGSTOP) for node in nodes],
-          lambda test, nodes: [test.cluster.signal_node(node, signal.SIGCONT) for node in nodes]),
+    Fault("a node is frozen", (1, 15), on_nodes("signal_all", signal.SIGSTOP), on_nodes("signal_all", signal.SIGCONT)),
     Fault("a link blinks", (0.2, 1), on_nodes("link", "down"), on_nodes("link", "up"),
           disturbs="nothing"),
     Fault("a link is down", (5, 25), on_nodes("link", "down"), on_nodes("link", "up")),
@@ -359,15 +358,9 @@ FAULTS = [
     Fault("a node hears nothing", (5, 25), on_nodes("lose", 100, ("egress",)), on_nodes("lose", 0)),
     Fault("a link loses a fifth", (10, 20), on_nodes("lose", 20, ("ingress", "egress")),
           on_nodes("lose", 0)),
-    Fault("two nodes are parted from the rest", (5, 25),
-          lambda test, nodes: test.cluster.network.part(nodes),
-          lambda test, nodes: test.cluster.network.part(nodes, "bridge"), target="two"),
-    Fault("a pair of nodes is cut", (5, 25),
-          lambda test, nodes: test.cluster.network.cut(nodes),
-          lambda test, nodes: test.cluster.network.cut(nodes, False), target="two"),
-    Fault("the leader and another are cut", (5, 25),
-          lambda test, nodes: test.cluster.network.cut(nodes),
-          lambda test, nodes: test.cluster.network.cut(nodes, False), target="leader and another"),
+    Fault("two nodes are parted from the rest", (5, 25), on_pair("part"), on_pair("part", "bridge"), target="two"),
+    Fault("a pair of nodes is cut", (5, 25), on_pair("cut"), on_pair("cut", False), target="two"),
+    Fault("the leader and another are cut", (5, 25), on_pair("cut"), on_pair("cut", False), target="leader and another"),
     # What operators do
     Fault("all agents are upgraded", (0, 0), upgrade_agents, target="all", **CONTROL),
     Fault("a node is cordoned", (0, 5), on_members("cordon", shows=is_cordoned), uncordon, **CONTROL),

@@ -43,13 +43,6 @@ class Round(NamedTuple):
     one_clock: bool = False
 
 
-class Request(NamedTuple):
-    begun: float
-    ended: float
-    text: str
-    error: str
-
-
 class Comparison:
     """Things that must be told alike by all who tell them."""
 
@@ -72,7 +65,7 @@ class Comparison:
 class History:
     def __init__(self):
         self.rounds = []
-        # Sorted by time.
+        # The chats of the client and the lists of processes. Both are sorted by time.
         self.requests = []
         self.scans = []
         self.leaders = collections.defaultdict(set)
@@ -203,7 +196,7 @@ class History:
         answers = collections.defaultdict(set)
         for request in self.requests:
             placement = self._placement(request.begun, request.ended)
-            if request.text and placement:
+            if not request.error and placement:
                 answers[placement].add(request.text)
         for placement, texts in answers.items():
             prefills = {name.split()[0] for name, _ in placement if name.startswith("prefill")}

@@ -43,7 +43,7 @@ def totals(history):
     worst = max(history.rounds, key=lambda round: history.outage(round)[1], default=None)
     outage = (f"; longest outage {history.outage(worst)[1]:.1f} s, in: {worst.fault}"
               if worst else "")
-    yield f"{len(requests)} completions asked for, {failed} failed{outage}"
+    yield f"{len(requests)} chats, {failed} failed{outage}"
 
 
 def invariants(history):

@@ -4,8 +4,9 @@ there."""
 
 import unittest
 
-from cluster import Engine
-from history import History, Request, Round
+from history import History, Round
+from lab import Chat
+from machines import Engine
 from summary import summary
 
 
@@ -141,13 +142,13 @@ class HistoryTests(unittest.TestCase):
         def build(history):
             history.rounds.append(
                 Round("fault", 0, 9, frozenset(), False, frozenset(), frozenset()))
-            history.requests.append(Request(1, 2, None, "refused"))
+            history.requests.append(Chat(None, 1, 2, None, "refused"))
         self.assertEqual(broken(build), ["a lost agent costs no request"])
 
     def test_an_answer_that_no_other_of_its_placement_gave(self):
         def build(history):
             history.saw_engines(1, [engine(1, 1, 1)])
-            history.requests += [Request(1, 2, "right", None), Request(1, 2, "wrong", None)]
+            history.requests += [Chat(None, 1, 2, "right", None), Chat(None, 1, 2, "wrong", None)]
         self.assertEqual(broken(build), ["every answer is that of the placement"])
 
 
@@ -155,7 +156,7 @@ class HistoryTests(unittest.TestCase):
         def build(history):
             restart(history)
             history.saw_engines(11, [engine(1, 1, 1), engine(2, 2, 2)])
-            history.requests += [Request(11, 11.2, "right", None), Request(11.3, 11.5, "new", None)]
+            history.requests += [Chat(None, 11, 11.2, "right", None), Chat(None, 11.3, 11.5, "new", None)]
         self.assertEqual(broken(build), [])
 
 
@@ -267,12 +268,12 @@ class SummaryTests(unittest.TestCase):
     def test_it_counts_faults_restarts_requests_and_what_was_looked_at(self):
         history = History()
         restart(history)
-        history.requests += [Request(10, 10.5, "right", None), Request(10.6, 11, None, "refused"),
-                             Request(12, 12.5, "right", None)]
+        history.requests += [Chat(None, 10, 10.5, "right", None), Chat(None, 10.6, 11, None, "refused"),
+                             Chat(None, 12, 12.5, "right", None)]
         rows = [" ".join(line.split()) for line in summary(history).splitlines()]
         self.assertIn("an engine is killed 1 0 1 1 2.0 s", rows)
         self.assertIn("1 restarts: failure 1; median 1.5 s, longest 1.5 s", rows)
-        self.assertIn("3 completions asked for, 1 failed; longest outage 2.0 s, in: "
+        self.assertIn("3 chats, 1 failed; longest outage 2.0 s, in: "
                       "an engine is killed", rows)
         self.assertIn("every restart has one record 1 0", rows)
 

@@ -4,9 +4,9 @@ import json
 import threading
 import time
 
-from cluster import LabError, wait_until
 from faults import AgentEnded
-from history import History, Request
+from history import History
+from lab import Client, LabError, poll
 
 # The time until all agents must have the same ledger after the cluster is steady.
 AGREEMENT_SECONDS = 10
@@ -19,10 +19,10 @@ class Watch:
         self.cluster = cluster
         self.history = History()
         self.stopped = threading.Event()
-        self.router_file = cluster.directory / "router"
-        self.results = cluster.directory / "requests"
-        self._results_read = 0
-        # The nodes that a fault affects now.
+        # The observer corrects the URL, because the router moves with its node.
+        self.client = Client(f"http://{cluster[1].address}:6688", users=1, pause=0.1, timeout=10)
+        self.history.requests = self.client.chats
+        # The numbers of the nodes that a fault affects now.
         self.struck = set()
         # The restarts that drills have reported.
         self.drilled = []
@@ -35,53 +35,40 @@ class Watch:
             self.history.saw_engines(time.monotonic(), self.cluster.engines())
             best = None
             for node in self.cluster.nodes:
-                status = self.cluster.status(node)
-                if status is None:
+                status = node.status()
+                if not status:
                     continue
                 self.history.saw_status(status)
                 if (status["epoch"] not in self.history.plans.known
-                        and (plan := self.cluster.plan(node))):
-                    self.history.saw_plan(self.cluster.name(node), plan)
+                        and (plan := node.document("plan"))):
+                    self.history.saw_plan(node.name, plan)
                 if status["quorum"]["ok"] and status["routers"]:
                     best = status["routers"][0]["url"]
             if best:
-                self.router_file.write_text(best)
-
-    def read_requests(self):
-        """With what is new; a line that is not whole yet comes the next time."""
-        if self.results.exists():
-            with open(self.results, "rb") as file:
-                file.seek(self._results_read)
-                for line in file:
-                    if not line.endswith(b"\n"):
-                        break
-                    self._results_read += len(line)
-                    self.history.requests.append(Request(**json.loads(line)))
-        return self.history.requests
+                self.client.url = best
 
     def compare_agents(self):
         """Reads what every agent has of plan and ledgers; the restarts that are new."""
         ledgers = []
 
         def are_whole():
-            ledgers[:] = [self.cluster.restarts(node) for node in self.cluster.nodes]
+            ledgers[:] = [node.document("restarts").get("restarts") for node in self.cluster.nodes]
             if ledgers[0] is None or any(ledger != ledgers[0] for ledger in ledgers):
                 return False
             last = {record["group"]: record for record in ledgers[0]}
             return all(record["ready_at"] for record in last.values())
-        if not wait_until(AGREEMENT_SECONDS, are_whole):
+        if not poll(are_whole, AGREEMENT_SECONDS, 0.1):
             self.history.restarts.saw_disagreement(
                 "all serves, and the ledgers of restarts differ or tell of one that goes on: "
                 f"{[ledger and ledger[-3:] for ledger in ledgers]}")
         new = []
         for node in self.cluster.nodes:
-            name = self.cluster.name(node)
-            if (plan := self.cluster.plan(node)):
-                self.history.saw_plan(name, plan)
-            if (events := self.cluster.events(node)) is not None:
-                self.history.saw_events(name, events)
-            if (restarts := self.cluster.restarts(node)) is not None:
-                new += self.history.saw_restarts(name, restarts)
+            if (plan := node.document("plan")):
+                self.history.saw_plan(node.name, plan)
+            if (events := node.get("/v1/events")) is not None:
+                self.history.saw_events(node.name, map(json.loads, events.splitlines()))
+            if (restarts := node.document("restarts").get("restarts")) is not None:
+                new += self.history.saw_restarts(node.name, restarts)
         self.history.saw_restarts("a drill", self.drilled)
         self.drilled = []
         return new
@@ -91,17 +78,17 @@ class Watch:
     def unsteady(self):
         """Why the cluster is not whole, for people; None where every agent says ready, of the same
         plan, and that all are alive, vote and take ranks, and one generation of each group runs."""
-        statuses = {node: self.cluster.status(node) for node in self.cluster.nodes}
+        statuses = {node: node.status() for node in self.cluster.nodes}
         for node, status in statuses.items():
             if not status:
-                return f"the agent of node {node} does not answer"
+                return f"the agent of {node} does not answer"
             if not status["ready"] or not status["quorum"]["ok"]:
-                return f"node {node}: {'; '.join(status['reasons'][:2]) or 'no quorum'}"
+                return f"{node}: {'; '.join(status['reasons'][:2]) or 'no quorum'}"
             if odd := self.odd_members(status["members"]):
-                return f"node {node}: {odd}"
+                return f"{node}: {odd}"
         if len({status["epoch"] for status in statuses.values()}) > 1:
             return "agents have different plans"
-        current = {group["name"]: group["generation"] for group in statuses[1]["groups"]}
+        current = {group["name"]: group["generation"] for group in statuses[self.cluster[1]]["groups"]}
         old = [engine.shard for engine in self.cluster.engines()
                if engine.generation != current.get(engine.group, engine.generation)]
         return f"there is still {old[0]}" if old else None
@@ -114,7 +101,7 @@ class Watch:
                      for member in members if member["state"] != "alive" or member["cordon"]), None)
 
     def unanswered(self, since):
-        last = self.read_requests()[-STEADY_ANSWERS:]
+        last = self.client.chats[-STEADY_ANSWERS:]
         if len(last) < STEADY_ANSWERS or last[0].begun < since:
             return "too few requests were answered since"
         return next((f"a request failed: {request.error}" for request in last if request.error),
@@ -136,39 +123,38 @@ class Watch:
                 return False
             since = time.monotonic()
             # The cluster may look steady because it has not noticed the fault yet.
-            return (wait_until(ANSWER_SECONDS, lambda: self.unanswered(since) is None)
+            return (poll(lambda: self.unanswered(since) is None, ANSWER_SECONDS, 0.1)
                     or holds(self.unanswered, since)) and holds(self.unsteady)
-        return wait_until(seconds, is_steady, 0.3), waited_for
+        return poll(is_steady, seconds, 0.3), waited_for
 
     def no_agent_has_ended(self):
         """None gives up by itself while all of them should run."""
         for node in self.cluster.nodes:
-            if (status := self.cluster.agent_has_ended(node)) is not None:
-                last = self.cluster.log(node, 0).splitlines()[-5:]
-                raise AgentEnded(f"the agent of node {node} ended ({status}): {' / '.join(last)}")
+            if (status := node.agent.poll()) is not None:
+                last = node.log.read_text(errors="replace").splitlines()[-5:]
+                raise AgentEnded(f"the agent of {node} ended ({status}): {' / '.join(last)}")
 
     # Functions that faults use
 
     def bystander(self):
         """A node that nothing happens to just now; any, where it happens to all."""
-        return next((node for node in self.cluster.nodes if node not in self.struck), 1)
+        return next((node for node in self.cluster.nodes if node.number not in self.struck), self.cluster[1])
 
     def plan(self):
-        return next(filter(None, map(self.cluster.plan, self.cluster.nodes)))
+        return next(plan for node in self.cluster.nodes if (plan := node.document("plan")))
 
     def member(self, node):
         """What a bystander's status has of the node; None where it has nothing."""
-        status = self.cluster.status(self.bystander())
+        status = self.bystander().status()
         return next((member for member in status["members"]
-                     if member["node"] == self.cluster.name(node)), None) if status else None
+                     if member["node"] == node.name), None) if status else None
 
     def leader(self):
         for node in self.cluster.nodes:
-            status = self.cluster.status(node)
+            status = node.status()
             if status and status["leader"]:
-                return self.cluster.node(status["leader"])
+                return self.cluster[status["leader"]]
         raise LabError("a steady cluster has no leader")
 
     def term(self):
-        return max(status["term"] for status in map(self.cluster.status, self.cluster.nodes)
-                   if status)
+        return max(status["term"] for node in self.cluster.nodes if (status := node.status()))
