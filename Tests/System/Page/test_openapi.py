@@ -9,7 +9,8 @@ import openapi_spec_validator
 import referencing
 import yaml
 
-from rehearsal import ROOT, ask, rehearsal, wait_for
+from lab import ROOT, ask, request, wait_for
+from rehearsal import Rehearsal
 
 FILE = ROOT / "Protocols/openapi.yaml"
 API = yaml.safe_load(FILE.read_text())
@@ -45,10 +46,11 @@ class OpenAPI(unittest.TestCase):
             self.assertLessEqual(set(urllib.parse.parse_qs(url.query)), parameters)
             if "requestBody" in operation:
                 validate(body, operation["requestBody"]["content"]["application/json"]["schema"])
-            code, media_type, text = ask(self.listener + target, body)
-            if operation["x-role"] == "change":
-                self.assertEqual(code, 401)
-                code, media_type, text = ask(f"http://agent{target}", body, over=self.cluster.connect())
+            is_change = operation["x-role"] == "change"
+            if is_change:
+                self.assertEqual(ask(self.listener + target, body)[0], 401)
+            with request(self.listener + target, body, unix_socket=is_change and self.cluster[1].socket, timeout=120) as response:
+                code, media_type, text = response.status, response.headers.get_content_type(), response.read().decode()
             self.assertEqual(code, expected, text)
             self.assertTrue(text)
             content = resolved(operation["responses"]["200" if code == 200 else "default"])["content"][media_type]
@@ -58,7 +60,8 @@ class OpenAPI(unittest.TestCase):
             return text
 
     def test_every_operation_answers_as_described(self):
-        self.cluster = self.enterContext(rehearsal())
+        self.cluster = self.enterContext(Rehearsal())
+        self.cluster.start()
         self.listener = self.cluster.status()["page"].rstrip("/")
         self.checked = set()
         # After a failure, fewer members of the answers are null.

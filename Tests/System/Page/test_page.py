@@ -1,15 +1,13 @@
 """The page of a real cluster in headless Chromium. The screenshots are in .build/page; look at them after a change."""
 
-import concurrent.futures
-import contextlib
 import re
 import shutil
-import threading
 import unittest
 
 from playwright.sync_api import Error, expect, sync_playwright
 
-from rehearsal import NODES, ROOT, ask, rehearsal, wait_for
+from lab import ROOT, Client, Question, ask, wait_for
+from rehearsal import Rehearsal
 
 PHONE = {"width": 360, "height": 740}
 DESKTOP = {"width": 1160, "height": 700}
@@ -45,33 +43,14 @@ def with_100_nodes(status):
     return status | {"groups": groups, "members": [status["members"][0] | {"node": name} for name in names]}
 
 
-@contextlib.contextmanager
-def clients(url, count):
-    """Sends requests without a pause."""
-    done = threading.Event()
-
-    def client():
-        while not done.is_set():
-            code, _, text = ask(f"{url}/v1/completions", {"prompt": "one two three " * 8, "max_tokens": 24})
-            assert code == 200, text
-
-    with concurrent.futures.ThreadPoolExecutor(count) as pool:
-        running = [pool.submit(client) for _ in range(count)]
-        try:
-            yield
-        finally:
-            done.set()
-        for future in running:
-            future.result()
-
-
 class Page(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         playwright = cls.enterClassContext(sync_playwright())
         cls.browser = playwright.chromium.launch(executable_path=shutil.which("chromium"), args=["--disable-gpu"])
-        cls.cluster = cls.enterClassContext(rehearsal())
-        cls.urls = {node: cls.cluster.status(node)["page"] for node in NODES}
+        cls.cluster = cls.enterClassContext(Rehearsal())
+        cls.cluster.start()
+        cls.urls = {node.name: node.status()["page"] for node in cls.cluster.nodes}
 
     def setUp(self):
         self.cluster.wait_until_ready()
@@ -109,15 +88,20 @@ class Page(unittest.TestCase):
                 dark, light = sorted(map(luminance, pair))
                 self.assertGreaterEqual((light + 0.05) / (dark + 0.05), 4.5, pair)
 
+    def why(self, *words):
+        done = self.cluster.glm("why", *words, check=False)
+        self.assertIn(done.returncode, (0, 3), done.stderr)
+        return done.stdout.replace("`", "")
+
     def probes(self, node):
         return [ask(self.urls[node] + path)[0] for path in ["healthz", "readyz"]]
 
     def test_status_and_rehearse_name_the_page(self):
-        self.assertIn(self.urls["node-1"], self.cluster.run("status"))
+        self.assertIn(self.urls["node-1"], self.cluster.glm("status").stdout)
         self.assertTrue(any(url in self.cluster.output for url in self.urls.values()))
 
     def test_a_busy_cluster_is_shown_by_a_follower(self):
-        self.open(next(node for node in NODES if node != self.status["leader"]))
+        self.open(next(node for node in self.urls if node != self.status["leader"]))
         expect(self.find("#verdict")).to_have_text("✓ Serving")
         expect(self.find("#service")).to_contain_text(re.compile("1 of 1 prefill group.*Outages: .*failed requests since the routers started: "))
         expect(self.find("#group-router")).to_contain_text(self.status["routers"][0]["url"])
@@ -126,7 +110,7 @@ class Page(unittest.TestCase):
         expect(self.find(".die.used")).to_have_count(4 * 16)
         expect(self.find("#events")).to_contain_text("ready")
         expect(self.find(".error")).to_have_count(0)
-        with clients(self.status["routers"][0]["url"], 12):
+        with Client(self.status["routers"][0]["url"], [Question("word " * 22, 24)], users=12, pause=0, timeout=120) as client:
             expect(self.find(".figures strong")).to_have_text([re.compile("[1-9]")] * 4)
             expect(self.find(".chain li")).to_have_count(5)
             expect(self.find(".chain > .warning")).to_have_text(re.compile("waiting for prefill.*bottleneck"))
@@ -137,26 +121,26 @@ class Page(unittest.TestCase):
             # The line gains one point at each update. Deploy/Guide/page.png is the upper part of this screenshot.
             expect(self.find("#requests_per_second path")).to_have_attribute("d", re.compile("(L[^L]+){20}"))
             self.look("traffic")
+        self.assertEqual(client.errors(), [])
 
     def test_a_failure_has_the_sentences_of_why(self):
         def has_given_up():
             group = self.cluster.status()["groups"][1]
             if group["state"] in ("ready", "starting") and group["generation"] not in failed:
                 # A new engine does not listen at once.
-                with contextlib.suppress(OSError):
-                    if ask(f"{group['url']}/rehearsal/fault", {"fault": "fail:npu-memory"})[0] == 200:
-                        failed.add(group["generation"])
+                if ask(f"{group['url']}/rehearsal/fault", {"fault": "fail:npu-memory"})[0] == 200:
+                    failed.add(group["generation"])
             return group["state"] == "failed"
 
         self.open(self.status["leader"])
         # Without a spare, two failed starts make the group wait for an operator. Then its sentences do not change.
         failed = set()
-        self.cluster.run("cordon", "node-5")
-        self.addCleanup(self.cluster.run, "uncordon", "node-5", "--yes")
-        self.addCleanup(self.cluster.run, "restart", "decode-0", "--yes")
+        self.cluster.glm("cordon", "node-5")
+        self.addCleanup(self.cluster.glm, "uncordon", "node-5", "--yes")
+        self.addCleanup(self.cluster.glm, "restart", "decode-0", "--yes")
         wait_for("the failed starts", has_given_up, seconds=60)
         expect(self.find("#problem-decode-0")).to_contain_text(re.compile("has failed.*out of memory on the NPU"))
-        why = self.cluster.run("why", "decode-0").replace("`", "")
+        why = self.why("decode-0")
         sentences = why[why.index("What failed first"):why.index(" Add -v")].splitlines()
         expect(self.find("#problem-decode-0 .sentence")).to_have_text(sentences)
         expect(self.find("#group-decode-0 .sentence")).to_have_text([sentences[0]] * 2)
@@ -167,12 +151,12 @@ class Page(unittest.TestCase):
         expect(self.find("#events .warning", has_text="▲ failed")).to_have_count(1)
         self.look("failure")
         for sentence in sentences:
-            self.assertIn(sentence, self.cluster.run("why").replace("`", ""))
+            self.assertIn(sentence, self.why())
 
     def test_the_page_says_that_its_agent_has_stopped_and_recovers(self):
         self.open("node-5")
         expect(self.find("#outdated")).to_be_empty()
-        with self.cluster.frozen(["node-5"]):
+        with self.cluster.frozen([self.cluster[5]]):
             expect(self.find("#outdated")).to_contain_text("This data is old. node-5 has not answered")
             expect(self.page).to_have_title(re.compile("State unknown"))
             expect(self.find(".node")).to_have_count(5)
@@ -182,7 +166,7 @@ class Page(unittest.TestCase):
 
     def test_without_a_quorum_the_data_is_old_and_the_probes_pass(self):
         self.open()
-        with self.cluster.frozen(NODES[2:]):
+        with self.cluster.frozen(self.cluster.nodes[2:]):
             expect(self.find("#outdated")).to_contain_text("has not heard from a leader")
             expect(self.find("#problems")).to_contain_text("no quorum")
             expect(self.find("#spares .node.error")).to_contain_text("dead")
@@ -203,8 +187,8 @@ class Page(unittest.TestCase):
         event = self.find("#events .sentence").first
         text = event.evaluate("node => (getSelection().selectAllChildren(node), node.textContent)")
         # The stop adds a section above the focus, and events above the selection.
-        self.addCleanup(self.cluster.run, "start", "decode-0")
-        self.cluster.run("stop", "decode-0", "--yes")
+        self.addCleanup(self.cluster.glm, "start", "decode-0")
+        self.cluster.glm("stop", "decode-0", "--yes")
         expect(self.find("#problems")).to_contain_text("decode-0 is stopped")
         expect(self.find("#events")).to_contain_text(re.compile(r"stopped decode-0 \(asked by user .* on node-1\)"))
         expect(event).not_to_have_text(text)

@@ -1,78 +1,61 @@
 #!/usr/bin/env python3
 """Records the state that a release writes, and checks that a later program continues from it.
 
-    releases.py record PROGRAM    writes Tests/Support/Releases/VERSION; do this once for each release
-    releases.py check PROGRAM     starts agents on the state of each release, and compares what they tell
+    releases.py record    writes Tests/Support/Releases/VERSION; do this once for each release
+    releases.py check     starts agents on the state of each release, and compares what they tell
 
+GLM_AGENT names the program, and PYTHONPATH must have Tests/Support.
 ReleaseTests of WireProtocolTests reads the recorded messages. The keys in a record belong to no real cluster.
 """
 
-import contextlib
 import json
-import os
 import pathlib
 import shutil
-import subprocess
 import sys
-import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
+from lab import PROGRAM, ROOT, Cluster, Loopback, isolate, run, wait_for, write
+
 RELEASES = ROOT / "Tests/Support/Releases"
 # The state has paths, addresses and a hash of the machine's ID. So each run has the same ones, in namespaces of its own.
-SITE, LOG = pathlib.Path("/run/site"), pathlib.Path("/run/agents.log")
-ISOLATE = "ip link set lo up; mount -t tmpfs -o mode=755 none /run; printf '%032d\\n' 1 >/run/id; " \
-          'mount --bind /run/id /etc/machine-id; ISOLATED=1 exec "$@"'
+SITE, COPY = pathlib.Path("/run/site"), pathlib.Path("/run/program")
 ORDERS = ["drill kill-shard decode-0/1 --yes", "restart prefill-0 --yes", "drain node-4 --yes"]
 QUESTIONS = ["deployment history", "deployment", "events --restarts", "events"]
 
 
-def glm(words):
-    done = subprocess.run([PROGRAM, *words.split(), "--socket", SITE / "node-1/agent.sock"], capture_output=True, text=True)
-    if done.returncode != 0:
-        sys.exit(f"glm-agent {words}: exit code {done.returncode}\n{done.stdout}{done.stderr}")
-    return done.stdout
-
-
-def answers():
+def answers(cluster):
     def parsed(text):
         try:
             return json.loads(text)
         except json.JSONDecodeError:
             return [json.loads(line) for line in text.splitlines()]
-    told = {words: parsed(glm(f"{words} --json")) for words in QUESTIONS}
+    told = {words: parsed(cluster.glm(*words.split(), "--json").stdout) for words in QUESTIONS}
     # The sums of the groups grow with the next restart.
     del told["events --restarts"]["groups"]
     return told
 
 
-@contextlib.contextmanager
-def running(commands):
-    """Runs agents until the block ends. Their engines end with their standard input."""
-    with open(LOG, "w") as log:
-        processes = [subprocess.Popen([PROGRAM, *command], stdin=subprocess.PIPE, stdout=log, stderr=log) for command in commands]
-    try:
-        deadline = time.monotonic() + 120
-        while subprocess.run([PROGRAM, "status", "--socket", SITE / "node-1/agent.sock"], capture_output=True).returncode != 0:
-            if time.monotonic() > deadline or any(process.poll() is not None for process in processes):
-                sys.exit(f"the cluster is not ready:\n{LOG.read_text()}")
-            time.sleep(0.3)
-        yield
-    finally:
-        for process in processes:
-            process.kill()
-            process.communicate()
+def start(cluster, commands):
+    """Runs the program with each list of arguments, and waits until the cluster is ready."""
+    # The records of shards have the environment.
+    processes = [cluster.spawn("agents.log", COPY, *command, env={"PATH": "/usr/bin:/bin"}) for command in commands]
+
+    def is_ready():
+        assert all(process.poll() is None for process in processes), (SITE / "agents.log").read_text()
+        return cluster.glm("status", check=False).returncode == 0
+    wait_for("a ready cluster", is_ready, details=(SITE / "agents.log").read_text)
 
 
 def record():
-    release = RELEASES / subprocess.check_output([PROGRAM, "version"], text=True).split()[1]
+    release = RELEASES / run(PROGRAM, "version").stdout.split()[1]
     if release.exists():
         sys.exit(f"{release} exists. The record of a release never changes.")
-    with running([["rehearse", "--spares", "1", "--dir", SITE]]):
+    with Cluster(Loopback(1), directory=SITE) as cluster:
+        start(cluster, [["rehearse", "--spares", "1", "--dir", SITE]])
         changed = SITE / "changed.yaml"
         changed.write_text((SITE / "node-1/agent.yaml").read_text().replace("LOAD_SECONDS: 1", "LOAD_SECONDS: 0.5"))
         for words in [f"apply {changed} --yes", *ORDERS, "wait ready"]:
-            glm(words)
-        told = answers()
+            cluster.glm(*words.split())
+        told = answers(cluster)
         # The copy is what a power failure leaves.
         shutil.copytree(SITE, release / "site", ignore=shutil.ignore_patterns("*.sock", "*.log", "lock", "changed.yaml"))
     (release / "answers.json").write_text(json.dumps(told, indent=1) + "\n")
@@ -91,27 +74,23 @@ def differences(old, new, place):
 
 
 def check(release):
-    shutil.rmtree(SITE, ignore_errors=True)
-    shutil.copytree(release / "site", SITE)
-    # Git does not keep modes.
-    subprocess.run(["chmod", "-R", "go=", SITE], check=True)
-    with running([["run", "--with-input", "--config", file] for file in sorted(SITE.glob("node-*/agent.yaml"))]):
-        told = answers()
+    with Cluster(Loopback(1), directory=SITE) as cluster:
+        shutil.copytree(release / "site", SITE, dirs_exist_ok=True)
+        # Git does not keep modes.
+        run("chmod", "-R", "go=", SITE)
+        start(cluster, [["run", "--with-input", "--config", file] for file in sorted(SITE.glob("node-*/agent.yaml"))])
+        told = answers(cluster)
     found = differences(json.loads((release / "answers.json").read_text()), told, release.name)
     found += [f"{release.name}: {event}" for event in told["events"] if event.get("kind") == "skipped"]
     print("\n".join(found) or f"    the cluster of {release.name} serves again, and remembers its past")
     return not found
 
 
-if len(sys.argv) != 3 or sys.argv[1] not in ("record", "check"):
+if sys.argv[1:] not in (["record"], ["check"]):
     sys.exit(__doc__)
-if "ISOLATED" not in os.environ:
-    os.execvp("unshare", ["unshare", "--map-root-user", "--net", "--pid", "--mount-proc", "--kill-child",
-                          "bash", "-ec", ISOLATE, "-", sys.executable, *sys.argv])
-# The records of shards have the path of the program and the environment.
-PROGRAM = shutil.copy(sys.argv[2], "/run/program")
-os.environ.clear()
-os.environ["PATH"] = "/usr/bin:/bin"
+isolate()
+run("mount", "--bind", write(pathlib.Path("/run/id"), f"{1:032}\n"), "/etc/machine-id")
+shutil.copy(PROGRAM, COPY)
 if sys.argv[1] == "record":
     record()
 else:
