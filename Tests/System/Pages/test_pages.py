@@ -1,28 +1,21 @@
 #!/usr/bin/env python3
-"""Runs the commands of the README and of the page for the first hour, in their order, against agents with rehearsal engines.
-
-GLM_AGENT names the program. The test moves into network, mount and process namespaces of its own, so nothing of it remains.
-"""
+"""Runs the commands of the README and of the page for the first hour, in their order, against agents with rehearsal engines."""
 
 import contextlib
+import json
 import os
 import pty
 import re
 import shlex
-import signal
 import subprocess
-import sys
 import time
 import unittest
-from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[3]
-PROGRAM = Path(os.environ.get("GLM_AGENT", ROOT / ".build/debug/glm-agent")).resolve()
+from lab import PROGRAM, ROOT, Cluster, Loopback, isolate, run, wait_for, write
+
 PAGES = ["README.md", "Deploy/Guide/first-hour.md"]
 # New weights for 1P1D need four spares, or the service pauses.
-NODES = [f"node-{number}" for number in range(1, 9)]
-HOME = Path("/run/pages")
-ENVIRONMENT = {**os.environ, "PATH": f"{HOME}:{os.environ['PATH']}", "GLM_AGENT_SOCKET": f"{HOME}/node-1/agent.sock"}
+NODES = 8
 INSTALL = "Tests/System/Install/test_install.py"
 FOUR = "--nodes node-1,node-2,node-3,node-4"
 PUSH = "glm-agent config push agent.yaml"
@@ -44,22 +37,12 @@ ELSEWHERE = {
 }
 
 # `glm-agent rehearse` writes its files again at each restart of an agent, so it would undo a `config push`.
-CONFIGURATION = """\
-cluster: glm
-nodes: [{nodes}]
-node: {node}
-secret_file: secret
-state_directory: {node}
-control_socket: {node}/agent.sock
-http_listen: "off"
-profile: glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms-2026-12
-model_path: /data/glm-5.1-w4a8
-engine: rehearsal
-overrides: {{environment: {{GLM_REHEARSAL_LOAD_SECONDS: 0.2}}}}
-timing: {{unresponsive_after: 15s, stop_grace: 3s, backoff_initial: 500ms}}
-"""
-# Restarts an agent as systemd does.
-SUPERVISOR = 'while :; do glm-agent run --config $0.yaml & echo $! > $0.pid; wait; sleep 2; done &>> $0.log'
+SETTINGS = {
+    "profile": "glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms-2026-12", "model_path": "/data/glm-5.1-w4a8",
+    "http_listen": "off", "host_tuning": None, "overrides": {"environment": {"GLM_REHEARSAL_LOAD_SECONDS": 0.2}},
+    "timing": {"unresponsive_after": "15s", "stop_grace": "3s", "backoff_initial": "500ms"}}
+# Restarts a killed agent as systemd does.
+SUPERVISOR = ["bash", "-c", 'until "$@"; do sleep 2; done', "-"]
 
 # All nodes are this machine, so `ssh` runs its command here.
 ONE_MACHINE = 'set -o pipefail; ssh() { "${@:2}"; }; '
@@ -81,8 +64,7 @@ class Pages(unittest.TestCase):
                 self.assertTrue((ROOT / file).exists(), file)
                 program, *words = shlex.split(re.split(" -- | > ", command)[0])
                 if program == "glm-agent":
-                    done = subprocess.run([PROGRAM, *words, "--help"], capture_output=True, text=True)
-                    self.assertEqual(done.returncode, 0, done.stderr)
+                    run(PROGRAM, *words, "--help")
 
     def test_every_other_command_succeeds(self):
         self.start_cluster()
@@ -94,10 +76,10 @@ class Pages(unittest.TestCase):
                     began = time.monotonic()
                     self.shell(self.localized(command))
                     print(f"{time.monotonic() - began:5.1f} s  {command[:100]}", flush=True)
-        report = (HOME / "glm-agent-drills.txt").read_text()
+        report = (self.home / "glm-agent-drills.txt").read_text()
         self.assertEqual(len(re.findall(r"^===== (kill|freeze)-", report, re.M)), len(re.findall("^passed$", report, re.M)))
         self.assertIn("===== doctor", report)
-        for private in (HOME / "api-key").read_text().strip(), "127.0.0.2":
+        for private in (self.home / "api-key").read_text().strip(), self.cluster[2].address:
             self.assertNotIn(private, report)
 
         listed = self.shell("rm glm-agent-drills.txt; glm-agent drill all --dry-run && test ! -e glm-agent-drills.txt")
@@ -107,25 +89,31 @@ class Pages(unittest.TestCase):
         self.assertEqual(re.findall(r"===== (?:kill|freeze)-\w+", failed), ["===== freeze-agent"])
 
     def start_cluster(self):
-        HOME.mkdir()
-        (HOME / "glm-agent").symlink_to(PROGRAM)
-        self.shell("umask 077; openssl rand -hex 32 > secret")
-        nodes = ", ".join(f"{{name: {node}, address: 127.0.0.{number}}}" for number, node in enumerate(NODES, 1))
-        for node in NODES:
-            (HOME / f"{node}.yaml").write_text(CONFIGURATION.format(nodes=nodes, node=node))
-            self.shell(f"setsid --fork bash -c '{SUPERVISOR}' {node} &> /dev/null < /dev/null")
-        self.wait_for_agents()
+        self.cluster = self.enterContext(Cluster(Loopback(NODES), **SETTINGS))
+        self.cluster.wrapper, self.home = SUPERVISOR, self.cluster.directory
+        (self.home / "glm-agent").symlink_to(PROGRAM)
+        self.addCleanup(self.end_agents)
+        self.start_agents()
+        # A page appends lines to this file, so each setting needs its own line.
+        settings = json.loads(self.cluster[1].file.read_text())
+        write(self.home / "shown.yaml", "".join(f"{name}: {json.dumps(value)}\n" for name, value in settings.items()))
 
-    def wait_for_agents(self):
-        for node in NODES:
-            self.shell(f"until glm-agent status --confirmed --socket {node}/agent.sock; do "
-                       f"((SECONDS < 120)) || {{ tail {node}.log; exit 1; }}; sleep 0.5; done")
+    def start_agents(self):
+        self.cluster.start()
+        self.cluster.wait_until_ready()
+        for node in self.cluster.nodes:
+            wait_for(node, lambda: node.glm("status", "--confirmed", check=False).returncode == 0, details=node.log.read_text)
+
+    def end_agents(self):
+        for node in self.cluster.nodes:
+            run("pkill", "--parent", node.agent.pid)
+            node.agent.wait(60)
 
     def localized(self, command):
         """The command with the paths and addresses of the rehearsal. No address can float on the loopback interface."""
-        command = command.replace("/etc/glm-agent", str(HOME))
+        command = command.replace("/etc/glm-agent", str(self.home))
         command = command.replace("endpoint: 10.0.0.100:6688", "endpoint: balancer")
-        command = command.replace("glm-agent config show --with-secrets", "cat node-1.yaml")
+        command = command.replace("glm-agent config show --with-secrets", "cat shown.yaml")
         if "http://10.0.0.100:6688" in command:
             router = re.search(r"^ +router .*(http://\S+)", self.shell("glm-agent plan | cat"), re.M)[1]
             command = command.replace("http://10.0.0.100:6688", router)
@@ -133,20 +121,17 @@ class Pages(unittest.TestCase):
 
     def push(self):
         """Does what `config push` does over ssh, with the lines that the page has added to agent.yaml."""
-        added = (HOME / "agent.yaml").read_text().removeprefix((HOME / "node-1.yaml").read_text())
-        for node in NODES:
-            with open(HOME / f"{node}.yaml", "a") as file:
-                file.write(added)
-            pid = int((HOME / f"{node}.pid").read_text())
-            os.kill(pid, signal.SIGTERM)
-            self.shell(f"tail --pid {pid} --sleep-interval 0.05 --follow /dev/null")
-        self.wait_for_agents()
+        added = (self.home / "agent.yaml").read_text().removeprefix((self.home / "shown.yaml").read_text())
+        self.cluster.settings |= dict(line.split(": ") for line in added.splitlines())
+        self.end_agents()
+        self.start_agents()
 
     def shell(self, command):
         """Runs a command in a terminal, whose operator answers a question with yes. Returns the output."""
         operator, terminal = pty.openpty()
         os.write(operator, b"yes\n")
-        process = subprocess.Popen(["timeout", "600", "bash", "-c", ONE_MACHINE + command], cwd=HOME, env=ENVIRONMENT,
+        environment = os.environ | {"PATH": f"{self.home}:{os.environ['PATH']}", "GLM_AGENT_SOCKET": self.cluster[1].socket}
+        process = subprocess.Popen(["timeout", "600", "bash", "-c", ONE_MACHINE + command], cwd=self.home, env=environment,
                                    stdin=terminal, stdout=terminal, stderr=terminal)
         os.close(terminal)
         output = b""
@@ -161,9 +146,5 @@ class Pages(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if "GLM_PAGES_ISOLATED" not in os.environ:
-        os.environ["GLM_PAGES_ISOLATED"] = "1"
-        # The shell stays process 1, and reaps orphans.
-        os.execvp("unshare", ["unshare", "--map-root-user", "--net", "--pid", "--mount-proc", "--kill-child", "bash", "-c",
-                              'ip link set lo up && mount -t tmpfs -o mode=755 tmpfs /run && "$@"; exit', "-", sys.executable, *sys.argv])
+    isolate()
     unittest.main()
