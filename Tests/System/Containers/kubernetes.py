@@ -1,22 +1,16 @@
 """A real Kubernetes in the namespaces of isolation.py. The control plane runs on the switch of a test network."""
 
-import contextlib
 import hashlib
 import json
 import os
 import shutil
-import subprocess
-import sys
 from pathlib import Path
 
-import isolation
-import lab
-from lab import HOME, run, wait, write
+from lab import PROGRAM, ROOT, Cluster, output, run, wait_for, write
+from lab.cgroups import new_cgroups
+from runtimes import HOME, IMAGE, make_node
 
-sys.path.insert(0, str(lab.REPOSITORY / "Tests/Support/Namespaces"))
-from network import Network  # noqa: E402
-
-PROGRAMS = lab.REPOSITORY / ".build/kubernetes/bin"
+PROGRAMS = ROOT / ".build/kubernetes/bin"
 PAUSE = "localhost/pause:test"
 # A test machine may lack the right to lower an OOM score. The plugin aufs would load a kernel module.
 CONTAINERD = f"""version = 2
@@ -48,9 +42,9 @@ def install():
 def make_images():
     """An archive as `docker save` writes it. The pause image has the files of the other one, and only sleeps."""
     layer = hashlib.sha256((HOME / "image.tar").read_bytes()).hexdigest()
-    architecture = run("dpkg", "--print-architecture").strip()
+    architecture = run("dpkg", "--print-architecture").stdout.strip()
     # A debug build needs its libraries.
-    images = {lab.IMAGE: {"Env": ["PATH=/usr/local/bin:/usr/bin:/bin", "LD_LIBRARY_PATH=/opt/rehearsal"]},
+    images = {IMAGE: {"Env": ["PATH=/usr/local/bin:/usr/bin:/bin", "LD_LIBRARY_PATH=/opt/rehearsal"]},
               PAUSE: {"Entrypoint": ["/usr/bin/sleep", "infinity"]}}
     manifest = []
     for number, (name, config) in enumerate(images.items()):
@@ -61,31 +55,25 @@ def make_images():
     run("tar", "-cf", "images.tar", "manifest.json", "0.json", "1.json", "image.tar", cwd=HOME)
 
 
-class Cluster(contextlib.ExitStack):
-    """Use it in `with`. Calling it runs kubectl."""
+class Kubernetes(Cluster):
+    """Its nodes run kubelets, which start the agents. Calling it runs kubectl."""
 
-    def start(self, count):
-        self.network = self.enter_context(Network("glm-kubernetes", "198.18.0", count))
+    def start(self):
         make_images()
         write(HOME / "containerd.toml", CONTAINERD)
         write(HOME / "kubelet.json", json.dumps(KUBELET))
         self.start_control_plane()
-        for number in self.network.nodes:
-            self.start_node(number)
-        wait("ready nodes", lambda: self("get", "nodes").count(" Ready ") == count, self.logs)
-        wait("the account of the pods", lambda: "default" in self("get", "serviceaccounts"), self.logs)
+        for node in self.nodes:
+            self.start_node(node)
+        wait_for("ready nodes", lambda: self("get", "nodes").count(" Ready ") == len(self.nodes), pause=0.5, details=self.logs)
+        wait_for("the account of the pods", lambda: "default" in self("get", "serviceaccounts"), pause=0.5, details=self.logs)
 
-    def __call__(self, *words, **options):
-        return run(*self.network.inside("switch", "kubectl", "--kubeconfig", HOME / "kubeconfig", *words), **options)
-
-    def spawn(self, name, command, **options):
-        with open(HOME / f"{name}.log", "w") as log:
-            process = subprocess.Popen(command, cwd=HOME, stdout=log, stderr=log, **options)
-        self.callback(process.wait)
-        self.callback(process.kill)
+    def __call__(self, *words, check=True, **options):
+        command = ["kubectl", "--kubeconfig", HOME / "kubeconfig", *words]
+        return run(*command, **options).stdout if check else output(*command, **options)
 
     def logs(self):
-        return run("tail", "--lines=15", *HOME.glob("*.log"))
+        return output("tail", "--lines=15", *self.directory.glob("*.log"))
 
     def start_control_plane(self):
         address, token = self.network.switch_address, os.urandom(16).hex()
@@ -97,32 +85,30 @@ class Cluster(contextlib.ExitStack):
         self("config", "use-context", "test")
 
         def start(name, *options):
-            self.spawn(name, self.network.inside("switch", name, *options))
+            self.spawn(f"{name}.log", name, *options, cwd=HOME)
 
         start("etcd")
         start("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", f"--advertise-address={address}", "--cert-dir=.",
               "--token-auth-file=tokens", "--allow-privileged", "--kubelet-preferred-address-types=InternalIP",
               "--service-account-issuer=test", "--service-account-key-file=accounts.key",
               "--service-account-signing-key-file=accounts.key", "--service-cluster-ip-range=198.19.0.0/24")
-        wait("the API server", lambda: self("get", "--raw=/readyz", check=False) == "ok", self.logs)
+        wait_for("the API server", lambda: self("get", "--raw=/readyz", check=False) == "ok", pause=0.5, details=self.logs)
         client = ["--kubeconfig=kubeconfig", "--leader-elect=false", "--secure-port=0"]
         start("kube-controller-manager", *client, f"--flex-volume-plugin-dir={HOME}/plugins")
         start("kube-scheduler", *client)
 
-    def start_node(self, number):
-        home = HOME / f"node-{number}"
-        files = home / "files"
-        lab.make_node(home / "pretend", f"server={number}")
+    def start_node(self, node):
+        files = node.home / "files"
+        make_node(node.home / "pretend", f"server={node.number}")
         for directory in ("usr/local/bin", "usr/local/sbin"):
             (files / directory).mkdir(parents=True)
-        run("cp", "-a", "--parents", "data", "usr/local/Ascend", "etc/ascend_install.info", files, cwd=home / "pretend")
-        shutil.copy(lab.PROGRAM, files / "usr/local/bin/glm-agent")
+        run("cp", "-a", "--parents", "data", "usr/local/Ascend", "etc/ascend_install.info", files, cwd=node.home / "pretend")
+        shutil.copy(PROGRAM, files / "usr/local/bin/glm-agent")
         write(files / "etc/machine-id", os.urandom(16).hex())
         write(files / "etc/cni/net.d/unused.conflist", json.dumps(POD_NETWORK))
         # `ip netns exec` would hide the cgroups.
-        self.spawn(home.name, [
-            "nsenter", f"--net=/run/netns/{self.network.prefix}-{number}",
+        self.spawn(
+            f"{node}.log", "nsenter", f"--net=/run/netns/{node}",
             "setpriv", "--bounding-set", "-sys_time,-sys_module,-sys_boot",
             "unshare", "--mount", "--pid", "--cgroup", "--uts", "--ipc", "--kill-child",
-            Path(__file__).with_name("kubernetes-node"), home, self.network.address(number)],
-            preexec_fn=isolation.new_cgroups(self))
+            Path(__file__).with_name("kubernetes-node"), node.home, node.address, preexec_fn=new_cgroups(self))

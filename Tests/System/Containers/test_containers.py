@@ -7,57 +7,45 @@ The arguments are those of unittest. The exit code is 77 if nothing failed but a
 import os
 import re
 import shlex
+import shutil
 import signal
-import sys
-import tempfile
 import unittest
 from pathlib import Path
 
 import isolation
-import lab
-from lab import IMAGE, PROGRAM, children, exists, parent, run, wait
+from lab import PROGRAM, ROOT, LabError, chat, output, run, wait_for, write
+from runtimes import HOME, IMAGE, PretendCluster, Runtime, children, exists, parent
 
-MIXED = {"profile": "glm-5.1-w4a8-16p-in3k5-out1k5-50ms", "nodes": ["127.0.0.1", "127.0.0.2"]}
-ROUTED = {"profile": "glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms", "nodes": [f"127.0.0.{n}" for n in range(1, 5)]}
+MIXED = {"profile": "glm-5.1-w4a8-16p-in3k5-out1k5-50ms", "count": 2}
+ROUTED = {"profile": "glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms", "count": 4}
 
 
 class EveryRuntime:
     @classmethod
     def setUpClass(cls):
-        cls.runtime = lab.Runtime(cls.name, cls.name)
+        cls.runtime = Runtime(cls.name, cls.name)
         cls.addClassCleanup(cls.runtime.stop)
         try:
             cls.runtime.start()
             cls.runtime.load()
             cls.runtime("run", "--rm", "--network=host", IMAGE, "sleep", "0")
-        except (lab.CommandError, OSError) as error:
+        except (LabError, OSError) as error:
             raise unittest.SkipTest(f"{cls.name} cannot start a container here: {error}")
 
-    def tearDown(self):
-        for node in self.nodes:
-            node.kill()
-        for runtime in {node.runtime for node in self.nodes}:
-            runtime("rm", "--force", *runtime.containers(), check=False)
-
     def make(self, cluster=MIXED, **settings):
-        self.nodes = [lab.Node(Path(tempfile.mkdtemp(dir=lab.HOME)), number + 1, self.runtime, cluster | settings)
-                      for number in range(len(cluster["nodes"]))]
-        return self.nodes[0]
-
-    def start(self):
-        for node in self.nodes:
-            node.start()
+        self.cluster = self.enterContext(PretendCluster(self.runtime, **cluster | settings))
+        return self.cluster[1]
 
     def serve(self, cluster=MIXED):
         node = self.make(cluster)
-        self.start()
+        self.cluster.start()
         return node, node.ready()
 
     def expect_containers(self, count):
-        wait(f"{count} containers", lambda: len(self.runtime.containers()) == count, self.runtime.containers)
+        wait_for(f"{count} containers", lambda: len(self.runtime.containers()) == count, pause=0.5, details=self.runtime.containers)
 
     def stop(self):
-        self.nodes[0]("stop", "--yes")
+        self.cluster[1]("stop", "--yes")
         self.expect_containers(0)
 
     def test_a_killed_engine_scheduler_or_shim_restarts_the_group_and_leaves_nothing(self):
@@ -87,28 +75,28 @@ class EveryRuntime:
 
     def test_engines_survive_a_killed_client_a_restarted_daemon_and_restarted_agents(self):
         node, before = self.serve()
-        (client,) = run("pgrep", "-P", str(node.agent.pid), "-f", "name=glm-agent-mixed").split()
+        (client,) = run("pgrep", "-P", node.agent.pid, "-f", "name=glm-agent-mixed").stdout.split()
         os.kill(int(client), signal.SIGKILL)
         self.runtime.stop()
         self.runtime.start()
-        for each in self.nodes:
-            each.kill()
-        self.start()
+        for each in self.cluster.nodes:
+            each.end()
+        self.cluster.start()
         engines = [rank["pid"] for rank in before["ranks"]]
         self.assertEqual([rank["pid"] for rank in node.ready()["ranks"]], engines)
         self.assertTrue(all(map(exists, engines)))
         # A stop needs no daemon. The containers are removed when it is back.
         self.runtime.stop()
         node("stop", "--yes")
-        wait("the end of the engines", lambda: not any(map(exists, engines)))
+        wait_for("the end of the engines", lambda: not any(map(exists, engines)))
         self.runtime.start()
         self.expect_containers(0)
 
     def test_a_missing_image_is_named_and_the_group_starts_when_it_is_there(self):
         node = self.make(engine={"image": "localhost/later:1"})
         message = "the image localhost/later:1 is not available"
-        self.assertIn(message, run(PROGRAM, "check", "--config", node.file, check=False, env=node.environment))
-        self.start()
+        self.assertIn(message, output(PROGRAM, "check", "--config", node.configure(), env=node.environment))
+        self.cluster.start()
         node.expect(message, "status")
         self.runtime("tag", IMAGE, "localhost/later:1")
         self.assertEqual(node.ready()["generation"], 1)
@@ -124,9 +112,9 @@ class Docker(EveryRuntime, unittest.TestCase):
     def test_the_name_of_an_image_is_enough_for_engines_router_doctor_and_benchmark(self):
         node, group = self.serve(ROUTED)
         self.expect_containers(5)
-        self.assertIn('"choices"', lab.ask("http://127.0.0.1:6688"))
+        self.assertIsNone(chat("http://127.0.0.1:6688").error)
         self.assertIn("CANN is in /usr/local/Ascend/cann-9.0.0", node("logs", "prefill-0/0", "--lines", "1000"))
-        self.assertIn("SGLang 0.5.23 is installed", (node.home / "log").read_text())
+        self.assertIn("SGLang 0.5.23 is installed", node.log.read_text())
         self.assertIn("--privileged --ipc=host", (self.runtime.home / "calls").read_text())
         engine = group["ranks"][0]["pid"]
         for path in ("dev/davinci15", "dev/hisi_hdc", "etc/ascend_install.info", "data/glm-5.1/config.json"):
@@ -142,10 +130,10 @@ class Docker(EveryRuntime, unittest.TestCase):
     def test_an_image_with_only_sgl_router_gets_that_router(self):
         patch = ("import shutil, sglang_router; shutil.rmtree(sglang_router.__path__[0]); "
                  "shutil.copy('/stand-in/sgl-router', '/usr/bin')")
-        self.runtime.derive("localhost/sgl-router:1", patch, f"--volume={lab.REPOSITORY}/Tests/Support/StandInRouter:/stand-in:ro")
+        self.runtime.derive("localhost/sgl-router:1", patch, f"--volume={ROOT}/Tests/Support/StandInRouter:/stand-in:ro")
         node, _ = self.serve(ROUTED | {"engine": {"image": "localhost/sgl-router:1"}})
         self.expect_containers(5)
-        self.assertIn('"choices"', lab.ask("http://127.0.0.1:6688"))
+        self.assertIsNone(chat("http://127.0.0.1:6688").error)
         self.assertIn("GET /readyz", node("logs", "router"))
         self.assertIn("router /usr/bin/sgl-router\n", node("doctor"))
 
@@ -169,41 +157,39 @@ class Docker(EveryRuntime, unittest.TestCase):
 
     def test_the_doctor_finds_what_the_operators_own_options_leave_out(self):
         options = ["--network", "host", "--device=/dev/null:/dev/davinci0", "--cap-add=SYS_NICE"]
-        node = self.make(engine={"image": IMAGE, "docker_options": options, "mounts": [f"{lab.HOME}/blobs"]})
-        for name, target in (("mounted", lab.HOME / "blobs/1"), ("unmounted", lab.HOME / "other-blobs/1")):
-            lab.write(target, "weights")
+        node = self.make(engine={"image": IMAGE, "docker_options": options, "mounts": [f"{HOME}/blobs"]})
+        for name, target in (("mounted", HOME / "blobs/1"), ("unmounted", HOME / "other-blobs/1")):
+            write(target, "weights")
             (node.root / "data/glm-5.1" / name).symlink_to(target)
-        self.start()
+        self.cluster.start()
         doctor = node.expect("the container lacks /dev/davinci1, ", "doctor")
         for text in ("/dev/shm has 0 GiB", "the host has driver 25.5.2, but the container has none",
                      "lacks 1 of the files of the weights, such as unmounted"):
             self.assertIn(text, doctor)
 
     def test_the_doctor_finds_another_image_of_the_same_name_and_an_old_driver(self):
-        node = self.make()
-        other = self.nodes[1].runtime = lab.Runtime("docker", "second")
+        other = Runtime("docker", "second")
         self.addCleanup(other.stop)
+        node = self.make()
+        self.cluster[2].runtime = other
         other.start()
         other.load()
         other.derive(IMAGE, "open('/patched', 'w')")
         node.set_driver("24.1.0", "V100R001C19")
-        self.start()
+        self.cluster.start()
         doctor = node.expect("image ID", "doctor")
-        self.assertRegex(doctor, rf"error \[7\].*image ID: .*{other('images', '-q', IMAGE).strip()} on 127.0.0.2")
-        self.assertIn("127.0.0.1: driver 24.1.0 and CANN 9.0.0 of the image do not list each other", doctor)
+        self.assertRegex(doctor, rf"error \[7\].*image ID: .*{other('images', '-q', IMAGE).strip()} on node-2")
+        self.assertIn("node-1: driver 24.1.0 and CANN 9.0.0 of the image do not list each other", doctor)
 
     def start_inside(self, node):
         """Runs the command of Deploy/Guide/containers.md with the paths of a pretend node. Returns the container."""
-        page = (lab.REPOSITORY / "Deploy/Guide/containers.md").read_text().replace("\\\n", "")
+        page = (ROOT / "Deploy/Guide/containers.md").read_text().replace("\\\n", "")
         command = re.search(r"docker (run --detach .*)", page)[1]
         command = command.replace("-v /", f"-v {node.root}/").replace("--name glm-agent", "")
-        settings = {name: value for name, value in node.settings.items()
-                    if name not in ("engine", "host_root", "state_directory", "control_socket")}
-        node.settings, node.home = {}, node.root / "etc/glm-agent"
-        node.file = node.home / "agent.yaml"
-        node.configure(**settings)
-        lab.write(node.home / "secret", lab.SECRET, 0o600)
-        lab.write(node.root / "etc/machine-id", os.urandom(16).hex())
+        file = node.configure(node.root / "etc/glm-agent/agent.yaml", secret_file="secret",
+                              engine=None, host_root=None, state_directory=None, control_socket=None)
+        shutil.copy(self.cluster.directory / "secret", file.parent)
+        write(node.root / "etc/machine-id", os.urandom(16).hex())
         (node.root / "usr/local/bin/glm-agent").symlink_to(PROGRAM)
         # A debug build needs its libraries.
         words = shlex.split(command.replace("IMAGE", f"--env LD_LIBRARY_PATH=/opt/rehearsal {IMAGE}"))
@@ -212,7 +198,7 @@ class Docker(EveryRuntime, unittest.TestCase):
 
     def test_as_process_1_the_program_reaps_restarts_the_agent_and_stops_the_engines(self):
         node = self.make()
-        container, _ = [self.start_inside(each) for each in self.nodes]
+        container, _ = [self.start_inside(each) for each in self.cluster.nodes]
         group = node.ready()
         first = int(self.runtime("inspect", "--format", "{{.State.Pid}}", container))
         (agent,) = children(first)
@@ -220,7 +206,7 @@ class Docker(EveryRuntime, unittest.TestCase):
         (orphan,) = set(children(first)) - {agent}
         for pid in (orphan, agent):
             os.kill(pid, signal.SIGKILL)
-            wait("process 1 to reap", lambda: not exists(pid))
+            wait_for("process 1 to reap", lambda: not exists(pid))
         self.assertEqual(node.ready()["ranks"][0]["pid"], group["ranks"][0]["pid"])
         self.runtime("stop", container)
         self.assertEqual(self.runtime("wait", container).strip(), "0")
@@ -236,4 +222,4 @@ class Docker(EveryRuntime, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    sys.exit(isolation.main())
+    isolation.main()

@@ -15,17 +15,17 @@ from pathlib import Path
 
 import isolation
 import kubernetes
-import lab
-from lab import HOME, run, wait, write
+from lab import ROOT, Network, chat, output, run, wait_for, write
+from runtimes import HOME, IMAGE, ready_group
 
 MANIFEST = "Deploy/Kubernetes/glm-agent.yaml"
 OPERATOR = HOME / "operator"
-PAGE = (lab.REPOSITORY / "Deploy/Guide/containers.md").read_text()
+PAGE = (ROOT / "Deploy/Guide/containers.md").read_text()
 
 
 def host_settings():
     """What a kubelet or an agent would change."""
-    return run("sysctl", "--all", "--pattern", r"^vm\.(overcommit|panic|swappiness)|^kernel\.(panic|keys|numa_balancing)")
+    return run("sysctl", "--all", "--pattern", r"^vm\.(overcommit|panic|swappiness)|^kernel\.(panic|keys|numa_balancing)").stdout
 
 
 class Manifest(unittest.TestCase):
@@ -34,12 +34,12 @@ class Manifest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.host_settings = host_settings()
-        cls.kubectl = cls.enterClassContext(kubernetes.Cluster())
-        cls.kubectl.start(2)
+        cls.kubectl = cls.enterClassContext(kubernetes.Kubernetes(Network(2)))
+        cls.kubectl.start()
         cls.network = cls.kubectl.network
         cls.configure(load_seconds=0.25)
-        write(OPERATOR / "secret", lab.SECRET)
-        write(OPERATOR / MANIFEST, (lab.REPOSITORY / MANIFEST).read_text().replace("IMAGE", lab.IMAGE))
+        write(OPERATOR / "secret", os.urandom(32).hex())
+        write(OPERATOR / MANIFEST, (ROOT / MANIFEST).read_text().replace("IMAGE", IMAGE))
         commands = re.findall(r"^    kubectl (.*)", PAGE.replace(" node-3 node-4", ""), re.MULTILINE)
         *steps, cls.status_command = [command.split() for command in commands]
         for words in steps:
@@ -50,7 +50,7 @@ class Manifest(unittest.TestCase):
         write(OPERATOR / "agent.yaml", json.dumps({
             "cluster": "test", "secret_file": "secret", "model_path": "/data/glm-5.1", "preflight": "off",
             "profile": "glm-5.1-w4a8-16p-in3k5-out1k5-50ms",
-            "nodes": [{"name": f"node-{n}", "address": cls.network.address(n)} for n in cls.network.nodes],
+            "nodes": cls.kubectl.settings["nodes"],
             "overrides": {"environment": {"GLM_REHEARSAL_LOAD_SECONDS": load_seconds}}}))
 
     def setUp(self):
@@ -73,16 +73,15 @@ class Manifest(unittest.TestCase):
                 + self.kubectl("logs", "--selector=app=glm-agent", "--prefix", check=False))
 
     def expect_readiness(self, value):
-        wait(f"pods with ready: {value}", lambda: self.pods("status.containerStatuses[0].ready") == [value] * 2, self.details)
+        wait_for(f"pods with ready: {value}", lambda: self.pods("status.containerStatuses[0].ready") == [value] * 2,
+                 pause=0.5, details=self.details)
 
     def serving(self, after=0):
         """Waits for ready pods and a later generation of the group, and gets an answer. Returns the group."""
         self.expect_readiness("true")
-        group = wait("a ready cluster", lambda: lab.ready_group(self.inside("glm-agent", "status", "--json"), after),
-                     self.details)
-        ask = "import lab, sys; print(lab.ask(sys.argv[1]))"
-        url = f"http://{self.network.address(1)}:6688"
-        self.assertIn('"choices"', run(*self.network.inside("switch", sys.executable, "-c", ask, url), cwd=Path(__file__).parent))
+        group = wait_for("a ready cluster", lambda: ready_group(self.inside("glm-agent", "status", "--json"), after),
+                         pause=0.5, details=self.details)
+        self.assertIsNone(chat(f"http://{self.network.address(1)}:6688").error)
         return group
 
     def expect_no_restart(self):
@@ -93,7 +92,7 @@ class Manifest(unittest.TestCase):
     def process(self, node, *options):
         """The oldest process of a node that pgrep finds with these options."""
         space = ["--nslist=net", f"--ns={min(self.network.processes(node))}"]
-        return run("pgrep", "--oldest", *space, *options, check=False).strip()
+        return output("pgrep", "--oldest", *space, *options).strip()
 
     def agent(self, node):
         """The child of process 1 in the pod of a node."""
@@ -118,7 +117,7 @@ class Manifest(unittest.TestCase):
     def test_a_killed_agent_returns_and_the_engines_continue(self):
         killed = self.agent(1)
         os.kill(int(killed), signal.SIGKILL)
-        wait("a new agent", lambda: self.agent(1) not in (killed, ""))
+        wait_for("a new agent", lambda: self.agent(1) not in (killed, ""))
         self.expect_no_restart()
 
     def test_a_deleted_pod_ends_in_time_and_its_successor_serves(self):
@@ -140,14 +139,14 @@ class Manifest(unittest.TestCase):
         write(OPERATOR / "secret.json", secret)
         self.kubectl("replace", "--filename", OPERATOR / "secret.json")
         file = "/etc/glm-agent/agent.yaml"
-        wait("the new file", lambda: all("0.375" in Path(f"/proc/{self.agent(n)}/root{file}").read_text() for n in (1, 2)))
+        wait_for("the new file", lambda: all("0.375" in Path(f"/proc/{self.agent(n)}/root{file}").read_text() for n in (1, 2)))
         self.expect_no_restart()
         self.assertIn("every group runs the wanted deployment", self.inside("glm-agent", "apply", file, "--yes"))
         self.serving(after=self.group["generation"])
 
     def test_a_changed_manifest_and_kubectl_drain_end_no_pod(self):
         self.kubectl("set", "env", "daemonset/glm-agent", "CHANGED=1")
-        wait("the controller", lambda: json.loads(self.kubectl("get", "daemonset/glm-agent", "--output=json"))
+        wait_for("the controller", lambda: json.loads(self.kubectl("get", "daemonset/glm-agent", "--output=json"))
              ["status"]["observedGeneration"] == 2)
         self.kubectl("drain", "node-2", "--ignore-daemonsets")
         self.kubectl("uncordon", "node-2")
@@ -158,8 +157,8 @@ class Manifest(unittest.TestCase):
         filler = Path(f"/proc/{self.process(2, 'kubelet')}/root/var/lib/kubelet/filler")
         filler.write_bytes(bytes(30 << 20))
         self.addCleanup(filler.unlink)
-        decision = wait("the decision of the kubelet", lambda: re.search(
-            "unable to evict any pods|pod is evicted", (HOME / "node-2.log").read_text()), self.details)
+        decision = wait_for("the decision of the kubelet", lambda: re.search(
+            "unable to evict any pods|pod is evicted", (self.kubectl.directory / "node-2.log").read_text()), pause=0.5, details=self.details)
         self.assertEqual(decision[0], "unable to evict any pods")
         self.expect_no_restart()
 
@@ -168,4 +167,4 @@ if __name__ == "__main__":
     if os.geteuid() != 0 or not kubernetes.install():
         print("skipped: Kubernetes needs root, and micromamba for its programs")
         sys.exit(isolation.SKIPPED)
-    sys.exit(isolation.main())
+    isolation.main()

@@ -8,18 +8,19 @@ import shutil
 import signal
 import unittest
 
-from nodes import HERE, PROGRAM, NodesTest, run, wait_until
+from lab import PROGRAM, ROOT, Loopback, run, wait_for
+from lab.systemd import NodesTest, main
 
 FILE = "/etc/glm-agent/agent.yaml"
 SECRET = "/etc/glm-agent/secret"
 INSTALLED = f"cat /usr/local/bin/glm-agent /etc/systemd/system/glm-agent.service {FILE} | cksum"
-UNIT = HERE / "../../../Deploy/Packaging/glm-agent.service"
-PRIVILEGES = (HERE / "../../../Deploy/Packaging/README.md").read_text()
+UNIT = ROOT / "Deploy/Packaging/glm-agent.service"
+PRIVILEGES = (ROOT / "Deploy/Packaging/README.md").read_text()
 PARTIAL = "/data/model/.glm-agent-partial"
 CONFIGURATION = """\
 cluster: test
 nodes:
-""" + "".join(f"  - {{name: node-{n}, address: 127.0.17.{n}}}\n" for n in range(1, 5)) + f"""\
+""" + "".join(f"  - {{name: node-{n}, address: {Loopback.subnet}.{n}}}\n" for n in range(1, 5)) + f"""\
 secret_file: {SECRET}
 profile_file: profile.yaml
 model_path: /data/model
@@ -31,9 +32,9 @@ http_listen: "off"
 class Unit(unittest.TestCase):
     def test_the_page_has_the_rating_of_the_unit_and_a_reason_for_each_marked_line(self):
         analyze = ["systemd-analyze", "security", "--offline=true", str(UNIT)]
-        rating = re.search(r"exposure level .*: (\S+)", run(*analyze))[1]
+        rating = re.search(r"exposure level .*: (\S+)", run(*analyze).stdout)[1]
         self.assertIn(f"rates the unit {rating},", PRIVILEGES)
-        marked = [line["name"] for line in json.loads(run(*analyze, "--json=short")) if line["exposure"]]
+        marked = [line["name"] for line in json.loads(run(*analyze, "--json=short").stdout) if line["exposure"]]
         named = re.findall(r"`(\S+)`", " ".join(re.findall(r"^\| (`.*?) \|", PRIVILEGES, re.M)))
         self.assertEqual([line for line in marked if not any(name in line for name in named)], [])
         self.assertEqual([name for name in named if not any(name in line for line in marked)], [])
@@ -89,7 +90,7 @@ class NewNodes(NodesTest):
         self.glm(*command, says=["node-5 keeps the program", add])
         self.assertIn("\njoin: true", fifth.sh(f"cat {FILE}"))
         first.sh(add)
-        wait_until("node-5 has joined", lambda: fifth.status()["ready"])
+        wait_for("node-5 to join", lambda: fifth.status()["ready"])
         wheel = f"glm_agent-7-py3-none-linux_{platform.machine()}.whl"
         self.glm("upgrade", "-y", wheel, code=1, says=[
             "a package owns the program on node-5", "dpkg --install", f"<glm-agent-7-linux-{platform.machine()}.deb"])
@@ -101,7 +102,7 @@ class ServingCluster(NodesTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.write("profile.yaml", run(str(PROGRAM), "profiles", "show", "glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms"))
+        cls.write("profile.yaml", run(PROGRAM, "profiles", "show", "glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms").stdout)
         cls.glm("install", "-y", "--config", cls.write("agent.yaml", CONFIGURATION))
 
     def setUp(self):
@@ -111,7 +112,7 @@ class ServingCluster(NodesTest):
         self.assertEqual(self.ready_engines(), self.engines)
 
     def ready_engines(self):
-        wait_until("the cluster is ready", lambda: self.nodes[0].status()["ready"])
+        wait_for("a ready cluster", lambda: self.nodes[0].status()["ready"])
         status = self.nodes[0].status()
         return [status["routers"][0]["pid"]] + [rank["pid"] for group in status["groups"] for rank in group["ranks"]]
 
@@ -130,7 +131,7 @@ class ServingCluster(NodesTest):
         for path, content in files.items():
             (self.directory / name / path).parent.mkdir(parents=True)
             (self.directory / name / path).write_bytes(content)
-        run("tar", "-C", str(self.directory), "-I", "gzip -1", "-cf", f"{self.directory}/{name}.tar.gz", name)
+        run("tar", "-C", self.directory, "-I", "gzip -1", "-cf", f"{self.directory}/{name}.tar.gz", name)
         return f"{name}.tar.gz"
 
     def fail_start(self, node, condition, effect="exit 1"):
@@ -174,9 +175,9 @@ class ServingCluster(NodesTest):
         before = node.sh(INSTALLED)
         self.fail_start(node, "grep -q agent-5-linux /usr/local/bin/glm-agent")
         with self.start("upgrade", "-y", self.archive("5"), nodes="node-2") as command:
-            wait_until("the new program is installed", lambda: node.sh(INSTALLED) != before)
+            wait_for("the new program", lambda: node.sh(INSTALLED) != before)
             os.killpg(command.pid, signal.SIGKILL)
-        wait_until("the old program runs", lambda: node.sh(INSTALLED) == before and node.agent() != "0")
+        wait_for("the old program", lambda: node.sh(INSTALLED) == before and node.agent() != "0")
 
     def test_the_old_files_stay_on_a_node_that_cannot_go_back(self):
         node, program = self.nodes[3], "/usr/local/bin/glm-agent"
@@ -191,7 +192,7 @@ class ServingCluster(NodesTest):
     def test_a_restarted_agent_still_notes_the_host_settings_that_differ(self):
         node = self.nodes[0]
         node.sh("systemctl restart glm-agent")
-        wait_until("the note is back", lambda: any(
+        wait_for("the note", lambda: any(
             node.name in note and "reserved ports" in note for note in node.status()["notes"]), 30)
 
     # The unit
@@ -268,10 +269,10 @@ class ServingCluster(NodesTest):
     def test_config_push_leaves_the_deployment_to_apply(self):
         file = self.write("new.yaml", self.shown() + "overrides: {roles: {decode: {environment: {A: 1}}}}\n")
         self.glm("config", "push", "-y", file)
-        wait_until("the status has the note", lambda: f"glm-agent plan --diff {FILE}" in self.nodes[0].sh("glm-agent status"))
+        wait_for("the note", lambda: f"glm-agent plan --diff {FILE}" in self.nodes[0].sh("glm-agent status"))
         self.assertEqual(self.ready_engines(), self.engines)
         self.nodes[0].sh(f"glm-agent apply --yes {FILE}")
-        wait_until("decode-0 has restarted", lambda: self.ready_engines()[3:] != self.engines[3:])
+        wait_for("the restart of decode-0", lambda: self.ready_engines()[3:] != self.engines[3:])
         self.engines[3:] = self.ready_engines()[3:]
 
     # Weights
@@ -299,7 +300,7 @@ class ServingCluster(NodesTest):
         self.assertRegex(report, r"node-3.*\s+b.bin: 5 bytes")
         self.glm(*copy, code=1, says=["this replaces 2 files"])
         self.glm(*copy, "-y", says=["node-4 needs 0 files"])
-        wait_until("the doctor agrees", lambda: ".bin" not in self.nodes[0].sh("glm-agent doctor", check=False))
+        wait_for("the doctor to agree", lambda: ".bin" not in self.nodes[0].sh("glm-agent doctor", check=False))
         self.glm(*copy, "-y", "--checksum", says=["node-4 needs 1 file"])
         self.assert_same_weights()
 
@@ -323,10 +324,10 @@ class ServingCluster(NodesTest):
         source.sh("tc qdisc add dev lo root tbf rate 6mbit burst 256k latency 200ms")
         try:
             with self.start("weights", "copy", "--from", source.name, nodes=f"{source.name},{entry}") as process:
-                wait_until("a part has arrived", lambda: arrived() > 1 << 16)
+                wait_for("a part of the file", lambda: arrived() > 1 << 16)
                 os.killpg(process.pid, signal.SIGINT)
             for node in source, target:
-                wait_until("the copy has ended", lambda: not node.sh("pgrep -x 'rsync|tail|ssh|dd'", check=False))
+                wait_for("the end of the copy", lambda: not node.sh("pgrep -x 'rsync|tail|ssh|dd'", check=False))
         finally:
             source.sh("tc qdisc delete dev lo root")
         self.assertLess(arrived(), 8 << 20)
@@ -361,4 +362,4 @@ class ServingCluster(NodesTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    main()

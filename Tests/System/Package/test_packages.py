@@ -5,16 +5,14 @@ import os
 import platform
 import re
 import shutil
-import subprocess
-import unittest
 
-from nodes import HERE, PROGRAM, NodesTest, run
+from lab import PROGRAM, ROOT, run, write
+from lab.systemd import NodesTest, main
 
-REPOSITORY = HERE.parents[2]
 # The database of rpm is empty on Debian, so it knows neither glibc nor a shell.
 TOOLS = {"deb": ("dpkg --install", "dpkg --purge"), "rpm": ("rpm --upgrade --nodeps", "rpm --erase")}
 PATH = "export PATH=/usr/sbin:/usr/bin HOME=/root; "
-(WHEEL,) = REPOSITORY.glob(f".build/dist/glm_agent-*_{platform.machine()}.whl")
+(WHEEL,) = ROOT.glob(f".build/dist/glm_agent-*_{platform.machine()}.whl")
 
 
 def engine(node):
@@ -29,10 +27,10 @@ class Packages(NodesTest):
 
     def test_engines_continue_while_a_package_is_upgraded_removed_and_installed(self):
         tree = PROGRAM.parent.parent
-        run(f"{REPOSITORY}/Deploy/Packaging/deb-and-rpm", str(tree), "999", platform.machine(), f"{self.directory}/new")
+        run(f"{ROOT}/Deploy/Packaging/deb-and-rpm", tree, "999", platform.machine(), f"{self.directory}/new")
         # The other two nodes get the archive.
         packaged = list(zip(self.nodes, TOOLS.items()))
-        built = f"{REPOSITORY}/.build/dist/{tree.name}"
+        built = f"{ROOT}/.build/dist/{tree.name}"
         for node, (kind, (install, _)) in packaged:
             shutil.copy(f"{built}.{kind}", node.path("/tmp/old"))
             shutil.copy(self.directory / f"new.{kind}", node.path("/tmp/new"))
@@ -56,7 +54,7 @@ class Packages(NodesTest):
         shutil.copy(self.directory / "new.deb", f"{new}.deb")
         first_engine = engine(node)
         command = self.glm("upgrade", f"{new}.tar.gz", nodes=node.name, code=1).splitlines()[0]
-        run(*self.network.inside("switch", "sh", "-c", f"cd {self.directory} && {command}"))
+        run("sh", "-c", command, cwd=self.directory)
         self.assertIn("Version: 999", node.sh("dpkg --status glm-agent"))
         self.assertEqual(engine(node), first_engine)
 
@@ -65,20 +63,18 @@ class Readme(NodesTest):
     on_loopback = False
 
     def test_three_commands_lead_from_the_wheel_to_a_cluster_that_answers(self):
-        section = (REPOSITORY / "README.md").read_text().split("\n## Install it\n")[1]
+        section = (ROOT / "README.md").read_text().split("\n## Install it\n")[1]
         commands = re.search(r"(^    .*\n)+", section, re.M)[0].replace("\\\n", "").splitlines()
         self.assertEqual(len(commands), 3)
         shutil.copy(WHEEL, self.directory)
         tools = self.directory / "venv/bin"
-        run("/usr/bin/python3", "-m", "venv", str(tools.parent))
-        (tools / "ssh").write_text('#!/bin/sh\nexec /usr/bin/ssh -F ssh "$@"\n')
-        (tools / "ssh").chmod(0o755)
+        run("/usr/bin/python3", "-m", "venv", tools.parent)
+        write(tools / "ssh", '#!/bin/sh\nexec /usr/bin/ssh -F ssh "$@"\n', 0o755)
         for command in commands:
             command = command.replace("glm-agent install", "glm-agent install --yes --engine rehearsal")
             print("$", command.strip(), flush=True)
             # This network has no package index.
-            subprocess.run(self.network.inside("switch", "bash", "-ec", command), cwd=self.directory, check=True,
-                           env={**os.environ, "PATH": f"{tools}:/usr/sbin:/usr/bin"}, stdin=subprocess.DEVNULL, timeout=400)
+            run("bash", "-ec", command, cwd=self.directory, env=os.environ | {"PATH": f"{tools}:/usr/sbin:/usr/bin"}, timeout=400)
 
         request = json.dumps({"model": "m", "prompt": "Hello", "max_tokens": 4})
         answer = self.nodes[0].sh(f"curl -fsS --max-time 60 --json '{request}' http://127.0.0.1:6688/v1/completions")
@@ -100,7 +96,7 @@ class PipOnNodes(NodesTest):
         for path in "bin/glm-agent", "lib/systemd/system/glm-agent.service":
             with open(tree / path, "a") as file:
                 file.write(f"# for {architecture}\n")
-        run(f"{REPOSITORY}/Deploy/Packaging/wheel", str(tree), "999", architecture, str(self.directory))
+        run(f"{ROOT}/Deploy/Packaging/wheel", tree, "999", architecture, self.directory)
         return next(self.directory.glob(f"*_{architecture}.whl"))
 
     def test_nodes_on_which_root_has_run_pip_are_installed_and_upgraded_from_wheels(self):
@@ -125,4 +121,4 @@ class PipOnNodes(NodesTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    main()

@@ -4,17 +4,13 @@ import json
 import os
 import re
 import shutil
-import signal
 import stat
 import subprocess
-import time
-import urllib.request
 from pathlib import Path
 
-REPOSITORY = Path(__file__).resolve().parents[3]
-PROGRAM = os.path.realpath(os.environ.get("GLM_AGENT", REPOSITORY / ".build/debug/glm-agent"))
+from lab import PROGRAM, ROOT, Cluster, LabError, Loopback, Node, output, run, wait_for, write
+
 IMAGE = "localhost/sglang:test"
-SECRET = "the secret that all nodes of a test share"
 # A file system in memory that only the namespaces of the tests have.
 HOME = Path("/run/lab")
 SYSTEM_PATH = HOME / "bin"
@@ -38,40 +34,6 @@ open(sys.argv[sys.argv.index("--output-file") + 1], "w").write(json.dumps(result
 """
 
 
-class CommandError(Exception):
-    pass
-
-
-def run(*words, check=True, **options):
-    result = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300, **options)
-    if check and result.returncode != 0:
-        raise CommandError(f"{words}: {result.stdout}{result.stderr}")
-    return result.stdout if check else result.stdout + result.stderr
-
-
-def wait(what, condition, details=str, seconds=120):
-    deadline = time.monotonic() + seconds
-    while not (value := condition()):
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"waited {seconds} s for {what}\n{details()}")
-        time.sleep(0.5)
-    return value
-
-
-def write(path, text, mode=0o644):
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(text)
-    path.chmod(mode)
-
-
-def ask(url):
-    body = {"model": "glm-5", "messages": [{"role": "user", "content": "Hello"}], "max_tokens": 4}
-    request = urllib.request.Request(
-        f"{url}/v1/chat/completions", json.dumps(body).encode(), {"Content-Type": "application/json"})
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=30) as answer:
-        return answer.read().decode()
-
-
 def ready_group(text, after):
     """The first group in the output of `status --json`, if the cluster is ready and the group has a later generation."""
     status = json.JSONDecoder().raw_decode(text)[0] if text.startswith("{") else {}
@@ -79,11 +41,11 @@ def ready_group(text, after):
 
 
 def children(pid):
-    return [int(word) for word in run("pgrep", "-P", str(pid), check=False).split()]
+    return [int(word) for word in output("pgrep", "-P", pid).split()]
 
 
 def parent(pid):
-    return int(run("ps", "-o", "ppid=", str(pid)))
+    return int(run("ps", "-o", "ppid=", pid).stdout)
 
 
 def exists(pid):
@@ -91,7 +53,7 @@ def exists(pid):
 
 
 def make_node(root, *facts):
-    run(REPOSITORY / "Tests/Support/PretendNode/make-root", root, *facts)
+    run(ROOT / "Tests/Support/PretendNode/make-root", root, *facts)
 
 
 def make_image_files(home):
@@ -99,10 +61,10 @@ def make_image_files(home):
     root, node = home / "image", home / "image-node"
 
     def libraries(program):
-        return re.findall(r"(/\S+) \(", run("ldd", program))
+        return re.findall(r"(/\S+) \(", run("ldd", program).stdout)
 
     programs = ["/bin/bash", "/bin/sh", "/usr/bin/env", "/usr/bin/timeout", "/usr/bin/sleep", "/usr/bin/python3"]
-    standard = run("/usr/bin/python3", "-c", "import os; print(os.path.dirname(os.__file__))").strip()
+    standard = run("/usr/bin/python3", "-c", "import os; print(os.path.dirname(os.__file__))").stdout.strip()
     for directory in ("tmp", "run", "opt/rehearsal"):
         (root / directory).mkdir(parents=True)
     run("cp", "-L", "--parents", *programs, *{path for name in programs for path in libraries(name)}, root)
@@ -156,8 +118,9 @@ export PATH='{os.environ["PATH"]}' CONTAINERS_CONF={self.home}/containers.conf
 exec {name} {options[name]} "$@"
 """, 0o755)
 
-    def __call__(self, *words, **options):
-        return run(self.home / "bin" / self.name, *words, **options)
+    def __call__(self, *words, check=True):
+        command = [self.home / "bin" / self.name, *words]
+        return run(*command).stdout if check else output(*command)
 
     def start(self):
         if self.name != "docker":
@@ -169,9 +132,9 @@ exec {name} {options[name]} "$@"
                  "--live-restore", f"--config-file={self.home}/daemon.json", f"--data-root={self.home}/data",
                  f"--exec-root={self.home}/run", f"--pidfile={self.home}/pid", f"--host=unix://{self.home}/socket"],
                 stdout=log, stderr=log)
-        wait("dockerd", lambda: self.daemon.poll() is not None or "CONTAINER" in self("ps", check=False))
+        wait_for("dockerd", lambda: self.daemon.poll() is not None or "CONTAINER" in self("ps", check=False))
         if self.daemon.poll() is not None:
-            raise CommandError((self.home / "log").read_text()[-500:])
+            raise LabError((self.home / "log").read_text()[-500:])
 
     def stop(self):
         if self.daemon:
@@ -191,30 +154,18 @@ exec {name} {options[name]} "$@"
         return self("ps", "--all", "--format", "{{.Names}}").split()
 
 
-class Node:
+class PretendNode(Node):
     """An agent on a pretend node whose device files are copies of /dev/null. Calling it runs a command of glm-agent."""
 
-    def __init__(self, home, number, runtime, settings):
-        self.home, self.root, self.runtime, self.agent = home, home / "root", runtime, None
-        self.file, self.container = home / "agent.yaml", None
+    def __init__(self, cluster, number):
+        super().__init__(cluster, number)
+        self.root, self.runtime, self.container = self.home / "root", cluster.runtime, None
         make_node(self.root, f"server={number}")
         self.set_driver("25.5.2", "V100R001C23")
         for device in (self.root / "dev").iterdir():
             if device.is_file():
                 device.unlink()
                 os.mknod(device, stat.S_IFCHR | 0o660, os.makedev(1, 3))
-        write(home / "secret", SECRET, 0o600)
-        self.settings = {
-            "cluster": "containers", "node": f"127.0.0.{number}", "secret_file": "secret", "state_directory": "state",
-            "control_socket": "agent.sock", "http_listen": "off", "host_root": str(self.root),
-            "model_path": "/data/glm-5.1", "engine": {"image": IMAGE}, "preflight": "off",
-            "overrides": {"environment": {"GLM_REHEARSAL_LOAD_SECONDS": 0.25, "GLM_REHEARSAL_PEER_LOSS": "hang"}},
-            "timing": {"backoff_initial": "1s", "backoff_limit": "1s", "restart_budget": 50, "stop_grace": "5s"}}
-        self.configure(**settings)
-
-    def configure(self, **settings):
-        self.settings.update(settings)
-        write(self.file, json.dumps(self.settings))
 
     def set_driver(self, version, release):
         write(self.root / "usr/local/Ascend/driver/version.info",
@@ -225,24 +176,38 @@ class Node:
         return {"PATH": f"{self.runtime.home}/bin:{self.root}/usr/local/bin:{SYSTEM_PATH}"}
 
     def start(self):
-        with open(self.home / "log", "a") as log:
-            self.agent = subprocess.Popen([PROGRAM, "run", "--config", self.file], env=self.environment, stderr=log)
+        super().start("env", f"PATH={self.environment['PATH']}")
 
-    def kill(self):
-        if self.agent:
-            self.agent.send_signal(signal.SIGKILL)
-            self.agent.wait()
+    def configure(self, file=None, **settings):
+        return super().configure(file, **{"host_root": str(self.root)} | settings)
 
     def __call__(self, *words):
         if self.container:
             return self.runtime("exec", self.container, "glm-agent", *words, check=False)
-        return run(PROGRAM, *words, "--socket", self.home / "agent.sock", check=False, env=self.environment)
+        return output(*self.command(*words), env=self.environment)
 
     def ready(self, after=0):
         """Waits until the cluster is ready, with a later generation of its first group. Returns that group."""
-        return wait("a ready cluster", lambda: ready_group(self("status", "--json"), after),
-                    lambda: self("status") + self("events"))
+        return wait_for("a ready cluster", lambda: ready_group(self("status", "--json"), after),
+                        pause=0.5, details=lambda: self("status") + self("events"))
 
     def expect(self, text, *command):
         """Waits until a command prints the text. Returns the output."""
-        return wait(text, lambda: text in (output := self(*command)) and output, lambda: self(*command))
+        return wait_for(text, lambda: text in (said := self(*command)) and said, pause=0.5, details=lambda: self(*command))
+
+
+class PretendCluster(Cluster):
+    node_class = PretendNode
+
+    def __init__(self, runtime, count, **settings):
+        self.runtime = runtime
+        super().__init__(Loopback(count), **{
+            "http_listen": "off", "host_tuning": None, "model_path": "/data/glm-5.1", "engine": {"image": IMAGE}, "preflight": "off",
+            "overrides": {"environment": {"GLM_REHEARSAL_LOAD_SECONDS": 0.25, "GLM_REHEARSAL_PEER_LOSS": "hang"}},
+            "timing": {"backoff_initial": "1s", "backoff_limit": "1s", "restart_budget": 50, "stop_grace": "5s"}} | settings)
+        # This runs after the end of the agents, which would start new containers.
+        self.callback(self.remove_containers)
+
+    def remove_containers(self):
+        for runtime in {node.runtime for node in self.nodes}:
+            runtime("rm", "--force", *runtime.containers(), check=False)
