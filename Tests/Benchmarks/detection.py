@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """How soon agents know of each other's faults, beside Serf on the same machine in the same run.
 
-    sudo Tests/Benchmarks/detection.py --program .build/release/glm-agent --nodes 2,4,16
-    sudo Tests/Benchmarks/detection.py --cases load --nodes 6 --minutes 30
+    sudo Tests/run detection --nodes 2,4,16
+    sudo Tests/run detection --cases load --nodes 6 --minutes 30
 
 Needs root (network namespaces, packet loss by tc) and iproute2. Serf is found in the PATH or with --serf;
 Debian's package is `serf`, and `apt-get download serf && dpkg -x serf_*.deb DIRECTORY` is enough.
@@ -22,12 +22,11 @@ import os
 import shutil
 import signal
 import statistics
-import subprocess
 import sys
-import tempfile
 import time
 
-from detection_lab import Lab, LabError, Ours, Serf
+from detection_systems import Ours, Serf, WatchedCluster
+from lab import LabError, isolate
 
 FORMATION_CAP = 60
 COUNTED = "deaths of the healthy"
@@ -75,14 +74,14 @@ def seconds(value):
 class Trial:
     """One cluster and what is done to it."""
 
-    def __init__(self, lab, results, options):
-        self.lab = lab
+    def __init__(self, cluster, results, options):
+        self.cluster = cluster
         self.results = results
         self.options = options
-        self.count = len(lab.nodes)
+        self.count = len(cluster.numbers)
 
     def add(self, case, value):
-        self.results.add(self.count, case, self.lab.system.name, value)
+        self.results.add(self.count, case, self.cluster.system.name, value)
 
     def time(self, start, *conditions):
         """For each condition the time until it held, all watched at once."""
@@ -94,40 +93,39 @@ class Trial:
                     found[index] = time.monotonic() - start
             return not any(map(math.isinf, found))
 
-        self.lab.watch(self.options.cap, look)
+        self.cluster.watch(self.options.cap, look)
         return found
 
     def form(self):
         start = time.monotonic()
-        for node in self.lab.nodes:
-            self.lab.start(node)
-        formed = self.lab.watch(
-            FORMATION_CAP, lambda: self.lab.all_say(self.lab.nodes, self.lab.nodes, "alive"))
+        self.cluster.start()
+        formed = self.cluster.watch(
+            FORMATION_CAP, lambda: self.cluster.all_say(self.cluster.numbers, self.cluster.numbers, "alive"))
         self.add("formation", time.monotonic() - start if formed else math.inf)
-        self.lab.watch(self.options.settle)
+        self.cluster.watch(self.options.settle)
         return formed
 
     def settle(self):
         """Waits until everyone is back, however long it takes, and a little longer."""
-        nodes = self.lab.nodes
-        self.lab.watch(120, lambda: self.lab.all_say(nodes, nodes, "alive"))
-        self.lab.watch(self.options.settle)
+        nodes = self.cluster.numbers
+        self.cluster.watch(120, lambda: self.cluster.all_say(nodes, nodes, "alive"))
+        self.cluster.watch(self.options.settle)
 
     # Cases
 
     def crash(self):
         """SIGKILL of up to three agents, as long as one is left to see it."""
-        lab = self.lab
+        cluster = self.cluster
         begun = time.monotonic()
-        survivors = list(lab.nodes)
+        survivors = list(cluster.numbers)
         for ordinal in ORDINALS[: self.count - 1]:
             victim = survivors.pop()
-            start = lab.signal(victim, signal.SIGKILL)
-            known, = self.time(start, lambda: lab.all_say(survivors, [victim], "dead"))
+            start = cluster.signal(victim, signal.SIGKILL)
+            known, = self.time(start, lambda: cluster.all_say(survivors, [victim], "dead"))
             self.add(f"{ordinal} SIGKILL, all know", known)
-            lab.watch(3)
-        killed = [node for node in lab.nodes if node not in survivors]
-        false = lab.deaths(begun, lambda event: event.subject in killed)
+            cluster.watch(3)
+        killed = [node for node in cluster.numbers if node not in survivors]
+        false = cluster.deaths(begun, lambda event: event.subject in killed)
         self.add(f"SIGKILL: {COUNTED}", len(false))
 
     def faults(self):
@@ -138,49 +136,49 @@ class Trial:
         self.lose("ingress", way="egress")
 
     def stop(self):
-        lab, victim = self.lab, self.count
-        others = [node for node in lab.nodes if node != victim]
-        begun = lab.signal(victim, signal.SIGSTOP)
-        known, = self.time(begun, lambda: lab.all_say(others, [victim], "dead"))
+        cluster, victim = self.cluster, self.count
+        others = [node for node in cluster.numbers if node != victim]
+        begun = cluster.signal(victim, signal.SIGSTOP)
+        known, = self.time(begun, lambda: cluster.all_say(others, [victim], "dead"))
         self.add("SIGSTOP, all know", known)
-        lab.watch(5)
+        cluster.watch(5)
         self.heal(
-            begun, lab.signal(victim, signal.SIGCONT), "SIGSTOP", "SIGCONT, all back", [victim])
+            begun, cluster.signal(victim, signal.SIGCONT), "SIGSTOP", "SIGCONT, all back", [victim])
 
     def blink(self):
         """A cut too short for anyone to be declared dead, then or when it is over. The link stays up:
         a node that lost its carrier asks for its neighbours' addresses anew, once a second."""
-        lab, victim = self.lab, self.count
-        begun = lab.network.lose(victim, 100, ways=("ingress", "egress"))
-        lab.watch(1.2 - (time.monotonic() - begun))
-        lab.network.lose(victim, 0)
-        lab.watch(15)
-        self.add(f"silence of 1.2 s: {COUNTED}", len(lab.deaths(begun)))
+        cluster, victim = self.cluster, self.count
+        begun = cluster.network.lose(victim, 100, ways=("ingress", "egress"))
+        cluster.watch(1.2 - (time.monotonic() - begun))
+        cluster.network.lose(victim, 0)
+        cluster.watch(15)
+        self.add(f"silence of 1.2 s: {COUNTED}", len(cluster.deaths(begun)))
         self.settle()
 
     def partition(self):
-        lab, victim = self.lab, self.count
-        begun = lab.network.link(victim, "down")
+        cluster, victim = self.cluster, self.count
+        begun = cluster.network.link(victim, "down")
         self.both_sides(
             begun, victim, "link down, majority knows", "link down, cut off knows")
-        lab.watch(self.options.outage - (time.monotonic() - begun))
-        self.heal(begun, lab.network.link(victim, "up"), "link down", "link up, all back", [victim])
+        cluster.watch(self.options.outage - (time.monotonic() - begun))
+        self.heal(begun, cluster.network.link(victim, "up"), "link down", "link up, all back", [victim])
 
     def lose(self, name, way):
         """What a node sends comes in at the switch, and what it is sent goes out there."""
-        lab, victim = self.lab, self.count
-        begun = lab.network.lose(victim, 100, ways=(way,))
+        cluster, victim = self.cluster, self.count
+        begun = cluster.network.lose(victim, 100, ways=(way,))
         self.both_sides(begun, victim, f"{name} lost, others know", f"{name} lost, it knows")
-        lab.watch(self.options.outage - (time.monotonic() - begun))
+        cluster.watch(self.options.outage - (time.monotonic() - begun))
         self.heal(
-            begun, lab.network.lose(victim, 0), f"{name} lost", f"{name} back, all back", [victim])
+            begun, cluster.network.lose(victim, 0), f"{name} lost", f"{name} back, all back", [victim])
 
     def both_sides(self, begun, victim, others_case, own_case):
-        lab = self.lab
-        others = [node for node in lab.nodes if node != victim]
+        cluster = self.cluster
+        others = [node for node in cluster.numbers if node != victim]
         seen, noticed = self.time(
-            begun, lambda: lab.all_say(others, [victim], "dead"),
-            lambda: lab.all_say([victim], others, "dead"))
+            begun, lambda: cluster.all_say(others, [victim], "dead"),
+            lambda: cluster.all_say([victim], others, "dead"))
         self.add(others_case, seen)
         self.add(own_case, noticed)
 
@@ -188,33 +186,27 @@ class Trial:
         """Until everyone is back, then a while in which nobody may be declared dead.
 
         Before the heal, only the two sides may take each other for dead."""
-        lab = self.lab
-        back, = self.time(healed, lambda: lab.all_say(lab.nodes, lab.nodes, "alive"))
+        cluster = self.cluster
+        back, = self.time(healed, lambda: cluster.all_say(cluster.numbers, cluster.numbers, "alive"))
         self.add(case, back)
-        lab.watch(self.options.watch - (time.monotonic() - healed))
+        cluster.watch(self.options.watch - (time.monotonic() - healed))
 
         def expected(event):
             return event.at < healed and (event.subject in victims) != (event.observer in victims)
 
-        self.add(f"{fault}: {COUNTED}", len(lab.deaths(begun, expected)))
+        self.add(f"{fault}: {COUNTED}", len(cluster.deaths(begun, expected)))
         self.settle()
 
     def load(self):
         """Deaths while every core spins and every node's sending loses 5 %."""
-        lab = self.lab
-        spinners = [
-            subprocess.Popen([sys.executable, "-c", "while True: pass"])
-            for _ in range(os.cpu_count() or 1)]
-        try:
-            for node in lab.nodes:
-                lab.network.lose(node, 5)
-            begun = time.monotonic()
-            lab.watch(self.options.minutes * 60)
-        finally:
-            for spinner in spinners:
-                spinner.kill()
-                spinner.wait()
-        self.add(f"load and 5 % loss: {COUNTED}", len(lab.deaths(begun)))
+        cluster = self.cluster
+        for _ in range(os.cpu_count() or 1):
+            cluster.spawn("spinners.log", sys.executable, "-c", "while True: pass")
+        for node in cluster.numbers:
+            cluster.network.lose(node, 5)
+        begun = time.monotonic()
+        cluster.watch(self.options.minutes * 60)
+        self.add(f"load and 5 % loss: {COUNTED}", len(cluster.deaths(begun)))
 
 
 def report(results, systems, options):
@@ -257,7 +249,6 @@ def cell(values):
 def arguments():
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", default=".build/release/glm-agent", help="our binary")
     parser.add_argument("--serf", default=shutil.which("serf"), help="Serf's binary")
     parser.add_argument("--systems", default="ours,serf", help="of ours, serf, serf-local")
     parser.add_argument("--cases", default="crash,faults", help="of crash, faults, load")
@@ -282,7 +273,7 @@ def arguments():
 
 def make_systems(options):
     makers = {
-        "ours": lambda: Ours(os.path.abspath(options.program)),
+        "ours": Ours,
         "serf": lambda: Serf(options.serf, "lan"),
         "serf-local": lambda: Serf(options.serf, "local"),
     }
@@ -305,24 +296,20 @@ def trials(options, systems, results):
                 for system in systems:
                     begin = f"{system.name}, {count} nodes, {case}"
                     print(f"{repetition + 1}/{options.repetitions} {begin}", file=sys.stderr)
-                    with tempfile.TemporaryDirectory(prefix="glm-detection-") as directory:
-                        with Lab(system, count, directory) as lab:
-                            trial = Trial(lab, results, options)
-                            if trial.form():
-                                getattr(trial, case)()
+                    with WatchedCluster(system, count) as cluster:
+                        trial = Trial(cluster, results, options)
+                        if trial.form():
+                            getattr(trial, case)()
                         if options.keep:
                             target = f"{options.keep}/{begin.replace(', ', '-')}-{repetition + 1}"
-                            shutil.copytree(
-                                directory, target, dirs_exist_ok=True,
-                                ignore=lambda _, names: [
-                                    name for name in names if not name.endswith(".log")])
+                            os.makedirs(target, exist_ok=True)
+                            for node in cluster.nodes:
+                                shutil.copy(node.log, f"{target}/{node}.log")
 
 
 def main():
     options = arguments()
-    if os.geteuid() != 0:
-        sys.exit("this needs root: it makes network namespaces; run it with sudo")
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    isolate()
     results = Results()
     try:
         systems = make_systems(options)

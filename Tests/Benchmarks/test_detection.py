@@ -7,7 +7,7 @@ import io
 import unittest
 
 import detection
-from detection_lab import Ours
+from detection_systems import Ours
 
 
 class Silent:
