@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
-"""check.py PROGRAM DIRECTORY [VERSION…] compares memfabric.yaml and the standalone store with the real wheels of MemFabric.
+"""check.py DIRECTORY [VERSION…] compares memfabric.yaml and the standalone store with the real wheels of MemFabric.
 
-DIRECTORY has the wheels that wheels.py has put there. Run it in a network of its own, because MemFabric listens on random
-ports. The logs remain after a failure.
+DIRECTORY has the wheels that wheels.py has put there. The logs remain after a failure.
 """
 
 import contextlib
@@ -16,7 +15,7 @@ import subprocess
 import sys
 import tempfile
 
-from agents import Agents, expect, wait_for
+from lab import PROGRAM, Cluster, Loopback, expect, isolate, poll, run, wait_for
 from wheels import RULES, rules_of
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -40,7 +39,7 @@ class Rank(contextlib.AbstractContextManager):
             "MF_CONFIG_STORE_PORT_START": port, "MF_CONFIG_STORE_PORT_END": port,
         }
         self.log = pathlib.Path(f"{wheel.name}-{role}-{port}.log")
-        self.answers = 0
+        self.orders = 0
         with open(self.log, "w") as log:
             self.process = subprocess.Popen(
                 [sys.executable, HERE / "rank.py", role, store, *owner], env=os.environ | environment,
@@ -50,32 +49,26 @@ class Rank(contextlib.AbstractContextManager):
         self.process.kill()
         self.process.communicate()
 
-    def answer(self, number, seconds=120):
-        def answers():
-            if self.process.poll() is not None:
-                raise ChildProcessError(f"a rank has ended; see {self.log}")
-            lines = self.log.read_text(errors="replace").split("\n")[:-1]
-            return [line.removeprefix("answer ") for line in lines if line.startswith("answer ")][number:]
+    def answers(self):
+        if self.process.poll() is not None:
+            raise ChildProcessError(f"a rank has ended; see {self.log}")
+        lines = self.log.read_text(errors="replace").split("\n")[:-1]
+        return [json.loads(line.removeprefix("answer ")) for line in lines if line.startswith("answer ")]
 
-        return json.loads(wait_for(f"an answer in {self.log}", answers, seconds)[0])
+    def answer(self, number):
+        return wait_for(f"an answer in {self.log}", lambda: self.answers()[number:])[0]
 
     def ask(self, order):
         print(json.dumps(order), file=self.process.stdin, flush=True)
-        self.answers += 1
-        return self.answer(self.answers)
+        self.orders += 1
+        return self.answer(self.orders)
 
     def reaches(self, decode):
         """Whether a text arrives in the memory of the other rank. An old version learns of a new rank only after seconds."""
         text = self.log.name
         order = decode.answer(0) | {"write": text}
         self.answer(0)
-        try:
-            wait_for("a transfer", lambda: self.ask(order) == 0, seconds=10)
-        except TimeoutError:
-            # A rank that does not answer at all is a failure of the check.
-            self.answer(self.answers)
-            return False
-        return decode.ask({"read": len(text)}) == text
+        return poll(lambda: self.ask(order) == 0, 10) and decode.ask({"read": len(text)}) == text
 
 
 def check_store_and_port(wheel, rules):
@@ -113,8 +106,7 @@ def check_decode_ranks(wheel, rules):
                     decodes.append(group.enter_context(Rank(wheel, "Decode", store)))
                     # Ranks of 1.1.2 that start at the same moment can hang or fail. Those of 1.0.8 need ten seconds, and may overlap.
                     if wheel.name == "1.0.8":
-                        with contextlib.suppress(TimeoutError):
-                            decodes[-1].answer(0, seconds=2)
+                        poll(decodes[-1].answers, 2)
                     else:
                         decodes[-1].answer(0)
                 reached += map(prefill.reaches, decodes)
@@ -124,31 +116,27 @@ def check_decode_ranks(wheel, rules):
         expect("the error of the rehearsal engine is logged", f"invalid id: {limit} valid range: [0, {limit})" in prefill.log.read_text(), True)
 
 
-def check_standalone_store(program, wheel):
+def check_standalone_store(wheel):
     """The agents start the store with the real wheel, and rehearsal engines for the other groups."""
-    directory = pathlib.Path(tempfile.mkdtemp(dir=".")).resolve()
-    start = f'if [ "$2" = -c ]; then PYTHONPATH={wheel} exec "$@"; fi; exec {program} rehearsal-engine "$@"'
-    overrides = {
-        "store": {"port": 26670, "process": "standalone"},
-        "environment": {"ASCEND_MF_STORE_URL": "tcp://{store}", "GLM_REHEARSAL_LOAD_SECONDS": 0},
-        "arguments": {"--disaggregation-transfer-backend": "ascend"},
-    }
-    settings = {"engine": {"command": ["/bin/sh", "-c", start, "sh"]}, "model_path": "/nonexistent/weights", "overrides": overrides}
-    with Agents(program, directory, settings) as agents:
-        wait_for("a ready cluster", lambda: agents.status().get("ready"))
-        store = agents.group("store")
+    start = f'if [ "$2" = -c ]; then PYTHONPATH={wheel} exec "$@"; fi; exec {PROGRAM} rehearsal-engine "$@"'
+    overrides = {"store": {"port": 26670, "process": "standalone"}, "source": [], "environment": {"GLM_REHEARSAL_LOAD_SECONDS": 0}}
+    with Cluster(Loopback(4), profile="glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms", overrides=overrides, launch_gate="off",
+                 engine={"command": ["/bin/sh", "-c", start, "sh"]}, ascend_environment="inherit") as cluster:
+        cluster.start()
+        cluster.wait_until_ready()
+        store = cluster.group("store")
         url = store["url"]
         check_lone_restarts(wheel, url)
 
         pid = store["ranks"][0]["pid"]
         command = pathlib.Path(f"/proc/{pid}/cmdline").read_text().split("\0")[:-1]
         environment = os.environ | {"PYTHONPATH": str(wheel), "ASCEND_MF_STORE_URL": url}
-        second = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=60, check=False)
+        second = run(*command, env=environment, timeout=60, check=False)
         expect("a second store", (second.returncode, second.stderr.splitlines()[-1]), (1, f"the transfer store cannot listen at {url}"))
 
-        expect("launches of the store", agents.group("store")["generation"], 1)
+        expect("launches of the store", cluster.group("store")["generation"], 1)
         os.kill(pid, signal.SIGTERM)
-        wait_for("the next store", lambda: agents.group("store")["generation"] == 2 and agents.status()["ready"])
+        wait_for("the next store", lambda: cluster.group("store")["generation"] == 2 and cluster.status()["ready"])
 
 
 def check_mixed_versions(old, new):
@@ -162,8 +150,8 @@ def check_mixed_versions(old, new):
             expect(f"a transfer from {sender.name} to {receiver.name}", is_reached, False)
 
 
-def main(program, installed, *versions):
-    program, installed = pathlib.Path(program).resolve(), pathlib.Path(installed).resolve()
+def main(installed, *versions):
+    installed = pathlib.Path(installed).resolve()
     wheels = [installed / version for version in versions or (installed / "versions").read_text().split()]
     directory = tempfile.mkdtemp(prefix="glm-fabric-")
     print(f"    the logs are in {directory}", flush=True)
@@ -171,7 +159,7 @@ def main(program, installed, *versions):
     for wheel in wheels:
         print(f"memfabric-hybrid {wheel.name}", flush=True)
         check_store_and_port(wheel, rules_of(wheel.name))
-        check_standalone_store(program, wheel)
+        check_standalone_store(wheel)
         check_decode_ranks(wheel, rules_of(wheel.name))
     for pair in itertools.pairwise(wheels):
         if len({rules_of(wheel.name).get("shares_store") for wheel in pair}) == 2:
@@ -180,6 +168,7 @@ def main(program, installed, *versions):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 3:
+    if len(sys.argv) < 2:
         sys.exit(__doc__)
+    isolate()
     main(*sys.argv[1:])

@@ -2,7 +2,7 @@
 """Breaks a real model in each way, and compares the doctor with safetensors and transformers. Then it examines 420 GB
 of sparse files, and lets the launch gate ask the real SGLang.
 
-    contents.py GLM_AGENT GPT2_DIRECTORY
+    contents.py GPT2_DIRECTORY
 """
 
 import contextlib
@@ -11,16 +11,15 @@ import math
 import os
 import pathlib
 import struct
-import subprocess
 import sys
 import tempfile
 import time
 
 import safetensors
 import transformers
-from agents import ADDRESSES, Agents, expect, wait_for
+from lab import PROGRAM, Cluster, Loopback, expect, isolate, run, wait_for, write
 
-PROGRAM, GPT2 = sys.argv[1], pathlib.Path(sys.argv[2]).resolve()
+GPT2 = pathlib.Path(sys.argv[1]).resolve()
 WEIGHTS = "model.safetensors"
 POINTER = b"version https://git-lfs.github.com/spec/v1\noid sha256:00\nsize 548105171\n"
 SIZE = (GPT2 / WEIGHTS).stat().st_size
@@ -82,7 +81,7 @@ def model(files):
 
 
 def doctor(*options):
-    return json.loads(subprocess.run([PROGRAM, "doctor", "--json", *options], capture_output=True).stdout)
+    return json.loads(run(PROGRAM, "doctor", "--json", *options, check=False).stdout)
 
 
 def errors(directory):
@@ -134,35 +133,36 @@ def large_model():
 def launch_gate():
     """The host cache is too large, so that no engine starts even with a sound model."""
     unknown = (GPT2 / "config.json").read_bytes().replace(b'"gpt2"', b'"of_tomorrow"')
-    with model({"config.json": unknown}) as directory, tempfile.TemporaryDirectory() as name:
-        home = pathlib.Path(name)
-        (home / "profile.yaml").write_text(json.dumps({
+    with model({"config.json": unknown}) as directory, Cluster(Loopback(1)) as cluster:
+        profile = write(cluster.directory / "profile.yaml", json.dumps({
             "profile": "contents", "model": "GPT-2", "hardware": "CPU", "cards": 1,
             "command": [sys.executable, "-m", "sglang.launch_server"],
             "environment": {"http_proxy": "http://127.0.0.1:9", "no_proxy": "", "NO_PROXY": ""},
             "arguments": {"--model-path": "{model}", "--host": "{address}", "--port": "{http_port}",
                           "--enable-metrics": True, "--enable-hierarchical-cache": True, "--hicache-size": 99999},
             "roles": {"mixed": {"groups": 1, "nodes": 1, "devices": 1, "ports": {"http": 18000}}}}))
-        settings = {"engine": "sglang", "model_path": str(directory), "launch_gate": "check",
-                    "profile_file": str(home / "profile.yaml")}
-        with Agents(PROGRAM, home, settings, addresses=ADDRESSES[:1]) as agents:
-            def obstacles():
-                groups = agents.status().get("groups", [])
-                return " ".join(f["evidence"] for g in groups for f in g.get("gate", []) if f["effect"] == "blocks")
+        node = cluster[1]
+        node.start(engine="sglang", model_path=str(directory), launch_gate="check", ascend_environment="inherit", profile_file=str(profile))
+        wait_for("the agent", node.status, details=node.log.read_text)
 
-            found = wait_for("the gate", obstacles, 400)
-            for text in "transformers cannot load config.json", "of_tomorrow", "at the proxy", "needs 99999 GB":
-                expect(f"the gate says {text}", text in found or found, True)
-            change(directory, {"config.json": (GPT2 / "config.json").read_bytes()})
-            wait_for("the repair", lambda: "transformers" not in obstacles(), 400)
-            report = doctor("--socket", home / f"{ADDRESSES[0]}.sock")
-            steps = [f["evidence"] for f in report["findings"] if any(
-                word in f["evidence"] for word in ("preflight", "transformers", "FastAPI"))]
-            expect("other faults of the preflight", steps, [])
-            expect("not fresh", "preflight" in [r["subject"] for r in report["reused"]], True)
-            expect("engines", list(home.glob("*/shards/*")), [])
+        def obstacles():
+            groups = node.status()["groups"]
+            return " ".join(f["evidence"] for g in groups for f in g.get("gate", []) if f["effect"] == "blocks")
+
+        found = wait_for("the gate", obstacles, 400)
+        for text in "transformers cannot load config.json", "of_tomorrow", "at the proxy", "needs 99999 GB":
+            expect(f"the gate says {text}", text in found or found, True)
+        change(directory, {"config.json": (GPT2 / "config.json").read_bytes()})
+        wait_for("the repair", lambda: "transformers" not in obstacles(), 400)
+        report = doctor("--socket", node.socket)
+        steps = [f["evidence"] for f in report["findings"] if any(
+            word in f["evidence"] for word in ("preflight", "transformers", "FastAPI"))]
+        expect("other faults of the preflight", steps, [])
+        expect("not fresh", "preflight" in [r["subject"] for r in report["reused"]], True)
+        expect("engines", list(node.home.glob("state/shards/*")), [])
 
 
+isolate()
 broken_models()
 large_model()
 launch_gate()

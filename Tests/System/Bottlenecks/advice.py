@@ -1,17 +1,16 @@
 #!/usr/bin/env python3
-"""advice.py PROGRAM [LOAD...] runs the command that `why --slow` advises, and compares the gain with the expected one.
+"""advice.py [LOAD...] runs the command that `why --slow` advises, and compares the gain with the expected one.
 
 The engines are the same in each case. The requests and the first layout differ. The clients measure the gain, not the agents.
 """
 
 import json
 import statistics
-import subprocess
 import sys
 import time
 
-from agents import expect, wait_for
-from bottlenecks import PAIR, REQUEST, cluster, command, output, requests
+from bottlenecks import PAIR, load, serving
+from lab import expect, isolate, wait_for
 
 # The times are long, so that the timers of the model set the speed even on a busy machine.
 MODEL = {"PREFILL_SECONDS": 0.04, "TOKEN_SECONDS": 0.2, "BATCH_SECONDS": 0.002, "MEMORY_TOKENS": 300}
@@ -34,31 +33,29 @@ def profile(prefill, decode):
         "decode:\n    groups: 1", f"decode:\n    groups: {decode}")
 
 
-def advice(agents):
-    return json.loads(output(agents, "why", "--slow", "--json"))["advice"]
+def advice(cluster):
+    return json.loads(cluster.glm("why", "--slow", "--json").stdout)["advice"]
 
 
-def measure(agents, request):
+def measure(cluster, words, tokens):
     """The answers per second, and the advice under that load. The queues first fill for 10 s."""
-    with requests(agents, request, CLIENTS) as times:
+    with load(cluster, words, tokens, CLIENTS) as client:
         start = time.monotonic() + 10
         time.sleep(45)
-        steady = sorted(moment for moment in times if moment > start)
-        print(output(agents, "top"), flush=True)
+        steady = sorted(chat.ended for chat in client.chats if chat.ended > start)
+        print(cluster.glm("top").stdout, flush=True)
         # Answers come in bursts, so the slope is more exact than a count.
-        return statistics.linear_regression(steady, range(len(steady))).slope, advice(agents)
+        return statistics.linear_regression(steady, range(len(steady))).slope, advice(cluster)
 
 
-def check(program, nodes, first, words, tokens, best):
-    request = REQUEST | {"prompt": " ".join(["word"] * words), "max_tokens": tokens}
-    addresses = [f"127.0.77.{number + 1}" for number in range(nodes)]
-    with cluster(program, MODEL, profile(*first), addresses) as agents:
-        expect("the command without requests", advice(agents)["command"], None)
-        before, given = measure(agents, request)
+def check(nodes, first, words, tokens, best):
+    with serving(MODEL, profile(*first), nodes) as cluster:
+        expect("the command without requests", advice(cluster)["command"], None)
+        before, given = measure(cluster, words, tokens)
         expect("the command", given["command"], "glm-agent scale prefill={} decode={}".format(*best))
-        subprocess.run(command(agents, *given["command"].split()[1:], "--yes"), check=True, timeout=300)
-        wait_for("the new layout", lambda: (status := agents.status())["ready"] and not status["rollout"])
-        after, then = measure(agents, request)
+        cluster.glm(*given["command"].split()[1:], "--yes", timeout=300)
+        wait_for("the new layout", lambda: (status := cluster.status())["ready"] and not status["rollout"])
+        after, then = measure(cluster, words, tokens)
         gain = after / before - 1
         print(f"    {before:.2f} -> {after:.2f} requests/s: a gain of {gain:.0%}, and {given['gain']:.0%} was expected")
         expect("the gain is within a quarter of the expected one", abs(gain - given["gain"]) <= given["gain"] / 4, True)
@@ -66,8 +63,9 @@ def check(program, nodes, first, words, tokens, best):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 2 or not set(sys.argv[2:]) <= set(LOADS):
+    if not set(sys.argv[1:]) <= set(LOADS):
         sys.exit(__doc__)
-    for name in sys.argv[2:] or LOADS:
+    isolate()
+    for name in sys.argv[1:] or LOADS:
         print(name, flush=True)
-        check(sys.argv[1], *LOADS[name])
+        check(*LOADS[name])
