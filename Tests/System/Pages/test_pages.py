@@ -8,14 +8,14 @@ import pty
 import re
 import shlex
 import subprocess
+import sys
 import time
 import unittest
+from pathlib import Path
 
 from lab import PROGRAM, ROOT, Cluster, Loopback, isolate, run, wait_for, write
 
-PAGES = ["README.md", "Deploy/Guide/first-hour.md"]
-# New weights for 1P1D need four spares, or the service pauses.
-NODES = 8
+README, FIRST_HOUR = PAGES = ["README.md", "Deploy/Guide/first-hour.md"]
 INSTALL = "Tests/System/Install/test_install.py"
 FOUR = "--nodes node-1,node-2,node-3,node-4"
 PUSH = "glm-agent config push agent.yaml"
@@ -39,7 +39,10 @@ ELSEWHERE = {
 # `glm-agent rehearse` writes its files again at each restart of an agent, so it would undo a `config push`.
 SETTINGS = {
     "profile": "glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms-2026-12", "model_path": "/data/glm-5.1-w4a8",
-    "http_listen": "off", "host_tuning": None, "overrides": {"environment": {"GLM_REHEARSAL_LOAD_SECONDS": 0.2}},
+    "http_listen": "off", "host_tuning": None,
+    # A new prefill group waits until decode has missed the heartbeats of the old one. These are the lowest values.
+    "overrides": {"environment": {"SGLANG_DISAGGREGATION_HEARTBEAT_INTERVAL": 2, "SGLANG_DISAGGREGATION_HEARTBEAT_MAX_FAILURE": 1,
+                                  "GLM_REHEARSAL_LOAD_SECONDS": 0.2}},
     "timing": {"unresponsive_after": "15s", "stop_grace": "3s", "backoff_initial": "500ms"}}
 # Restarts a killed agent as systemd does.
 SUPERVISOR = ["bash", "-c", 'until "$@"; do sleep 2; done', "-"]
@@ -66,30 +69,39 @@ class Pages(unittest.TestCase):
                 if program == "glm-agent":
                     run(PROGRAM, *words, "--help")
 
-    def test_every_other_command_succeeds(self):
-        self.start_cluster()
-        for page in PAGES:
-            for command in commands(page):
-                if command == PUSH:
-                    self.push()
-                elif command not in ELSEWHERE:
-                    began = time.monotonic()
-                    self.shell(self.localized(command))
-                    print(f"{time.monotonic() - began:5.1f} s  {command[:100]}", flush=True)
+    def test_every_other_command_of_the_readme_succeeds(self):
+        # New weights for 1P1D need four spares, or the service pauses.
+        self.start_cluster(8)
+        self.follow(README)
+
+    def test_every_other_command_of_the_first_hour_succeeds(self):
+        key = os.urandom(32).hex()
+        # The commands of the README lead to these settings.
+        self.start_cluster(6, groups={"prefill": 2}, endpoint="balancer", api_key_file=str(write(Path("/run/api-key"), key, 0o600)))
+        self.follow(FIRST_HOUR)
         report = (self.home / "glm-agent-drills.txt").read_text()
         self.assertEqual(len(re.findall(r"^===== (kill|freeze)-", report, re.M)), len(re.findall("^passed$", report, re.M)))
         self.assertIn("===== doctor", report)
-        for private in (self.home / "api-key").read_text().strip(), self.cluster[2].address:
+        for private in key, self.cluster[2].address:
             self.assertNotIn(private, report)
 
         listed = self.shell("rm glm-agent-drills.txt; glm-agent drill all --dry-run && test ! -e glm-agent-drills.txt")
         self.assertEqual(re.findall(r"^\d+\. ([\w-]+)", listed, re.M), re.findall(r"^===== ((?:kill|freeze)-\w+)", report, re.M))
 
-        failed = self.shell("glm-agent drill all --timeout 1s --output failed.txt; test $? = 1 && grep ===== failed.txt")
+        failed = self.shell("glm-agent drill all --for 2 --timeout 1s --output failed.txt; test $? = 1 && grep ===== failed.txt")
         self.assertEqual(re.findall(r"===== (?:kill|freeze)-\w+", failed), ["===== freeze-agent"])
 
-    def start_cluster(self):
-        self.cluster = self.enterContext(Cluster(Loopback(NODES), **SETTINGS))
+    def follow(self, page):
+        for command in commands(page):
+            if command == PUSH:
+                self.push()
+            elif command not in ELSEWHERE:
+                began = time.monotonic()
+                self.shell(self.localized(command))
+                print(f"{time.monotonic() - began:5.1f} s  {command[:100]}", flush=True)
+
+    def start_cluster(self, nodes, **settings):
+        self.cluster = self.enterContext(Cluster(Loopback(nodes), **SETTINGS, **settings))
         self.cluster.wrapper, self.home = SUPERVISOR, self.cluster.directory
         (self.home / "glm-agent").symlink_to(PROGRAM)
         self.addCleanup(self.end_agents)
@@ -146,5 +158,10 @@ class Pages(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    if not sys.argv[1:]:
+        # The tests mostly wait, so they run at the same time. Each has its own namespaces.
+        names = unittest.defaultTestLoader.getTestCaseNames(Pages)
+        tests = [subprocess.Popen([sys.executable, __file__, f"Pages.{name}"]) for name in names]
+        sys.exit(any([test.wait() for test in tests]))
     isolate()
     unittest.main()
