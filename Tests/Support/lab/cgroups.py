@@ -27,6 +27,9 @@ def child_cgroup(hierarchy, kind, options):
         if "cpuset" in controllers:
             for name in ("cpuset.cpus", "cpuset.mems"):
                 (cgroup / name).write_text((cgroup.parent / name).read_text())
+        if "cpu" in controllers:
+            # By default a whole cgroup gets the time of one process, so its cluster would starve on a busy machine.
+            (cgroup / "cpu.shares").write_text(str(16 * 1024))
         yield cgroup
     finally:
         wait_for(f"the removal of {cgroup}", lambda: not output("find", cgroup, "-type", "d", "-delete"))
