@@ -34,6 +34,7 @@ extension SourceFile {
     }
 
     private static func opensFunction(_ line: String) -> Bool {
+        guard line.has("func") || line.has("init") else { return false }
         let modifiers: Set<String> = [
             "public", "private", "fileprivate", "internal", "package", "static", "mutating",
             "final", "override", "convenience", "required", "nonisolated", "class", "@Test",

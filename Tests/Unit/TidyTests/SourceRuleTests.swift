@@ -82,7 +82,7 @@ import Testing
         let marks = ["TO" + "DO", "FIX" + "ME"]
         for file in SourceTree.swiftFiles {
             for (index, line) in file.lines.enumerated()
-            where marks.contains(where: { line.contains($0) }) {
+            where marks.contains(where: { line.has($0) }) {
                 Issue.record(
                     "\(file):\(index + 1): do it, or say in words what is not done and why")
             }
@@ -93,9 +93,8 @@ import Testing
     @Test func `no message refers to a file of the repository`() {
         let places = /(Deploy|Protocols|Sources|Tests)\/[A-Za-z]|README/
         for file in SourceTree.swiftFiles where file.path.hasPrefix("Sources/") {
-            for (index, line) in file.lines.enumerated() {
-                let isComment = line.drop { $0 == " " }.hasPrefix("//")
-                guard !isComment, line.contains(places) else { continue }
+            for (index, line) in file.lines.enumerated() where line.has("/") || line.has("README") {
+                guard !line.trimmed.hasPrefix("//"), line.contains(places) else { continue }
                 Issue.record(
                     "\(file):\(index + 1): say it, or point to `glm-agent help` or the manual page")
             }
@@ -124,8 +123,8 @@ extension SourceFile {
         return lines.enumerated().flatMap { index, line -> [(Int, String)] in
             let code = line.trimmed
             guard !code.hasPrefix("//") else { return [] }
-            var found = banned.filter { code.contains($0.0) }.map { (index + 1, $0.1) }
-            if code.contains(".random(in:"), !code.contains("using:") {
+            var found = banned.filter { code.has($0.0) }.map { (index + 1, $0.1) }
+            if code.has(".random(in:"), !code.has("using:") {
                 found.append((index + 1, "randomness comes from a SeededGenerator: using:"))
             }
             return found
