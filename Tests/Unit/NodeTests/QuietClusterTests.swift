@@ -26,10 +26,13 @@ import Testing
         #expect((cluster.simulation.steps - before) / 20 / 4 < 15)
     }
 
-    @Test(arguments: [4, 6, 16], 1...3 as ClosedRange<UInt64>)
-    func `both sides detect lost messages of one node within four seconds`(nodes: Int, seed: UInt64)
-        throws
-    {
+    @Test(arguments: [4, 6, 16])
+    func `both sides detect lost messages of one node within four seconds`(nodes: Int) throws {
+        let lastSeed: UInt64 = nodes < 16 || isNightly ? 3 : 1
+        for seed in 1...lastSeed { try expectDetection(nodes: nodes, seed: seed) }
+    }
+
+    private func expectDetection(nodes: Int, seed: UInt64) throws {
         let quiet = try quietCluster(nodes: nodes, seed: seed)
         for victim in [try #require(quiet.leader), quiet.follower] {
             let others = quiet.indices.filter { $0 != victim }
@@ -41,7 +44,8 @@ import Testing
                 }
                 cluster.simulation.disturbanceChanged()
                 cluster.pass(.seconds(4))
-                let fault: Comment = "\(loss) of node \(victim), leader \(quiet.leader ?? -1)"
+                let fault: Comment =
+                    "seed \(seed): \(loss) of node \(victim), leader \(quiet.leader ?? -1)"
                 #expect(try dead(for: victim, in: cluster) == others, fault)
                 for other in others {
                     #expect(try dead(for: other, in: cluster) == [victim], fault)

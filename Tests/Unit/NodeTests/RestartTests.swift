@@ -119,7 +119,7 @@ import WireProtocol
         cluster.settle()
     }
 
-    @Test(arguments: 1...8 as ClosedRange<UInt64>)
+    @Test(arguments: UInt64(1)...(isNightly ? 8 : 1))
     func `invalid frames are dropped with a message and interrupt nothing`(seed: UInt64) throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()

@@ -51,7 +51,8 @@ import WireProtocol
         #expect(try apply(&cluster, new).isAccepted)
         var mostDown = 0
         var seen: Set<String> = []
-        for _ in 0..<1200 where !isDone(cluster, 2) {
+        for _ in 0..<1200 {
+            if isDone(cluster, 2) { break }
             cluster.pass(.milliseconds(100))
             guard let leader = cluster.leader, let status = try? cluster.status(leader) else {
                 continue

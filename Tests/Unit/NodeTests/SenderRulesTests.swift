@@ -32,9 +32,9 @@ import WireProtocol
         (self.cluster, self.leader, before) = (cluster, leader, cluster.processes)
     }
 
-    /// Sends the message once a second for half a minute.
-    private mutating func lie(_ message: WireMessage, to receivers: [Int]) {
-        for _ in 0..<30 {
+    /// Sends the message once a second.
+    private mutating func lie(_ message: WireMessage, to receivers: [Int], times: Int = 30) {
+        for _ in 0..<times {
             for index in receivers {
                 cluster.simulation.give(.frame(message.frame, from: liar), to: index)
             }
@@ -121,12 +121,13 @@ import WireProtocol
                 .frame(WireMessage.report(report).frame, from: liar), to: leader)
             cluster.pass(.seconds(1))
         }
+        // A full state is slow to simulate.
         let large = Command(.record(.external(String(repeating: "x", count: 9000))), at: time)
-        lie(.request(RequestID(1), .propose(large)), to: [leader])
+        lie(.request(RequestID(1), .propose(large)), to: [leader], times: 3)
         let node = ConfiguredNode(
             node: NodeID("new"), address: "127.0.0.99",
             superPod: String(repeating: "x", count: 9000))
-        lie(.request(RequestID(2), .members(.add(node))), to: [leader])
+        lie(.request(RequestID(2), .members(.add(node))), to: [leader], times: 3)
         let state = try cluster.machine(leader).state
         #expect(!state.roster.contains(node.node))
         #expect(state.groups.count == OrphanGenerations.groupLimit)

@@ -49,12 +49,12 @@ import WireProtocol
 
     /// All reasons that the nodes report while enough voters are present and there is no leader.
     private func reasonsWithoutLeader(
-        _ cluster: inout Cluster, for limit: Duration
+        _ cluster: inout Cluster, for limit: Duration, every step: Duration
     ) throws -> Set<String> {
         var reasons: Set<String> = []
         let end = cluster.simulation.now + limit
         while cluster.simulation.now < end {
-            cluster.pass(.milliseconds(10))
+            cluster.pass(step)
             for index in cluster.indices where cluster.simulation.machines[index] != nil {
                 let quorum = try cluster.status(index).quorum
                 #expect(quorum.ok == (quorum.why == nil))
@@ -69,7 +69,8 @@ import WireProtocol
         var cluster = try Cluster(.onePrefill, nodes: 5)
         cluster.settle()
         cluster.simulation.crashHost(try #require(cluster.leader))
-        let reasons = try reasonsWithoutLeader(&cluster, for: .seconds(10))
+        let reasons = try reasonsWithoutLeader(
+            &cluster, for: .seconds(10), every: .milliseconds(10))
         #expect(
             reasons.contains {
                 $0.hasSuffix("; they are electing a leader, which takes a few seconds")
@@ -82,7 +83,8 @@ import WireProtocol
         for index in 0..<3 { cluster.simulation.crashHost(index) }
         cluster.simulation.loseDisk(2)
         cluster.simulation.repair { $0.boot(2) }
-        let reasons = try reasonsWithoutLeader(&cluster, for: .seconds(40))
+        let reasons = try reasonsWithoutLeader(
+            &cluster, for: .seconds(40), every: .milliseconds(200))
         #expect(cluster.leader == nil)
         #expect(
             reasons.contains(

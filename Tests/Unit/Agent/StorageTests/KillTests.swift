@@ -18,17 +18,18 @@ import Testing
         return String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)]) + "/StorageTestHelper"
     }()
 
-    @Test func `all confirmed writes are there after the process was killed two hundred times`()
+    @Test func `all confirmed writes are there after the process was killed at random moments`()
         throws
     {
         var generator = SeededGenerator(seed: 11)
-        let confirmed = try expectAll(afterLives: 1...200) { directory, life in
+        let lives = isNightly ? 200 : 50
+        let confirmed = try expectAll(afterLives: 1...lives) { directory, life in
             // Every second life confirms three writes first, however slow the machine is. The others may be killed
             // while they open the store.
             let pause = generator.duration(in: .milliseconds(1)...(.milliseconds(30)))
             return try killedLife(["write", directory], writes: life % 2 * 3, after: pause)
         }
-        #expect(confirmed > 200, "the program hardly wrote")
+        #expect(confirmed > UInt64(lives), "the program hardly wrote")
     }
 
     @Test func `a store loses nothing if it is killed at any call that changes the disk`() throws {

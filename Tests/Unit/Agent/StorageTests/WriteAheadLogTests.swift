@@ -85,7 +85,7 @@ import Testing
         #expect(try WriteAheadLog.recover(anew, path: "log").state == recovery.state)
     }
 
-    @Test(arguments: 1...5 as ClosedRange<UInt64>)
+    @Test(arguments: UInt64(1)...(isNightly ? 5 : 2))
     func `a write that is cut off at any byte leaves exactly the writes before it`(seed: UInt64)
         throws
     {
@@ -115,7 +115,7 @@ import Testing
         }
     }
 
-    @Test(arguments: 1...3 as ClosedRange<UInt64>)
+    @Test(arguments: UInt64(1)...(isNightly ? 3 : 1))
     func `a write that ends in zeros from any byte leaves exactly the writes before it`(
         seed: UInt64
     ) throws {

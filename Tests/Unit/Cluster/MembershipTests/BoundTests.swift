@@ -58,6 +58,7 @@ enum Fault: CaseIterable {
 
 @Suite struct BoundTests {
     static let seeds = UInt64(1)...(isNightly ? 5 : 2)
+    static let sizes: [Int] = isNightly ? Array(2...16) : [2, 3, 4, 5, 6, 7, 8, 9, 16]
 
     /// Node 0 has the fault. For a partition, the seed determines how many other nodes are cut off with it.
     private struct Incident {
@@ -99,7 +100,7 @@ enum Fault: CaseIterable {
         }
     }
 
-    @Test(arguments: 2...16, Fault.allCases)
+    @Test(arguments: sizes, Fault.allCases)
     func `both sides detect every fault within its time limit`(nodeCount: Int, fault: Fault) {
         for seed in Self.seeds {
             let incident = Incident(nodeCount, fault, seed: seed)

@@ -38,7 +38,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [2, 3, 4, 5, 7, 12], UInt64(1)...8)
+    @Test(arguments: [2, 3, 4, 5, 7, 12], UInt64(1)...(isNightly ? 8 : 3))
     func `five seconds after the last fault all nodes agree on the running members`(
         nodeCount: Int, seed: UInt64
     ) {

@@ -5,7 +5,7 @@ import Testing
 /// Tests how fast a loss is detected, for all sizes for which Protocols/membership.md states limits.
 @Suite struct DetectionTests {
     static let sizes = [2, 3, 4, 6, 9, 16]
-    static let seeds: [UInt64] = [1, 2, 3, 4]
+    static let seeds: [UInt64] = isNightly ? [1, 2, 3, 4] : [1, 2]
 
     /// A cluster that has formed and has run for a while.
     static func formed(_ nodeCount: Int, _ seed: UInt64) -> SimulatedNetwork {

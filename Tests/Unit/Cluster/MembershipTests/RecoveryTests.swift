@@ -4,7 +4,7 @@ import Testing
 
 /// Tests the return of members, and faults that must not make a healthy member dead.
 @Suite struct RecoveryTests {
-    static let seeds: [UInt64] = [11, 12, 13, 14, 15]
+    static let seeds: [UInt64] = isNightly ? [11, 12, 13, 14, 15] : [11, 12]
 
     enum Heal: CaseIterable {
         case newStreams, oldStreams, oldStreamsWithStaleUpdates
@@ -17,7 +17,7 @@ import Testing
         let (minority, nodeCount) = split
         // Outdated messages accumulate within seconds, so a longer cut of many nodes would test nothing new.
         let outage = Duration.seconds(nodeCount > 6 ? 15 : 60)
-        for seed in Self.seeds.prefix(nodeCount > 6 ? 2 : 5) {
+        for seed in Self.seeds.prefix(nodeCount > 6 ? Self.seeds.count / 2 : 5) {
             let network = DetectionTests.formed(nodeCount, seed)
             let left = Array(0..<minority)
             let right = Array(minority..<nodeCount)
