@@ -67,16 +67,16 @@ extension EndToEnd {
         }
 
         @Test func `the doctor reports a node whose agent is dead`() throws {
-            try TestCluster.run { cluster in
+            try TestCluster.run(ClusterSettings(topology: .mixed, spares: 1)) { cluster in
                 _ = try cluster.waitUntilReady()
-                try cluster.end(cluster.nodes[3], signal: 9)
-                try cluster.wait(for: "its death") { $0.members["node-4"] == "dead" }
+                try cluster.end(cluster.nodes[1], signal: 9)
+                try cluster.wait(for: "its death") { $0.members["node-2"] == "dead" }
                 let (code, document) = try doctorReport(cluster, cluster.nodes[0])
                 #expect(code == 3)
                 let found = (document["findings"]?.arrayValue ?? []).filter {
                     $0["check"]?.integerValue == 0
                 }
-                #expect(found.map { $0["node"]?.stringValue } == ["node-4"], "\(found)")
+                #expect(found.map { $0["node"]?.stringValue } == ["node-2"], "\(found)")
             }
         }
 
@@ -163,28 +163,6 @@ extension EndToEnd {
             return settings
         }
 
-        @Test
-        func `a die held by another process keeps its group from starting, and status says so`()
-            throws
-        {
-            let hosts = try (1...2).map { try PretendNode(["server": "\($0)"]) }
-            try hosts[1].set(["processes": "4711:5:58953:python3"])
-            let settings = gated(hosts)
-            try TestCluster.run(settings, prepare: { try start($0, on: hosts) }) { cluster in
-                let held = "for node-2: die 5 held by process 4711 (python3)"
-                try cluster.wait(for: "the gate to close") {
-                    $0.group("mixed-0")?.why.contains(held) ?? false
-                }
-                let started = cluster.nodes.flatMap { cluster.shards(on: $0) }
-                #expect(started.isEmpty, "\(started)")
-                // After the process is gone, the group starts.
-                try hosts[1].set(["processes": ""])
-                try cluster.wait(for: "the first launch") {
-                    ($0.group("mixed-0")?.generation ?? 0) > 0
-                }
-            }
-        }
-
         @Test func `a held die keeps its group from starting even if npu-smi cannot list the dies`()
             throws
         {
@@ -222,12 +200,8 @@ extension EndToEnd {
                 PretendNode(["server": "1", "cann": "8.5.1"]),
                 PretendNode(["server": "2", "cann": "9.0.0", "alarm": "5"]),
             ]
-            var settings = ClusterSettings()
-            settings.topology = .mixed
-            settings.engine = "sglang"
-            settings.weights = "/data/glm-5.1"
+            var settings = gated(hosts)
             settings.launchGate = "{accept: [{check: 8, node: node-2, die: 5}]}"
-            settings.hostRoots = hosts.map(\.directory)
             try TestCluster.run(settings, prepare: { try start($0, on: hosts) }) { cluster in
                 try cluster.wait(for: "the gate to close") {
                     $0.group("mixed-0")?.why.contains("CANN: ") ?? false

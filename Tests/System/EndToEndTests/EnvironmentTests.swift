@@ -106,9 +106,9 @@ extension EndToEnd {
         }
 
         @Test func `every agent shows the inventory of every node, even without a leader`() throws {
-            let hosts = try (1...4).map { try PretendNode(["server": "\($0)"]) }
+            let hosts = try (1...3).map { try PretendNode(["server": "\($0)"]) }
             try hosts[1].set(["alarm": "5"])
-            var settings = ClusterSettings()
+            var settings = ClusterSettings(topology: .mixed, spares: 1)
             settings.hostRoots = hosts.map(\.directory)
             try TestCluster.run(settings) { cluster in
                 _ = try cluster.waitUntilReady()
@@ -116,17 +116,17 @@ extension EndToEnd {
                     try document(cluster, ["members", "--json"]).elements("members")
                         .compactMap { $0["inventory"] }.filter { $0 != .null }
                 }
-                try cluster.wait(for: "all inventories") { try inventories().count == 4 }
+                try cluster.wait(for: "all inventories") { try inventories().count == 3 }
                 let told = try inventories()
-                #expect(told.map { $0.number("dies") } == [16, 16, 16, 16])
-                #expect(told.map { $0.number("server_index") } == [1, 2, 3, 4])
-                #expect(told.map { $0["unhealthy_dies"] } == [[], [5], [], []])
+                #expect(told.map { $0.number("dies") } == [16, 16, 16])
+                #expect(told.map { $0.number("server_index") } == [1, 2, 3])
+                #expect(told.map { $0["unhealthy_dies"] } == [[], [5], []])
                 for name in ["software", "environment", "kernel"] {
                     #expect(Set(told.map { $0.text(name) }).count == 1, "\(name)")
                 }
                 for node in cluster.nodes.dropFirst() { try cluster.end(node, signal: 9) }
                 try cluster.wait(for: "their death") {
-                    $0.members.values.count { $0 == "dead" } == 3
+                    $0.members.values.count { $0 == "dead" } == 2
                 }
                 #expect(try inventories() == told, "what they told last")
             }

@@ -81,7 +81,7 @@ extension EndToEnd {
         @Test func `the printed deployment can be edited and applied, and a revision restored`()
             throws
         {
-            try TestCluster.run(ClusterSettings()) { cluster in
+            try TestCluster.run(ClusterSettings(topology: .mixed)) { cluster in
                 let before = try cluster.waitUntilReady()
                 let (node, path) = (cluster.nodes[1], "\(cluster.nodes[1].directory)/new.yaml")
                 func apply(_ text: String) throws -> String {
