@@ -51,21 +51,26 @@ public enum RehearsalProgram {
         _ loop: Loop, _ argv: [String], _ environment: [String: String]
     ) throws -> Int32 {
         var exit: EngineInstance.Exit?
-        // These processes represent SGLang's schedulers. They compute nothing, but they have the same titles, and they
-        // end with the main process.
-        var schedulers: [(title: String, pid: Int32)] = []
+        var children: [(title: String, pid: Int32)] = []
         let engine = try EngineInstance(
             loop, argv: argv, environment: environment, output: writeLine,
             spawn: { LeftoverChild.spawn($0, on: loop) },
-            startSchedulers: { schedulers = $0.map { ($0, csystem_titled_child($0)) } },
+            startChildren: { children = $0.map { ($0, csystem_titled_child($0)) } },
             exit: {
                 exit = $0
                 loop.stop()
             })
         let terminating = try SignalWatcher(loop, signal: SIGTERM) { engine.terminate() }
         let reaping = try SignalWatcher(loop, signal: SIGCHLD) {
-            for (title, pid) in schedulers where pid > 0 && waitpid(pid, nil, WNOHANG) == pid {
-                engine.schedulerEnded(title)
+            var status: Int32 = 0
+            for (title, pid) in children
+            where pid > 0 && waitpid(pid, &status, WNOHANG | WUNTRACED | WCONTINUED) == pid {
+                // Swift cannot call the macros WIFSTOPPED and WIFCONTINUED.
+                switch status & 0xff {
+                case 0x7f: engine.children.stopped.insert(title)
+                case 0xff: engine.children.stopped.remove(title)
+                default: engine.childEnded(title)
+                }
             }
         }
         engine.start()

@@ -23,6 +23,10 @@ public struct EngineArguments: Hashable, Sendable {
     /// Whether MemFabric transfers the KV cache. It needs the transfer store.
     let usesTransferStore: Bool
     let contextLength: Int
+    /// The number of data parallel ranks that have their own requests.
+    let attentionRanks: Int
+    /// The limits of one such rank: its running requests, and the tokens of prompts in one pass.
+    let runningLimit, chunkTokens: Int
     /// The other flags.
     let flags: FlagList
 
@@ -62,7 +66,8 @@ public struct EngineArguments: Hashable, Sendable {
         port = try flags.port("--port") ?? 30000
         let shape = try WorldShape(flags)
         self.shape = shape
-        usesDataParallelAttention = flags.has("--enable-dp-attention") && shape.dataParallel > 1
+        usesDataParallelAttention =
+            flags.has("--enable-dp-attention/--attn-dp-size") && shape.dataParallel > 1
         nodeRank = try flags.integer("--node-rank") ?? 0
         distInit = try flags.text("--dist-init-addr/--nccl-init-addr").map {
             text throws(ArgumentError) in
@@ -74,6 +79,11 @@ public struct EngineArguments: Hashable, Sendable {
         let backend = try flags.text("--disaggregation-transfer-backend")
         usesTransferStore = shape.role != .mixed && backend == "ascend"
         contextLength = try flags.integer("--context-length") ?? 202_752
+        attentionRanks = usesDataParallelAttention ? shape.dataParallel : 1
+        runningLimit = max(
+            1, (try flags.integer("--max-running-requests") ?? .max) / attentionRanks)
+        let chunk = try flags.integer("--chunked-prefill-size") ?? -1
+        chunkTokens = chunk > 0 ? max(1, chunk / attentionRanks) : .max
         try check()
     }
 

@@ -27,15 +27,15 @@ struct RankRegistration: Codable {
 final class BootstrapServer {
     private let shape: WorldShape
     private var registered: [Int: Int] = [:]
-    private var offers: [Int64: (TransferPartner) -> Void] = [:]
-    private var waiting: [Int64: (decode: TransferPartner, responder: HTTPResponder)] = [:]
+    private var offers: [Int64: (TransferSession) -> Void] = [:]
+    private var waiting: [Int64: (decode: TransferSession, responder: HTTPResponder)] = [:]
 
     init(_ shape: WorldShape) {
         self.shape = shape
     }
 
     /// Calls `onAsked` as soon as decode asks for this room.
-    func offer(room: Int64, onAsked: @escaping (TransferPartner) -> Void) {
+    func offer(room: Int64, onAsked: @escaping (TransferSession) -> Void) {
         offers[room] = onAsked
         match(room)
     }
@@ -88,7 +88,7 @@ final class BootstrapServer {
 
     private func fetch(_ request: HTTPRequest, _ responder: HTTPResponder) {
         guard let room = request.parameter("room").flatMap({ Int64($0) }),
-            let decode = try? TransferPartner(json: JSONValue(parsing: request.body))
+            let decode = try? TransferSession(json: JSONValue(parsing: request.body))
         else { return responder.respond(.text("Missing room or sender", status: .badRequest)) }
         waiting[room] = (decode, responder)
         responder.onClosed { [weak self] in self?.waiting[room] = nil }

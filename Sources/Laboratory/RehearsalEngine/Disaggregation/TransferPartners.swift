@@ -14,16 +14,25 @@ struct TransferPartner: Codable, Hashable {
     let modelPath: String
 }
 
+/// The connection of a prefill engine to one data parallel rank of a decode engine.
+struct TransferSession: Codable, Hashable {
+    let decode: TransferPartner
+    let rank: Int
+}
+
 /// The partners that an engine has met in its life.
 final class TransferPartners {
     let own: TransferPartner
     /// The fault `stale-partners`.
     var refusesRestartedPartners = false
+    /// The fault `failed-write`.
+    var failsNextWrite = false
 
     private let role: Role
     private let settings: EngineSettings
     private let usesMemFabric: Bool
     private var met: [TransferPartner] = []
+    private var banned: Set<TransferSession> = []
 
     init(_ arguments: EngineArguments, _ settings: EngineSettings, startedAt now: Instant) {
         own = TransferPartner(
@@ -56,5 +65,16 @@ final class TransferPartners {
         }
         met.append(partner)
         return nil
+    }
+
+    /// SGLang bans a session at its first failed write. MemFabric lacks the probe that would end the ban.
+    /// - Returns: the error of the write. Nil if it succeeds.
+    func write(to session: TransferSession) -> String? {
+        let name = session.decode.address
+        if banned.contains(session) { return "remote mooncake session \(name) is not alive" }
+        guard failsNextWrite else { return nil }
+        failsNextWrite = false
+        banned.insert(session)
+        return "Session \(name) failed."
     }
 }

@@ -26,8 +26,9 @@ public final class EngineInstance {
     let arguments: EngineArguments
     let settings: EngineSettings
     let log: EngineLog
+    let children = ChildProcesses()
     private let spawn: ([String]) -> Void
-    private let startSchedulers: ([String]) -> Void
+    private let startChildren: ([String]) -> Void
     private var onExit: ((Exit) -> Void)?
 
     private let client: HTTPClient
@@ -39,6 +40,8 @@ public final class EngineInstance {
     private var surface: EngineSurface?
     /// Listeners, servers and timers. They close when they are dropped.
     private var resources: [AnyObject] = []
+    /// What rank 0 has sent for the metrics endpoint of this node.
+    private var metricsPage = ""
     private var loadStart = Instant.zero
     private var loadedRanks: Set<Int> = []
     private var isHangingInLoad = false
@@ -51,13 +54,13 @@ public final class EngineInstance {
     ///   - environment: the process environment.
     ///   - output: gets each line of the log.
     ///   - spawn: starts this program again with other arguments, in a new session.
-    ///   - startSchedulers: starts a process for each title. These processes end with this one.
+    ///   - startChildren: starts a process for each title. These processes end with this one.
     ///   - exit: called once, when the process must end.
     /// - Throws: ``ArgumentError`` with SGLang's exit code.
     public init(
         _ loop: Loop, argv: [String], environment: [String: String],
         output: @escaping (String) -> Void, spawn: @escaping ([String]) -> Void = { _ in },
-        startSchedulers: @escaping ([String]) -> Void = { _ in },
+        startChildren: @escaping ([String]) -> Void = { _ in },
         exit: @escaping (Exit) -> Void
     ) throws {
         self.loop = loop
@@ -71,7 +74,7 @@ public final class EngineInstance {
         let speaker = "\(arguments.role.rawValue)-node\(arguments.nodeRank)"
         log = EngineLog(loop: loop, speaker: speaker, raw: output)
         self.spawn = spawn
-        self.startSchedulers = startSchedulers
+        self.startChildren = startChildren
         onExit = exit
     }
 
@@ -143,9 +146,11 @@ public final class EngineInstance {
 
     /// Without its scheduler, a die computes nothing. SGLang 0.5.12 notices this only on rank 0 without a DP
     /// controller. Otherwise the main process continues forever.
-    func schedulerEnded(_ title: String) {
+    func childEnded(_ title: String) {
         isWedged = true
-        guard arguments.nodeRank == 0, !arguments.usesDataParallelAttention else { return }
+        let isHidden =
+            arguments.usesDataParallelAttention && arguments.schedulerTitles.contains(title)
+        guard arguments.nodeRank == 0, !isHidden else { return }
         after(.seconds(1)) { engine in
             engine.log("Subprocess \(title) crashed. Triggering SIGQUIT for cleanup...")
             engine.die("SIGQUIT received. It usually means one child failed.")
@@ -165,6 +170,7 @@ public final class EngineInstance {
         case .hangRequests, .busy: surface?.holdRequests(isBusy: fault == .busy)
         case .fail(let error, let delay): after(delay) { $0.fail(with: error) }
         case .stalePartners: partners.refusesRestartedPartners = true
+        case .failedWrite: partners.failsNextWrite = true
         case .leakChild: spawn(["leaked-child"])
         case .holdPort: spawn(["port-holder", arguments.host, String(arguments.port)])
         }
@@ -175,6 +181,7 @@ public final class EngineInstance {
         switch fault {
         case .crashAtStart, .hangInLoad: false
         case .hangRequests, .busy, .stalePartners: surface != nil
+        case .failedWrite: surface != nil && arguments.role == .prefill
         default: true
         }
     }
@@ -242,7 +249,7 @@ public final class EngineInstance {
     }
 
     private func meet() {
-        startSchedulers(arguments.schedulerTitles)
+        startChildren(ChildProcesses.titles(for: arguments))
         log("Init parallel begin.")
         meeting = WorldMeeting(loop, arguments, ownAddress: ownAddress, log: log) {
             [weak self] event in
@@ -253,15 +260,21 @@ public final class EngineInstance {
             case .lost where hasShutdownOrder: end(.code(0))
             case .lost(let rank, let reason): lostPeer(rank, reason)
             case .frame where isWedged: break
-            case .frame(let frame, let rank) where frame.message?.type == .loaded:
-                log("node rank \(rank) has loaded")
-                loaded(rank)
-            case .frame(let frame, _) where frame.message?.type == .shutdown:
-                hasShutdownOrder = true
-            case .frame(let frame, let rank): fabric?.receive(frame, from: rank)
+            case .frame(let frame, let rank): receive(frame, from: rank)
             }
         }
         meeting?.start()
+    }
+
+    private func receive(_ frame: RankFrame, from rank: Int) {
+        switch frame.message {
+        case let message? where message.type == .metrics: metricsPage = message.text
+        case let message? where message.type == .shutdown: hasShutdownOrder = true
+        case let message? where message.type == .loaded:
+            log("node rank \(rank) has loaded")
+            loaded(rank)
+        default: fabric?.receive(frame, from: rank)
+        }
     }
 
     /// The address that this node sends to the other nodes. A loopback `--host` is useless if the ranks connect at
@@ -275,7 +288,10 @@ public final class EngineInstance {
     }
 
     private func formed(_ shape: WorldShape) {
-        fabric = ForwardFabric(shape, nodeRank: arguments.nodeRank) { [weak self] in
+        fabric = ForwardFabric(
+            shape, nodeRank: arguments.nodeRank, marksAnswers: settings.marksAnswers,
+            schedulers: children.schedulers
+        ) { [weak self] in
             self?.meeting?.links[$1]?.send($0)
         }
         fabric?.isWedged = isWedged
@@ -385,18 +401,37 @@ public final class EngineInstance {
             return
         }
         let inference = Inference(loop, fabric, settings)
+        let load = LoadModel(loop, arguments, settings, fabric)
+        let health = HealthCheck(loop, children, inference, load)
         let service = GenerationService(
             loop: loop, arguments: arguments, settings: settings, client: client,
-            inference: inference, bootstrap: bootstrap, load: LoadModel(loop, arguments, settings),
+            inference: inference, bootstrap: bootstrap, load: load, children: children,
+            health: health,
             partners: partners, log: log
         ) { [weak self] in self?.registration?.stores ?? [] }
         surface = EngineSurface(service)
         log("Uvicorn running on http://\(arguments.host):\(arguments.port)")
-        after(settings.warmupTime) { $0.warmUp(inference) }
+        after(settings.warmupTime) { $0.warmUp(health) }
+        publish(load)
     }
 
-    private func warmUp(_ inference: Inference) {
-        inference.probe(within: .seconds(600)) { [weak self] isHealthy in
+    /// Renews the snapshot of the loads, and the metrics on the other nodes.
+    private func publish(_ load: LoadModel) {
+        var sent: [RankLoad] = []
+        let timer = loop.every(.seconds(1)) { [weak self] in
+            load.beginRound()
+            guard let self, sent != load.ranks else { return }
+            sent = load.ranks
+            for node in 1..<arguments.nodeCount {
+                meeting?.links[node]?.send(
+                    RankMessage(type: .metrics, text: load.page(ofNode: node)))
+            }
+        }
+        resources.append(timer)
+    }
+
+    private func warmUp(_ health: HealthCheck) {
+        health.run(within: .seconds(600)) { [weak self] isHealthy in
             guard let self else { return }
             guard isHealthy else { return die("Initialization failed. warmup error") }
             surface?.state = .ready
@@ -424,9 +459,10 @@ public final class EngineInstance {
         }
         if let surface { return surface.answer(request, responder) }
         // The other ranks have a dummy health server.
-        let metrics = arguments.flags.has("--enable-metrics") ? ["/metrics"] : []
-        let isCheck = (["/ping", "/health", "/health_generate"] + metrics).contains(request.path)
-        responder.respond(.text("", status: isCheck && request.method == .get ? .ok : .notFound))
+        var pages = ["/ping": "", "/health": "", "/health_generate": ""]
+        if arguments.flags.has("--enable-metrics") { pages["/metrics"] = metricsPage }
+        let page = request.method == .get ? pages[request.path] : nil
+        responder.respond(.text(page ?? "", status: page == nil ? .notFound : .ok))
     }
 
     private func injectFault(_ body: [UInt8]) -> HTTPResponse {
@@ -437,7 +473,7 @@ public final class EngineInstance {
             return .text("the body must be {\"fault\": …}\n", status: .badRequest)
         }
         guard canTakeWhileRunning(fault) else {
-            return .text("\(name) is too late for a running engine\n", status: .conflict)
+            return .text("\(name) has no effect on this rank now\n", status: .conflict)
         }
         take(fault)
         return .text("")

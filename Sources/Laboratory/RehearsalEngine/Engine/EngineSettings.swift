@@ -40,6 +40,8 @@ struct EngineSettings: Sendable {
     let prefillTime, transferTime: Duration
     /// The number of tokens that fit into the whole memory. The cache gets the share `--mem-fraction-static` of it.
     let memoryTokens: Double
+    /// Whether the answer depends on the place of every device. That of a real engine depends only on its weights.
+    let marksAnswers: Bool
     let faults: [TargetedFault]
     /// Whether rank 0 orders the end of the other ranks after SIGTERM. Older versions of SGLang do not.
     let endsInOrder: Bool
@@ -77,6 +79,11 @@ struct EngineSettings: Sendable {
         prefillTime = try seconds("GLM_REHEARSAL_PREFILL_SECONDS", 0)
         transferTime = try seconds("GLM_REHEARSAL_TRANSFER_SECONDS", 0)
         memoryTokens = try seconds("GLM_REHEARSAL_MEMORY_TOKENS", 1e9).inSeconds
+        let answer = environment["GLM_REHEARSAL_ANSWER"] ?? "placement"
+        guard ["placement", "weights"].contains(answer) else {
+            throw .check("GLM_REHEARSAL_ANSWER is '\(answer)', not placement or weights")
+        }
+        marksAnswers = answer == "placement"
         let entries = environment["GLM_REHEARSAL_FAULT", default: ""].split(separator: ",")
         faults = try entries.map(TargetedFault.init)
         let version = environment["GLM_REHEARSAL_SGLANG"].flatMap { Version($0) }

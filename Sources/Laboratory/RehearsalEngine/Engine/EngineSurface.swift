@@ -19,6 +19,7 @@ final class EngineSurface {
     private var requestCount = 0
     /// The requests that a fault holds back, by their numbers. Nil without such a fault.
     private var held: [Int: GenerationReply]?
+    private var isBusy = false
     private var arguments: EngineArguments { service.arguments }
 
     init(_ service: GenerationService) {
@@ -34,6 +35,7 @@ final class EngineSurface {
         case (.get, _): responder.respond(document(request.path) ?? notFound)
         case (.post, "/flush_cache"): responder.respond(.text("Cache flushed.\n"))
         case (.post, "/abort_request"): responder.respond(abort(request))
+        case (.post, "/update_weights_from_disk"): responder.respond(updateWeights(request))
         default: responder.respond(notFound)
         }
     }
@@ -52,6 +54,9 @@ final class EngineSurface {
                 if self?.openCount == 0 { self?.onIdle?() }
             }
             guard held != nil else { return service.serve(reply) }
+            if isBusy {
+                service.load.receive(reply) { [service] in service.load.move(reply, to: .waiting) }
+            }
             held?[requestCount] = reply
             reply.onEnd.append { [weak self, requestCount] in self?.held?[requestCount] = nil }
         } catch {
@@ -63,30 +68,19 @@ final class EngineSurface {
     func holdRequests(isBusy: Bool) {
         held = held ?? [:]
         guard isBusy else { return }
+        self.isBusy = true
+        service.load.ranks[0].requests[.running, default: 0] += 1
         _ = service.inference.start(
             ToySequence(prompt: "busy", tokenLimit: 1_000_000), requestID: "busy"
-        ) { _ in }
+        ) { [load = service.load] _ in load.ranks[0].decodeSteps += 1 }
     }
 
-    /// An open request that is not computed waits for the transfer of its cache.
-    private var loads: JSONValue {
-        let prompts = service.load.prompts
-        let running = service.inference.runningCount + prompts.running
-        let heldCount = held?.count ?? 0
-        let queued = (running > 0 ? heldCount : 0) + prompts.waiting
-        let transfers = max(0, openCount - heldCount - running - prompts.waiting)
-        let expected = arguments.role == .decode ? transfers : 0
-        let rank: JSONValue = [
-            "dp_rank": 0, "num_running_reqs": running.json,
-            "num_waiting_reqs": (queued + expected).json,
-            "num_used_tokens": 0, "queues": ["waiting": queued.json],
-            "decode_moments": [service.inference.decodeSteps.json],
-            "disaggregation": [
-                "prefill_inflight_queue_reqs": (transfers - expected).json,
-                "decode_transfer_queue_reqs": expected.json,
-            ],
-        ]
-        return ["loads": [rank]]
+    private func updateWeights(_ request: HTTPRequest) -> HTTPResponse {
+        guard let path = try? JSONValue(parsing: request.body)["model_path"]?.stringValue else {
+            return .text("model_path is needed\n", status: .badRequest)
+        }
+        service.inference.otherWeights = path == arguments.modelPath ? nil : path
+        return .json(["success": true])
     }
 
     private var unavailable: HTTPResponse { .text("", status: .serviceUnavailable) }
@@ -97,7 +91,7 @@ final class EngineSurface {
 
     private func health(_ responder: HTTPResponder) {
         guard state == .ready else { return responder.respond(unavailable) }
-        service.inference.probe(within: service.settings.healthTimeout) { [unavailable] isHealthy in
+        service.health.run(within: service.settings.healthTimeout) { [unavailable] isHealthy in
             responder.respond(isHealthy ? .text("") : unavailable)
         }
     }
@@ -119,20 +113,20 @@ final class EngineSurface {
         case "/server_info", "/get_server_info": .json(serverInfo)
         case "/v1/models": .json(models)
         case "/flush_cache": .text("Cache flushed.\n")
-        case "/v1/loads": .json(loads)
+        case "/v1/loads": .json(service.load.loads())
         case "/get_load" where !service.settings.isAtLeastVersion1:
             .json([["dp_rank": 0, "num_reqs": openCount.json, "num_waiting_reqs": 0]])
         case "/metrics" where arguments.flags.has("--enable-metrics"):
             HTTPResponse(
                 .ok, headers: ["Content-Type": "text/plain; version=0.0.4"],
-                body: Array(service.load.page(decodedTokens: service.inference.decodeSteps).utf8))
+                body: Array(service.load.page(ofNode: 0).utf8))
         default: nil
         }
     }
 
     private var modelInfo: JSONValue {
         [
-            "model_path": arguments.modelPath.json,
+            "model_path": (service.inference.otherWeights ?? arguments.modelPath).json,
             "tokenizer_path": arguments.modelPath.json, "is_generation": true,
             "preferred_sampling_params": .null, "weight_version": "rehearsal",
         ]
@@ -164,7 +158,7 @@ final class EngineSurface {
             "disaggregation_bootstrap_port": JSONValue(Int(arguments.bootstrapPort)),
             "context_length": arguments.contextLength.json,
             "status": .string(state == .ready ? "ready" : "starting"),
-            "internal_states": [["running": JSONValue(service.inference.runningCount)]],
+            "internal_states": [["running": JSONValue(openCount)]],
             "version": "rehearsal",
         ]
     }

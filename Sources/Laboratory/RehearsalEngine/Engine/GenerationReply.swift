@@ -10,6 +10,11 @@ final class GenerationReply {
     let promptTokens: Int
     /// Gets the sequence after each of its tokens.
     var onToken: (ToySequence) -> Void = { _ in }
+    /// Called if the client leaves before the end.
+    var onAbandoned: () -> Void = {}
+    /// Its data parallel rank, and its place there. The stage is nil outside of the scheduler.
+    var rank = 0
+    var stage: RequestStage?
     /// These run when the response ends.
     var onEnd: [() -> Void] = []
     private(set) var isOver = false
@@ -32,7 +37,11 @@ final class GenerationReply {
             "id": requestID.json, "object": request.dialect == .chat ? chat : "text_completion",
             "created": .integer(time.millisecondsSinceEpoch / 1000), "model": model.json,
         ]
-        responder.onClosed { [weak self] in self?.end() }
+        responder.onClosed { [weak self] in
+            guard let self, !isOver else { return }
+            onAbandoned()
+            end()
+        }
     }
 
     /// Takes the sequence after each of its tokens.
@@ -43,9 +52,13 @@ final class GenerationReply {
         if sequence.isComplete { finish(sequence.tokens) }
     }
 
+    private func openStream() {
+        stream = responder.stream(headers: ["Content-Type": "text/event-stream; charset=utf-8"])
+    }
+
     private func sendNewest(of tokens: [UInt64]) {
         if stream == nil {
-            stream = responder.stream(headers: ["Content-Type": "text/event-stream; charset=utf-8"])
+            openStream()
             if request.dialect == .chat {
                 send(choice(["delta": ["role": "assistant", "content": ""]], isLast: false))
             }
@@ -74,7 +87,9 @@ final class GenerationReply {
         }
     }
 
+    /// A stream has the status 200 even if it fails before its first token.
     func fail(_ message: String) {
+        if request.isStreamed, stream == nil, !isOver { openStream() }
         end(
             with: RequestError(status: 500, message: message).document, status: .internalServerError
         )
@@ -111,6 +126,7 @@ final class GenerationReply {
                 "id": .string(requestID), "finish_reason": reason,
                 "prompt_tokens": JSONValue(promptTokens),
                 "completion_tokens": JSONValue(tokens.count), "cached_tokens": 0,
+                "dp_rank": JSONValue(rank),
             ],
         ]
     }

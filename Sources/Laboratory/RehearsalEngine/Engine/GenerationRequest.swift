@@ -41,6 +41,8 @@ struct GenerationRequest: Hashable, Sendable {
     /// Whether the request counts in the metrics of the HTTP server.
     let logsMetrics: Bool
     let requestID: String?
+    /// The data parallel rank that the client demands.
+    let routedRank: Int?
     let bootstrap: BootstrapAddress?
 
     /// - Throws: the error in the request.
@@ -61,6 +63,7 @@ struct GenerationRequest: Hashable, Sendable {
         wantsUsage = body["stream_options"]?["include_usage"]?.boolValue ?? false
         logsMetrics = body["log_metrics"]?.boolValue ?? true
         requestID = body["rid"]?.stringValue
+        routedRank = body["routed_dp_rank"]?.integerValue.map { Int($0) }
         bootstrap = try Self.bootstrap(body)
     }
 

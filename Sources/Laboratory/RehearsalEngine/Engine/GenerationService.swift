@@ -13,6 +13,8 @@ struct GenerationService {
     let inference: Inference
     let bootstrap: BootstrapServer
     let load: LoadModel
+    let children: ChildProcesses
+    let health: HealthCheck
     let partners: TransferPartners
     let log: EngineLog
     /// The transfer stores in which this engine has been registered. Empty if it needs none.
@@ -35,21 +37,46 @@ struct GenerationService {
         guard arguments.role == .mixed || needsNoDecode || generation.bootstrap != nil else {
             throw .bad("Disaggregated request received without bootstrap room id.")
         }
+        guard (0..<arguments.attentionRanks).contains(generation.routedRank ?? 0) else {
+            throw .bad("routed_dp_rank must be from 0 to \(arguments.attentionRanks - 1)")
+        }
         return generation
     }
 
     func serve(_ reply: GenerationReply) {
-        let request = reply.request
         load.measure(reply)
+        children.controller.pass { load.receive(reply) { schedule(reply) } }
+    }
+
+    private func schedule(_ reply: GenerationReply) {
+        let request = reply.request
         switch (arguments.role, request.bootstrap) {
         case (.prefill, let address?):
+            load.move(reply, to: .bootstrap)
             run(reply, ToySequence(prompt: request.prompt, tokenLimit: 1)) {
                 offer($0, reply, room: address.room)
             }
         case (.decode, let address?): load.reserveRoom(for: reply) { decode(reply, address) }
         default:
             let sequence = ToySequence(prompt: request.prompt, tokenLimit: request.tokenLimit)
-            load.reserveRoom(for: reply) { load.compute(reply) { run(reply, sequence, reply.add) } }
+            load.reserveRoom(for: reply) { load.compute(reply) { generate(reply, sequence) } }
+        }
+    }
+
+    private func generate(_ reply: GenerationReply, _ sequence: ToySequence) {
+        load.joinBatch(reply) {
+            // The client has not yet got a token that came with the cache.
+            if !sequence.tokens.isEmpty { output(sequence, reply) }
+            if !sequence.isComplete, !reply.isOver { run(reply, sequence) { output($0, reply) } }
+        }
+    }
+
+    private func output(_ sequence: ToySequence, _ reply: GenerationReply) {
+        if sequence.tokens.count > 1 { load.ranks[reply.rank].decodeSteps += 1 }
+        if sequence.isComplete { load.release(reply) }
+        children.detokenizer.pass {
+            health.heardOutput()
+            reply.add(sequence)
         }
     }
 
@@ -69,18 +96,20 @@ struct GenerationService {
         }
         reply.onEnd += [limit.cancel, { bootstrap.withdraw(room: room) }]
         let handOver = HandOver(cache: sequence.cache, sender: partners.own, stores: stores())
+        func fail(_ error: String) {
+            log("ERROR \(error)")
+            bootstrap.send(.text(error, status: .internalServerError), room: room)
+            reply.fail("Prefill transfer failed: \(error)")
+        }
         // As in SGLang, a prompt enters the queue of prefill only after decode has reserved room for it.
-        bootstrap.offer(room: room) { decode in
+        bootstrap.offer(room: room) { session in
             limit.cancel()
-            if let error = partners.meet(decode) {
-                log("ERROR \(error)")
-                bootstrap.send(.text(error, status: .internalServerError), room: room)
-                return reply.fail("Prefill transfer failed: \(error)")
-            }
+            if let error = partners.meet(session.decode) { return fail(error) }
             load.compute(reply) {
                 load.transfer(reply) {
+                    if let error = partners.write(to: session) { return fail(error) }
                     bootstrap.send(.json(handOver.json), room: room)
-                    reply.add(sequence)
+                    output(sequence, reply)
                 }
             }
         }
@@ -91,6 +120,7 @@ struct GenerationService {
         func fail(_ why: String) { reply.fail("Decode transfer failed: \(why)") }
         func send(_ request: HTTPClientRequest, then next: @escaping ([UInt8]) -> Void) {
             client.send(request) { result in
+                guard !reply.isOver else { return }
                 switch result {
                 case .success(let response) where response.status.isSuccess: next(response.body)
                 case .success(let response):
@@ -99,11 +129,13 @@ struct GenerationService {
                 }
             }
         }
+        load.move(reply, to: .transfer)
+        let session = TransferSession(decode: partners.own, rank: reply.rank)
         let server = "http://\(address.endpoint)"
         let anyRank = "prefill_dp_rank=-1&prefill_cp_rank=-1&target_tp_rank=-1&target_pp_rank=-1"
         send(HTTPClientRequest(.get, "\(server)/route?\(anyRank)", timeout: .seconds(5))) { _ in
             let url = "\(server)/kv?room=\(address.room)"
-            send(.json(.post, url, partners.own.json, timeout: settings.waitingTimeout)) { body in
+            send(.json(.post, url, session.json, timeout: settings.waitingTimeout)) { body in
                 guard let prompt = try? HandOver(json: JSONValue(parsing: body)),
                     prompt.cache.isValid
                 else { return fail("the prompt cannot be read") }
@@ -116,9 +148,7 @@ struct GenerationService {
                 if let error = partners.meet(prompt.sender) { return fail(error) }
                 let sequence = ToySequence(
                     continuing: prompt.cache, tokenLimit: reply.request.tokenLimit)
-                // The client has not yet got the token that came with the cache.
-                reply.add(sequence)
-                if !reply.isOver { run(reply, sequence, reply.add) }
+                generate(reply, sequence)
             }
         }
     }

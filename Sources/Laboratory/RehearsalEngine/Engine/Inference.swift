@@ -10,27 +10,21 @@ final class Inference {
         let requestID: String
         let onToken: (ToySequence?) -> Void
         var nextToken: LoopTimer?
-        var deadline: LoopTimer?
     }
-
-    private static let healthCheck = "HEALTH_CHECK"
 
     private let loop: Loop
     private let fabric: ForwardFabric
     private let settings: EngineSettings
     private var runs: [Int: Run] = [:]
     private var lastRun = 0
-    /// The number of generated tokens, without the first token of each sequence.
-    private(set) var decodeSteps = 0
+    /// The weights that have replaced those of the start. They change every later token.
+    var otherWeights: String?
 
     init(_ loop: Loop, _ fabric: ForwardFabric, _ settings: EngineSettings) {
         self.loop = loop
         self.fabric = fabric
         self.settings = settings
     }
-
-    /// A health check needs no decode step, so it is never part of the running batch.
-    var runningCount: Int { runs.values.count { $0.requestID != Self.healthCheck } }
 
     /// Starts a sequence and returns the number of the run. `onToken` gets the sequence after every token, or nil if it
     /// was aborted.
@@ -52,18 +46,13 @@ final class Inference {
         }
     }
 
-    /// Generates one token on all ranks, for a health check. `completion` gets true if the token came in time.
-    func probe(within limit: Duration, completion: @escaping (Bool) -> Void) {
-        let sequence = ToySequence(prompt: "health", tokenLimit: 1)
-        let run = start(sequence, requestID: Self.healthCheck) { completion($0 != nil) }
-        runs[run]?.deadline = loop.after(limit) { [weak self] in self?.abort(run) }
-    }
-
     private func advance(_ number: Int) {
         guard let work = runs[number]?.sequence.work(in: fabric.shape) else { return }
         fabric.scatter(.layer, work) { [weak self] outputs in
             guard let self, var run = runs[number] else { return }
-            let isToken = run.sequence.finishLayer(outputs)
+            let change = otherWeights.map { Int32($0.utf8.fnv1a % 251) + 1 }
+            let isToken = run.sequence.finishLayer(
+                change.map { by in outputs.map { $0 &+ by } } ?? outputs)
             let tokenInterval = settings.tokenInterval + settings.batchTime * (runs.count - 1)
             if isToken, tokenInterval > .zero {
                 run.nextToken = loop.after(tokenInterval) { [weak self] in self?.advance(number) }
@@ -71,9 +60,7 @@ final class Inference {
                 loop.soon { [weak self] in self?.advance(number) }
             }
             runs[number] = run.sequence.isComplete ? nil : run
-            guard isToken else { return }
-            if run.sequence.tokens.count > 1 { decodeSteps += 1 }
-            run.onToken(run.sequence)
+            if isToken { run.onToken(run.sequence) }
         }
     }
 }

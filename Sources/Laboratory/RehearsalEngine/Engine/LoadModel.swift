@@ -1,5 +1,5 @@
-// A simple model of the time and the memory that requests need, and SGLang's metrics about it. Prefill computes one
-// prompt at a time, and the network carries one cache at a time. A request has its room in the cache until it ends.
+// A simple model of the time and the memory that requests need. Prefill computes one prompt at a time, in chunks. The
+// network carries one cache at a time. The data parallel ranks share the cache, and each has its own running batch.
 
 import Base
 import EventLoop
@@ -20,15 +20,12 @@ private final class Resource {
         self.capacity = capacity
     }
 
-    var grantedCount: Int { granted.count }
-    var waitingCount: Int { waiting.count }
     var usage: Double { used / capacity }
     private var used: Double { granted.reduce(0) { $0 + $1.amount } }
 
-    /// The share is released at the latest when the reply ends. A claim above the capacity gets the whole capacity.
+    /// A claim above the capacity gets the whole capacity.
     func claim(_ amount: Double, for reply: GenerationReply, onGranted: @escaping () -> Void) {
         waiting.append(Claim(reply: reply, amount: min(amount, capacity), onGranted: onGranted))
-        reply.onEnd.append { [weak self] in self?.release(reply) }
         grant()
     }
 
@@ -51,121 +48,226 @@ final class LoadModel {
     private let loop: Loop
     private let arguments: EngineArguments
     private let settings: EngineSettings
+    private let fabric: ForwardFabric
     private let dies = Resource(capacity: 1)
     private let network = Resource(capacity: 1)
     private let cache: Resource
-    /// The requests that have their first token.
-    private var generating = 0
-    /// The counters of the HTTP server and of the scheduler by name, and the seconds by stage.
+    private let batches: [Resource]
+    /// Closed while a chunk of a prompt is computed.
+    private let passes = Gate()
+    private var nextRank = 0
+    /// The counters of the HTTP server by name.
     private var server: [String: Double] = [:]
-    private var scheduler: [String: Double] = [:]
-    private var stages: [String: Double] = [:]
+    private var snapshot: (time: WallTime, ranks: [RankLoad])
+    private var isInRound = false
+    var ranks: [RankLoad]
 
-    init(_ loop: Loop, _ arguments: EngineArguments, _ settings: EngineSettings) {
+    init(
+        _ loop: Loop, _ arguments: EngineArguments, _ settings: EngineSettings,
+        _ fabric: ForwardFabric
+    ) {
         self.loop = loop
         self.arguments = arguments
         self.settings = settings
+        self.fabric = fabric
         let share = arguments.flags.uses("--mem-fraction-static").last?.first.flatMap { Double($0) }
         cache = Resource(capacity: max(1, settings.memoryTokens * (share ?? 1)))
+        ranks = Array(repeating: RankLoad(), count: arguments.attentionRanks)
+        batches = ranks.map { _ in Resource(capacity: Double(arguments.runningLimit)) }
+        snapshot = (loop.wallTime, ranks)
     }
 
-    /// The prompts that are computed, and those that wait for it.
-    var prompts: (running: Int, waiting: Int) { (dies.grantedCount, dies.waitingCount) }
+    /// Requests that only wait for the other engine do not count.
+    var isBusy: Bool { ranks.contains { $0.count(.waiting, .computing, .running) > 0 } }
+
+    /// Runs the action when all schedulers respond and the current pass is over.
+    func betweenPasses(_ action: @escaping () -> Void) {
+        fabric.synchronize { [weak self] in self?.passes.pass(action) }
+    }
 
     // MARK: - The steps of a request
 
+    /// Gives the request to a data parallel rank.
+    func receive(_ reply: GenerationReply, then next: @escaping () -> Void) {
+        reply.rank = reply.request.routedRank ?? takeTurn()
+        fabric.synchronize { [weak self] in
+            guard !reply.isOver else { return }
+            reply.onEnd.append { self?.end(reply) }
+            next()
+        }
+    }
+
+    /// Every policy is round robin, but a full rank loses its turn. Some published ranks run only one request. There a
+    /// short chat would wait for a long one, and a test of the agent would count that as an outage.
+    private func takeTurn() -> Int {
+        let turns = ranks.indices.map { (nextRank + $0) % ranks.count }
+        let rank = turns.first { ranks[$0].count(.running) < arguments.runningLimit } ?? nextRank
+        nextRank = (rank + 1) % ranks.count
+        return rank
+    }
+
+    func move(_ reply: GenerationReply, to stage: RequestStage?) {
+        for case (let stage?, let sign) in [(reply.stage, -1), (stage, 1)] {
+            ranks[reply.rank].requests[stage, default: 0] += sign
+            if stage.usesCache { ranks[reply.rank].usedTokens += sign * reply.promptTokens }
+        }
+        reply.stage = stage
+    }
+
     func reserveRoom(for reply: GenerationReply, then next: @escaping () -> Void) {
-        let start = loop.now
+        let (start, isDecode) = (loop.now, arguments.role == .decode)
+        move(reply, to: isDecode ? .prealloc : .waiting)
         cache.claim(Double(reply.promptTokens + reply.request.tokenLimit), for: reply) { [self] in
-            if arguments.role == .decode {
-                scheduler["kv_transfer_alloc_ms_sum", default: 0] += seconds(since: start) * 1000
+            if isDecode {
+                add(seconds(since: start) * 1000, to: "kv_transfer_alloc_ms_sum", reply)
             } else {
-                scheduler["queue_time_seconds_sum", default: 0] += seconds(since: start)
+                add(seconds(since: start), to: "queue_time_seconds_sum", reply)
             }
             next()
         }
     }
 
+    func joinBatch(_ reply: GenerationReply, then next: @escaping () -> Void) {
+        wait(for: batches[reply.rank], reply, toBe: .running, then: next)
+    }
+
     func compute(_ reply: GenerationReply, then next: @escaping () -> Void) {
-        use(dies, for: reply, settings.prefillTime) { [self] waited, used in
-            scheduler["queue_time_seconds_sum", default: 0] += waited
-            stages["prefill_forward", default: 0] += used
-            next()
+        renewSnapshot()
+        wait(for: dies, reply, toBe: .computing) { [self] in
+            let start = loop.now
+            computeChunks(reply, tokens: reply.promptTokens) { [self] in
+                ranks[reply.rank].stageSeconds["prefill_forward", default: 0] += seconds(
+                    since: start)
+                move(reply, to: nil)
+                dies.release(reply)
+                next()
+            }
         }
     }
 
     func transfer(_ reply: GenerationReply, then next: @escaping () -> Void) {
-        use(network, for: reply, settings.transferTime) { [self] waited, used in
-            stages["prefill_transfer_kv_cache", default: 0] += waited + used
+        let start = loop.now
+        move(reply, to: .inflight)
+        network.claim(1, for: reply) { [self] in
+            delay(reply, by: settings.transferTime * reply.promptTokens) { [self] in
+                let stage = "prefill_transfer_kv_cache"
+                ranks[reply.rank].stageSeconds[stage, default: 0] += seconds(since: start)
+                next()
+            }
+        }
+    }
+
+    /// The scheduler is done with the request. Its answer may still wait for the detokenizer.
+    func release(_ reply: GenerationReply) {
+        if reply.stage == .computing { passes.isOpen = true }
+        move(reply, to: nil)
+        for resource in [dies, network, batches[reply.rank], cache] { resource.release(reply) }
+    }
+
+    /// SGLang counts every end as a request. It counts a failed transfer also if the client has left meanwhile.
+    private func end(_ reply: GenerationReply) {
+        let isInTransfer = reply.stage == .transfer || reply.stage == .inflight
+        release(reply)
+        fabric.synchronize { [weak self] in
+            if reply.request.logsMetrics { self?.server["num_requests_total", default: 0] += 1 }
+            if isInTransfer { self?.add(1, to: "num_transfer_failed_reqs_total", reply) }
+        }
+    }
+
+    private func wait(
+        for resource: Resource, _ reply: GenerationReply, toBe stage: RequestStage,
+        then next: @escaping () -> Void
+    ) {
+        let arrival = loop.now
+        move(reply, to: .waiting)
+        resource.claim(1, for: reply) { [self] in
+            add(seconds(since: arrival), to: "queue_time_seconds_sum", reply)
+            move(reply, to: stage)
             next()
         }
     }
 
-    private func use(
-        _ resource: Resource, for reply: GenerationReply, _ timePerToken: Duration,
-        then next: @escaping (_ waitedSeconds: Double, _ usedSeconds: Double) -> Void
+    private func computeChunks(
+        _ reply: GenerationReply, tokens: Int, then next: @escaping () -> Void
     ) {
-        guard timePerToken > .zero else { return next(0, 0) }
-        let arrival = loop.now
-        resource.claim(1, for: reply) { [self] in
-            let start = loop.now
-            let timer = loop.after(timePerToken * reply.promptTokens) { [self] in
-                resource.release(reply)
-                next((start - arrival).inSeconds, seconds(since: start))
+        guard tokens > 0 else { return next() }
+        let chunk = min(tokens, arguments.chunkTokens)
+        passes.isOpen = false
+        delay(reply, by: settings.prefillTime * chunk) { [self] in
+            fabric.synchronize { [weak self] in
+                guard let self, !reply.isOver else { return }
+                passes.isOpen = true
+                snapshot = (loop.wallTime, ranks)
+                // SGLang counts a pass only after it has taken the snapshot.
+                ranks[reply.rank].prefillTokens += chunk
+                computeChunks(reply, tokens: tokens - chunk, then: next)
             }
-            reply.onEnd.append(timer.cancel)
         }
+    }
+
+    private func delay(_ reply: GenerationReply, by time: Duration, then next: @escaping () -> Void)
+    {
+        reply.onEnd.append(loop.after(time, next).cancel)
+    }
+
+    private func add(_ value: Double, to counter: String, _ reply: GenerationReply) {
+        ranks[reply.rank].counters[counter, default: 0] += value
     }
 
     private func seconds(since start: Instant) -> Double { (loop.now - start).inSeconds }
 
-    // MARK: - Metrics
+    // MARK: - Loads and metrics
 
-    /// Measures the tokens of a request that has just arrived.
+    /// Begins a round of the schedulers' loop. The snapshot stays as it is until that round is complete.
+    func beginRound() {
+        guard !isInRound else { return }
+        isInRound = true
+        betweenPasses { [weak self] in
+            self?.isInRound = false
+            self?.renewSnapshot()
+        }
+    }
+
+    private func renewSnapshot() {
+        if !isInRound, passes.isOpen { snapshot = (loop.wallTime, ranks) }
+    }
+
+    /// The answer of `/v1/loads`.
+    func loads() -> JSONValue {
+        renewSnapshot()
+        let ranks = snapshot.ranks.enumerated().map { $1.document(rank: $0, at: snapshot.time) }
+        return ["loads": .array(ranks)]
+    }
+
+    /// Measures a request that has just arrived at the HTTP server.
     func measure(_ reply: GenerationReply) {
         guard reply.request.logsMetrics else { return }
+        reply.onAbandoned = { self.server["num_aborted_requests_total", default: 0] += 1 }
+        guard arguments.role != .prefill else { return }
         var last = loop.now
-        reply.onToken = { [self, unowned reply] sequence in
-            if sequence.isComplete { server["num_requests_total", default: 0] += 1 }
-            guard arguments.role != .prefill else { return }
+        reply.onToken = { [self] sequence in
             let isFirst = sequence.tokens.count == 1
             let name = isFirst ? "time_to_first_token_seconds" : "inter_token_latency_seconds"
             server["\(name)_count", default: 0] += 1
             server["\(name)_sum", default: 0] += seconds(since: last)
             last = loop.now
-            guard isFirst else { return }
-            generating += 1
-            reply.onEnd.append { self.generating -= 1 }
         }
     }
 
-    /// The answer of the metrics endpoint. As in SGLang, every tensor rank repeats the times of the stages.
-    func page(decodedTokens: Int) -> String {
-        var gauges = ["num_running_reqs": generating]
-        if arguments.role == .decode {
-            gauges["num_decode_prealloc_queue_reqs"] = cache.waitingCount
-            gauges["num_decode_transfer_queue_reqs"] = cache.grantedCount - generating
-        } else {
-            gauges["num_queue_reqs"] = cache.waitingCount + dies.waitingCount
-            gauges["num_prefill_inflight_queue_reqs"] = network.waitingCount + network.grantedCount
+    /// The answer of `/metrics` on a node. It has the node's own schedulers of the first pipeline stage.
+    func page(ofNode node: Int) -> String {
+        let (shape, model) = (arguments.shape, "model_name=\"\(arguments.servedModelName)\"")
+        var lines = node == 0 ? server.map { "\($0){\(model)} \($1)" } : []
+        for tensor in 0..<shape.tensorParallel where shape.node(ofDevice: tensor) == node {
+            let (rank, place) = tensor.quotientAndRemainder(
+                dividingBy: shape.tensorParallel / ranks.count)
+            let own = ranks.count > 1 ? "dp_rank=\"\(rank)\"," : ""
+            let labels = "\(own)\(model),pp_rank=\"0\",tp_rank=\"\(tensor)\""
+            lines += ranks[rank].repeatedMetrics(labels: labels)
+            guard place == 0 else { continue }
+            lines +=
+                ranks[rank].ownMetrics(labels: labels) + ["token_usage{\(labels)} \(cache.usage)"]
         }
-        func line(_ name: String, _ value: Double, rank: Int? = 0, _ label: String = "") -> String {
-            let ranks = rank.map { ",pp_rank=\"0\",tp_rank=\"\($0)\"" } ?? ""
-            return
-                "sglang:\(name){model_name=\"\(arguments.servedModelName)\"\(ranks)\(label)} \(value)\n"
-        }
-        var lines = server.map { line($0.key, $0.value, rank: nil) }
-        lines += gauges.map { line($0.key, Double($0.value)) }
-        lines.append(line("token_usage", cache.usage))
-        lines.append(line("realtime_tokens_total", Double(decodedTokens), ",mode=\"decode\""))
-        for rank in 0..<min(arguments.shape.tensorParallel, arguments.shape.devicesPerNode) {
-            lines += scheduler.map { line($0.key, $0.value, rank: rank) }
-            lines += stages.map {
-                line(
-                    "per_stage_req_latency_seconds_sum", $0.value, rank: rank,
-                    ",stage=\"\($0.key)\"")
-            }
-        }
-        return lines.sorted().joined()
+        return lines.sorted().map { "sglang:\($0)\n" }.joined()
     }
 }

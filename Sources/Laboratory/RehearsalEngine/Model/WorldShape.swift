@@ -32,7 +32,8 @@ public struct WorldShape: Hashable, Sendable {
         role = mode.flatMap(Role.init(rawValue:)) ?? .mixed
         tensorParallel = try flags.size("--tp-size/--tensor-parallel-size/--tp")
         pipelineParallel = try flags.size("--pp-size/--pipeline-parallel-size/--pp")
-        dataParallel = try flags.size("--dp-size/--data-parallel-size/--dp")
+        dataParallel = try flags.size(
+            flags.has("--attn-dp-size") ? "--attn-dp-size" : "--dp-size/--data-parallel-size/--dp")
         attentionContextParallel = try flags.size(
             "--attn-cp-size/--attention-context-parallel-size")
         let experts = try flags.size("--ep-size/--expert-parallel-size/--ep")

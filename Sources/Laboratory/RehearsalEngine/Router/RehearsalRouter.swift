@@ -1,6 +1,5 @@
 // A small router that replaces sglang_router. It has the endpoints that operators' tools use (sglang-router 0.3.2). It
-// works faster: it checks workers every second, and four times a second until they are healthy. One successful check is
-// enough.
+// works faster: it checks workers every second, and four times a second until they are healthy.
 
 import Base
 public import EventLoop

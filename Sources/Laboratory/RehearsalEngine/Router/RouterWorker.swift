@@ -6,16 +6,14 @@ import Base
 final class RouterWorker {
     let id: String
     let address: WorkerAddress
-    var isHealthy: Bool { hasBeenHealthy && failures < Self.failureLimit }
+    private(set) var isHealthy = false
     private(set) var hasBeenHealthy = false
     let addedAt: Instant
     /// The number of its current requests.
     var load = 0
     var isBeingChecked = false
-    private var failures = 0
-
-    /// After this number of failed checks in a row, a worker is unhealthy.
-    private static let failureLimit = 2
+    /// The checks in a row that contradict `isHealthy`.
+    private var contradictions = 0
 
     init(id: String, address: WorkerAddress, addedAt: Instant) {
         self.id = id
@@ -23,13 +21,13 @@ final class RouterWorker {
         self.addedAt = addedAt
     }
 
-    /// Records the result of a check.
+    /// Records the result of a check. Two in a row change the health. A new worker needs only one.
     /// - Returns: whether its health has changed.
     func checked(_ answered: Bool) -> Bool {
-        let before = isHealthy
-        failures = answered ? 0 : failures + 1
-        hasBeenHealthy = hasBeenHealthy || answered
-        return before != isHealthy
+        contradictions = answered == isHealthy ? 0 : contradictions + 1
+        guard contradictions >= (hasBeenHealthy ? 2 : 1) else { return false }
+        (isHealthy, hasBeenHealthy, contradictions) = (answered, true, 0)
+        return true
     }
 
     var document: JSONValue {

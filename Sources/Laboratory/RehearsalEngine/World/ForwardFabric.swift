@@ -13,16 +13,32 @@ final class ForwardFabric {
     var onRefusal: (String) -> Void = { _ in }
 
     private let nodeRank: Int
+    private let schedulers: Gate
     private let marks: [UInt64]
     private let send: (RankFrame, _ rank: Int) -> Void
     private var lastTag: UInt32 = 0
     private var waiting: [UInt32: (count: Int, completion: Completion)] = [:]
 
-    init(_ shape: WorldShape, nodeRank: Int, send: @escaping (RankFrame, Int) -> Void) {
+    init(
+        _ shape: WorldShape, nodeRank: Int, marksAnswers: Bool, schedulers: Gate,
+        send: @escaping (RankFrame, Int) -> Void
+    ) {
         self.shape = shape
         self.nodeRank = nodeRank
         self.send = send
-        marks = shape.marks
+        self.schedulers = schedulers
+        marks = shape.marks.map { marksAnswers ? $0 : 0 }
+    }
+
+    /// A collective operation without work. `completion` is called when all nodes have taken part.
+    func synchronize(completion: @escaping () -> Void) {
+        var missing = shape.nodes.count
+        for node in shape.nodes.indices {
+            ask(node, .experts, []) { _ in
+                missing -= 1
+                if missing == 0 { completion() }
+            }
+        }
     }
 
     /// Lets all nodes of the stage do their part of the work. `completion` gets the outputs in the order of the work.
@@ -74,6 +90,11 @@ final class ForwardFabric {
         _ kind: RankFrame.Kind, _ work: [DeviceWork], completion: @escaping Completion
     ) {
         guard !isWedged else { return }
+        guard schedulers.isOpen else {
+            return schedulers.pass { [weak self] in
+                self?.compute(kind, work, completion: completion)
+            }
+        }
         if let device = work.first(where: { shape.node(ofDevice: $0.device) != nodeRank })?.device {
             return onRefusal(
                 "device rank \(device) was asked of node rank \(nodeRank), which does not hold it")

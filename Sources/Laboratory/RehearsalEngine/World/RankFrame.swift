@@ -61,11 +61,11 @@ struct RankFrame: Hashable, Sendable {
 /// The content of a control frame.
 struct RankMessage: Codable, Hashable {
     enum Kind: String, Codable {
-        case hello, refused, peers, meshed, go, loaded, shutdown, register, store
+        case hello, refused, peers, meshed, go, loaded, shutdown, register, store, metrics
     }
 
     let type: Kind
-    /// The sizes in `hello`, the reason in `refused`, the ID in `store`.
+    /// The sizes in `hello`, the reason in `refused`, the ID in `store`, the page in `metrics`.
     var text = ""
     var nodeRank = 0
     /// The address of the sender in `hello`, those of all ranks in `peers`.

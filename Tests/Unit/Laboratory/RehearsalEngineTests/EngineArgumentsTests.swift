@@ -105,7 +105,7 @@ import Testing
     @Test(
         arguments: [
             (nil, "--new-flag 1", "unrecognized arguments: --new-flag"),
-            (nil, "--cuda-graph-bs 8", nil), (nil, "--attn-dp-size 8", nil),
+            (nil, "--cuda-graph-bs 8", nil), (nil, "--tp 8 --attn-dp-size 8", nil),
             ("0.5.12.post1", "--attn-dp-size 8", "unrecognized arguments: --attn-dp-size"),
             ("0.5.23", "--cuda-graph-bs 8", "ambiguous option: --cuda-graph-bs could match "),
             ("0.5.1", "", "GLM_REHEARSAL_SGLANG is '0.5.1'"),

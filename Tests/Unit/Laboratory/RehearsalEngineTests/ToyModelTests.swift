@@ -66,7 +66,9 @@ private func permutations(_ elements: [Int]) -> [[Int]] {
         for rank in 0..<4 {
             for device in [0, 15, 16, 47, 63, 64] {
                 var (answers, refusals) = (0, 0)
-                let fabric = ForwardFabric(shape, nodeRank: rank) { _, _ in answers += 1 }
+                let fabric = ForwardFabric(
+                    shape, nodeRank: rank, marksAnswers: true, schedulers: Gate()
+                ) { _, _ in answers += 1 }
                 fabric.onRefusal = { _ in refusals += 1 }
                 fabric.receive(
                     RankFrame(.experts, tag: 1, [DeviceWork(device: device, value: .one)]), from: 0)
