@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <cstring>
 #include <sys/uio.h>
 #include <type_traits>
@@ -36,6 +37,8 @@ template <typename Info> void describe(const Slice &slice, Info &info) {
 }
 
 int32_t copy(void *source, void *destination, uint64_t size) {
+    // A test makes this file to let one write fail.
+    if (auto order = getenv("GLM_LAB_FAILED_WRITE"); order && unlink(order) == 0) return -1;
     auto address = reinterpret_cast<uint64_t>(destination);
     iovec from{source, size}, to{reinterpret_cast<void *>(address & ((1ULL << addressBits) - 1)), size};
     return process_vm_writev(owners[address >> addressBits], &from, 1, &to, 1, 0) == ssize_t(size) ? 0 : -1;

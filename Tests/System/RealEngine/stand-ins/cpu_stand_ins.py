@@ -1,10 +1,12 @@
 """Stand-ins for kernels that have no wheel for the CPU. SGLang imports them, and then computes with plain torch.
 
-Python loads this file in every process.
+Because of the .pth file beside it, Python loads this file in every process. Debian would hide a sitecustomize.py.
 """
 
 import importlib.abc
 import importlib.machinery
+import multiprocessing
+import os
 import sys
 import types
 
@@ -40,3 +42,8 @@ class Finder(importlib.abc.MetaPathFinder, importlib.abc.Loader):
 sys.meta_path.append(Finder())
 # The kernels of torchvision need torch for CUDA. Only this module fails without them.
 sys.modules["torchvision._meta_registrations"] = types.ModuleType("empty")
+
+if "GLM_LAB_SAVES_CPU" in os.environ:
+    # A spawned child would import torch and SGLang again.
+    multiprocessing.set_start_method("fork", force=True)
+    multiprocessing.set_start_method = lambda *_, **__: None
