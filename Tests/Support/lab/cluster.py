@@ -80,6 +80,7 @@ class Cluster(contextlib.ExitStack):
     """
 
     node_class = Node
+    keeps_logs = False
 
     def __init__(self, network, count=None, directory=None, **settings):
         super().__init__()
@@ -100,7 +101,7 @@ class Cluster(contextlib.ExitStack):
         wait_for("the end of all shims", lambda: not run("pgrep", "--full", pattern, check=False).stdout)
 
     def _remove_directory(self, error, *_):
-        if error:
+        if error or self.keeps_logs:
             print(f"    the logs are in {self.directory}", flush=True)
         else:
             shutil.rmtree(self.directory)

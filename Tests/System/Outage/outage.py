@@ -1,109 +1,158 @@
 #!/usr/bin/env python3
-"""Measures what a client sees when something fails or is changed, and compares it with the goals of scenarios.ini. Needs root.
+"""Measures what a client sees when something fails or is changed, and compares it with the goals of scenarios.ini.
 
-The time without an answer is the longest time between two complete short chats, so it is never less than half a second.
-The directory of a scenario that misses its goal is kept. It has the logs of the agents, the engines and the client.
+The directory of a scenario that fails is kept. It has the logs of the agents, the engines and the client.
 """
 
 import argparse
 import concurrent.futures
 import configparser
+import contextlib
 import json
-import os
 import pathlib
-import shutil
+import shlex
 import subprocess
 import sys
-import tempfile
+import threading
 import time
 
-from lab import LOAD_SECONDS, PORT, Lab, LabError, wait_for
-from scripts import ScriptLab
+from figures import CALM_SECONDS, goals_of, missed, seen_by_client
+from lab import Client, LabError, chat, poll, wait_for
+from lab.engines import ENGINES, Rehearsal, SGLang
+from lab.layouts import PASS_TOKENS
+from lab.network import isolated
+from lab.service import Service
+from lab.steps import Steps
+from scripts import ScriptService, ScriptSteps
 
-HERE = pathlib.Path(__file__).resolve().parent
-# A scenario ends when no chat has failed for CALM_SECONDS, but not before WATCH_SECONDS after its last step.
-CALM_SECONDS, WATCH_SECONDS, LIMIT_SECONDS = 8, 20, 90
-ROW = "{:7}{:62}{:>15}{:>7}{:>8}{:>8}   {}"
+SCENARIOS = pathlib.Path(__file__).resolve().with_name("scenarios.ini")
+# The exit codes of one scenario.
+HOLDS, MISSED, KNOWN = 0, 1, 3
 
 
-def measure(lab, scenario):
-    """Returns the seconds without an answer (None for never again), the loads, the failed chats and the ready groups."""
-    wait_for("the cluster to be ready", lab.is_ready, 180)
-    path = lab.directory / "client.jsonl"
-    with open(path, "ab") as file:
-        command = lab.network.inside("switch", sys.executable, str(HERE / "client.py"), lab.address, str(PORT))
-        client = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=file)
+def make_client(service, scenario):
+    """The client, and the seconds for which it waits for an answer. scenarios.ini describes the three clients."""
+    question = service.engine.question
+    service.set_times(token=0.25 if service.is_tiny else 0.05, prefill=scenario.getfloat("pass", 0) / PASS_TOKENS)
+    if "users" in scenario:
+        return Client(service.url, [question(scenario.getint("words"), 24)], scenario.getint("users"), pause=2, timeout=400), 0
+    if service.is_tiny:
+        return Client(service.url, [question(6, 24)], pause=2, timeout=30), 30
+    short = question(6, 20)
+    return Client(service.url, [short, question(6, 300)] + [short] * 18, pause=0.5, timeout=15), 15
 
-    def chats():
-        return [json.loads(line) for line in path.read_text().split("\n")[:-1]]
+
+@contextlib.contextmanager
+def watched(service):
+    """Yields a growing list of the time, `ready` and `serving` of the status."""
+    looks, is_over = [], threading.Event()
+
+    def look():
+        while not is_over.wait(1):
+            status = service.status()
+            looks.append((time.monotonic(), status.get("ready"), status.get("serving")))
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        looking = pool.submit(look)
+        try:
+            yield looks
+        finally:
+            is_over.set()
+        looking.result()
+
+
+def measure(service, steps, scenario):
+    """Returns the figures and their goals."""
+    client, timeout = make_client(service, scenario)
+    start_seconds = service.form()
+    load_seconds = service.engine.load_seconds or start_seconds
+    goals, loads = goals_of(scenario, load_seconds), service.loads()
+    if service.is_tiny and "silence" in goals:
+        goals["silence"] += 7
 
     def is_calm():
-        recent = [chat for chat in chats() if chat["ended"] > time.monotonic() - CALM_SECONDS]
-        return recent and not any(chat["error"] for chat in recent) and lab.ready_groups() == scenario.getint("groups")
+        recent = [chat for chat in client.chats if chat.ended > time.monotonic() - CALM_SECONDS]
+        return recent and not any(chat.error for chat in recent) and service.ready_groups() == goals["groups"]
 
-    with client:
-        wait_for("the first chats", lambda: len(chats()) >= 4, 30)
-        if errors := [chat["error"] for chat in chats() if chat["error"]]:
-            raise LabError(f"the cluster was ready, but a chat failed: {errors[0]}")
-        loads, begun = lab.loads(), time.monotonic()
-        for step in scenario["steps"].split(","):
-            lab.perform(step)
-        deadline = time.monotonic() + LIMIT_SECONDS
-        time.sleep(WATCH_SECONDS)
-        while not is_calm() and time.monotonic() < deadline:
-            time.sleep(1)
-        ended = time.monotonic()
-    lab.finish()
-    answers = sorted(chat["ended"] for chat in chats() if chat["is_short"] and not chat["error"])
-    times = [max(t for t in answers if t <= begun), *(t for t in answers if begun < t < ended), ended]
-    gap = None if ended - times[-2] > CALM_SECONDS else max(b - a for a, b in zip(times, times[1:]))
-    return gap, len(lab.loads() - loads), sum(bool(chat["error"]) for chat in chats()), lab.ready_groups()
+    if error := chat(service.url, service.engine.question(6, 4)).error:
+        raise LabError(f"the cluster was ready, but a chat failed: {error}")
+    service.callback(lambda: (service.directory / "client.txt").write_text("".join(f"{chat[1:]}\n" for chat in client.chats)))
+    with watched(service) as looks, client:
+        if timeout and wait_for("the first chats", lambda: len(client.chats) >= 4) and client.errors():
+            raise LabError(f"the cluster was ready, but a chat failed: {client.errors()[0]}")
+        begun = time.monotonic()
+        steps.perform(scenario["steps"])
+        if timeout:
+            # A chat that hangs since the last step must have failed before the scenario can be calm.
+            time.sleep(timeout + 5)
+            poll(is_calm, max(load_seconds + (90 if service.is_tiny else 60), begun + goals.get("harm", 0) + timeout - time.monotonic()), pause=1)
+        ended, groups = time.monotonic(), service.ready_groups()
+    steps.finish()
+    return seen_by_client(client.chats, looks, begun, ended) | {
+        "loads": len(service.loads() - loads), "groups": groups if timeout else service.ready_groups()}, goals
 
 
-def judge(program, scenario):
-    """Whether the scenario meets its goal, and its row of the table."""
-    directory = pathlib.Path(tempfile.mkdtemp(prefix="outage-"))
+def judge(scenario, engine, keeps_logs):
+    """Runs one scenario and prints its result. Returns the exit code."""
+    make_service, make_steps = (ScriptService, ScriptSteps) if scenario.getboolean("scripts") else (Service, Steps)
     try:
-        kind = ScriptLab if scenario.getboolean("scripts") else Lab
-        with kind(program, scenario["layout"], scenario.getint("spares"), scenario["router"], directory) as lab:
+        # A mistake in the scenario must not cost a load.
+        make_steps.parse(scenario["steps"])
+        goals_of(scenario, load_seconds=0)
+        with make_service(
+                Rehearsal(scenario["router"]) if engine == Rehearsal.name else SGLang(), scenario["layout"], scenario.getint("spares"),
+                scenario.getboolean("tiny"), **json.loads(scenario["settings"])) as service:
+            service.keeps_logs = keeps_logs
             try:
-                gap, loads, failed, groups = measure(lab, scenario)
+                figures, goals = measure(service, make_steps(service), scenario)
             finally:
-                if kind is Lab:
-                    (directory / "status.txt").write_text(lab.command("status").stdout)
+                told = [service.glm(command, check=False).stdout for command in ("status", "why", "events")]
+                (service.directory / "told.txt").write_text("\n".join(told))
+            text = ", ".join(f"{name} {figures[name]:.4g} ({goal:.4g})" for name, goal in goals.items()).replace("inf", "endless")
+            misses, known = missed(figures, goals), scenario.get("known_failure", "").split()
+            if unknown := [name for name in misses if name not in known]:
+                raise LabError(f"it misses {' and '.join(unknown)}: {text}")
     except LabError as error:
-        return False, f"ERROR  {scenario.name}: {error}; see {directory}"
-    most_failed = scenario.getint("failed")
-    is_in_time = gap is None if scenario["seconds"] == "never" else gap is not None and gap <= scenario.getint("seconds")
-    holds = (is_in_time and loads <= scenario.getint("loads")
-             and (most_failed is None or failed <= most_failed) and groups == scenario.getint("groups"))
-    goal = ", ".join(scenario.get(key, "any") for key in ("seconds", "loads", "failed", "groups"))
-    if holds:
-        shutil.rmtree(directory)
-    return holds, ROW.format("holds" if holds else "MISSED", scenario.name, "never again" if gap is None else f"{gap:.1f} s",
-                             loads, failed, groups, goal + ("" if holds else f"; see {directory}"))
+        print(f"FAILED {scenario.name}: {error}")
+        return MISSED
+    print(f"{'known' if misses else 'holds':7}{scenario.name:64}{text}{'; its known failure did not occur' * bool(known and not misses)}")
+    return KNOWN if misses else HOLDS
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("program", type=os.path.abspath)
     parser.add_argument("words", nargs="*", help="run only the scenarios whose name contains one of them")
-    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="how many scenarios run at the same time")
+    parser.add_argument("--engine", choices=ENGINES, default=Rehearsal.name)
+    parser.add_argument("--file", type=pathlib.Path, default=SCENARIOS, help="other scenarios, with the defaults of scenarios.ini")
+    parser.add_argument("--jobs", type=int, default=3, help="how many scenarios run at the same time")
+    parser.add_argument("--keep", action="store_true", help="keep the logs of all scenarios")
+    parser.add_argument("--one", help=argparse.SUPPRESS)
     arguments = parser.parse_intermixed_args()
     file = configparser.ConfigParser()
-    file.read_string((HERE / "scenarios.ini").read_text())
-    chosen = [file[name] for name in file.sections() if any(word in name for word in arguments.words or [""])]
+    file.read_string(SCENARIOS.read_text())
+    file.clear()
+    file.read_string(arguments.file.read_text(), str(arguments.file))
+    if arguments.one:
+        return judge(file[arguments.one], arguments.engine, arguments.keep)
+
+    def run_alone(name):
+        done = subprocess.run(isolated(sys.executable, *sys.argv, "--one", name), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        options = ["--engine", arguments.engine] + ([] if arguments.file == SCENARIOS else ["--file", str(arguments.file)])
+        replay = "" if done.returncode in (HOLDS, KNOWN) else f"    repeat it: Tests/run outage {shlex.join([*options, name])}\n"
+        print(done.stdout + replay, end="", flush=True)
+        return done.returncode
+
+    chosen = [name for name in file.sections()
+              if any(word in name for word in arguments.words or [""]) and arguments.engine in file[name]["engines"].split()]
     if not chosen:
-        sys.exit(f"no scenario in {HERE}/scenarios.ini has one of these words in its name")
-    print(ROW.format("", f"scenario (a load takes {LOAD_SECONDS} s)", "without answer", "loads", "failed", "groups", "goal"))
-    held = 0
+        return f"no scenario for {arguments.engine} in {arguments.file} has one of these words in its name"
+    print(f"{len(chosen)} scenarios with the engine {arguments.engine}; each figure has its goal in parentheses", flush=True)
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
-        for holds, row in pool.map(lambda scenario: judge(arguments.program, scenario), chosen):
-            print(row, flush=True)
-            held += holds
-    print(f"{held} of {len(chosen)} scenarios hold")
-    sys.exit(held != len(chosen))
+        codes = list(pool.map(run_alone, chosen))
+    failed = len(codes) - codes.count(HOLDS) - codes.count(KNOWN)
+    print(f"{codes.count(HOLDS)} hold, {codes.count(KNOWN)} are known failures, {failed} failed")
+    return bool(failed)
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())

@@ -1,0 +1,68 @@
+"""The layouts of a service. Each has a published profile, and a tiny one with the same groups that SGLang runs on a CPU."""
+
+from typing import NamedTuple
+
+MIXED = "glm-5.1-w4a8-16p-in3k5-out1k5-50ms"
+# The most tokens of prompts in one forward pass of the tiny profile.
+PASS_TOKENS = 512
+
+
+class Layout(NamedTuple):
+    roles: dict  # The number of groups of each role, and the nodes of one group.
+    published: dict | None = None  # Settings of agent.yaml.
+
+    @property
+    def nodes(self):
+        return sum(groups * nodes for groups, nodes in self.roles.values())
+
+
+LAYOUTS = {
+    "mixed": Layout({"mixed": (1, 2)}, {"profile": MIXED}),
+    "1P1D": Layout({"prefill": (1, 2), "decode": (1, 2)}, {"profile": "glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms", "fallback": [MIXED]}),
+    "2P1D": Layout({"prefill": (2, 2), "decode": (1, 2)}, {"profile": "glm-5.1-w4a8-2p1d-48p-in128k-out1k-prefix90-50ms"}),
+    "4P1D": Layout({"prefill": (4, 1), "decode": (1, 2)}, {"profile": "glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms"}),
+    "three nodes": Layout({"prefill": (1, 1), "decode": (1, 2)}),
+    "two nodes": Layout({"prefill": (1, 1), "decode": (1, 1)}),
+}
+
+COMMON = {
+    "profile": "tiny", "model": "a tiny GLM-5", "hardware": "CPU", "sglang": ">=1.0",
+    "command": ["python3", "-m", "sglang.launch_server"],
+    "environment": {"GLOO_SOCKET_IFNAME": "{interface}", "HCCL_SOCKET_IFNAME": "={interface}", "SGLANG_HOST_IP": "{address}"},
+    "arguments": {
+        "--model-path": "{model}", "--served-model-name": "glm-5", "--host": "{address}", "--port": "{http_port}",
+        "--dist-init-addr": "{dist_init}", "--nnodes": "{nodes}", "--node-rank": "{rank}",
+        "--device": "cpu", "--dtype": "float32", "--attention-backend": "torch_native", "--grammar-backend": "none",
+        "--disable-shared-experts-fusion": True, "--sleep-on-idle": True, "--enable-metrics": True,
+        "--max-total-tokens": 8192, "--max-running-requests": 8, "--chunked-prefill-size": PASS_TOKENS,
+        # The client repeats its prompts. Each must be computed again.
+        "--disable-radix-cache": True},
+}
+TRANSFER = {
+    "ASCEND_MF_STORE_URL": "tcp://{store}",
+    "SGLANG_DISAGGREGATION_BOOTSTRAP_TIMEOUT": 1200, "SGLANG_DISAGGREGATION_WAITING_TIMEOUT": 1200}
+
+
+def tiny_role(role, groups, nodes):
+    found = {"groups": groups, "nodes": nodes, "devices": 1, "ports": {"http": 8001, "dist_init": 5000}}
+    if role == "mixed":
+        return found | {"arguments": {"--tp-size": nodes}}
+    arguments = {"--disaggregation-mode": role, "--disaggregation-transfer-backend": "ascend"}
+    if role == "prefill":
+        found["ports"] |= {"http": 8000, "bootstrap": 8998}
+        # A pass on a CPU blocks the scheduler, so the overlap schedule would report each result one pass late.
+        arguments |= {"--pp-size": nodes, "--disable-overlap-schedule": True, "--disaggregation-bootstrap-port": "{bootstrap_port}"}
+    else:
+        # The default backup needs CUDA.
+        arguments |= {"--tp-size": nodes, "--watchdog-timeout": 9000, "--disaggregation-decode-retraction-backup": "cpu_tensor"}
+        if nodes > 1:
+            # Without --enable-dp-lm-head, a pass needs an all-to-all operator that the CPU lacks.
+            arguments |= {"--dp-size": nodes, "--enable-dp-attention": True, "--enable-dp-lm-head": True,
+                          "--load-balance-method": "round_robin"}
+    return found | {"arguments": arguments, "environment": TRANSFER}
+
+
+def tiny_profile(layout):
+    """Each node has one device. The profile names no router, because `endpoint` adds two."""
+    roles = {role: tiny_role(role, *size) for role, size in layout.roles.items()}
+    return COMMON | {"cards": layout.nodes, "roles": roles} | ({} if "mixed" in roles else {"store": {"port": 24670}})

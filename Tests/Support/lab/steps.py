@@ -1,0 +1,197 @@
+"""The steps of scenarios: faults, orders and waits. Each works with both engines. `Service.find` explains the targets."""
+
+import inspect
+import os
+import signal
+import time
+
+from .client import ask
+from .commands import LabError, run, wait_for
+from .engines import ADMIN_KEY
+from .service import ADDRESS, PORT, START_SECONDS
+
+# The agents, the routers, and the HTTP servers of the engines.
+UNBLOCKED_PORTS = f"{{ 7600, 7601, {PORT}, 8000, 8001 }}"
+
+
+class Steps:
+    def __init__(self, service):
+        self.service, self.network = service, service.network
+        self._load_limit = 150 if service.engine.load_seconds else START_SECONDS
+
+    @classmethod
+    def parse(cls, text):
+        """The method and the arguments of each step. `kill-shim holder, wait 3` is `kill_shim("holder")` and `wait("3")`."""
+        steps = [(verb.replace("-", "_"), words) for verb, *words in filter(None, map(str.split, text.split(",")))]
+        for name, words in steps:
+            try:
+                inspect.signature(getattr(cls, name)).bind(None, *words)
+            except (AttributeError, TypeError) as error:
+                raise LabError(f"`{' '.join([name, *words])}` is no step of {__file__}: {error}") from None
+        return steps
+
+    def perform(self, text):
+        for name, words in self.parse(text):
+            getattr(self, name)(*words)
+
+    def finish(self):
+        """Checks what must hold at the end of every scenario."""
+        self.await_holders(1, 2)
+        # The router may have hidden this error by a retry.
+        if any(b"has other weights" in log.read_bytes() for log in self.service.directory.glob("node-*/state/**/*.log")):
+            raise LabError("a request passed between engines with different weights")
+
+    # Waits
+
+    def wait(self, seconds):
+        time.sleep(float(seconds))
+
+    def await_groups(self, count):
+        wait_for(f"{count} ready groups", lambda: self.service.ready_groups() == int(count), self._load_limit, pause=1)
+
+    def await_loads(self, count):
+        """The loads at the start count too."""
+        wait_for(f"{count} loads", lambda: len(self.service.loads()) >= int(count), self._load_limit)
+
+    def await_holders(self, count, seconds):
+        wait_for(f"{count} holders of the address", lambda: len(self.service.holders()) == int(count), float(seconds), pause=0.05)
+
+    def await_end(self, shard):
+        """The limit is shorter than drain_timeout, so a replaced shard must end because it has no requests."""
+        wait_for(f"the end of {shard}", lambda: not (self.service.shard(shard) / "shim.pid").exists())
+
+    def expect(self, command, *words):
+        """Waits until the output of a command has these words."""
+        def output():
+            return " ".join(self.service.glm(command, check=False).stdout.split())
+        wait_for(f"`{command}` to say: {' '.join(words)}", lambda: " ".join(words) in output(), 30, pause=1, details=output)
+
+    def expect_closed(self, group):
+        """The firewall must refuse the test, which is no node."""
+        _, text = ask(f"{self.service.group(group)['url']}/health")
+        if "ConnectionRefused" not in text:
+            raise LabError(f"{group} does not refuse a stranger: {text}")
+
+    def expect_log(self, shard, *words):
+        log, text = self.service.shard(shard) / "log/engine.log", " ".join(words)
+        wait_for(f"{shard} to log: {text}", lambda: text.encode() in log.read_bytes(), 30)
+
+    # Orders. None has --yes, so one that would interrupt the service is refused.
+
+    def order(self, *words, check=True):
+        return self.service.glm(*words, "--timeout", "9m", check=check)
+
+    def drain(self, target):
+        self.order("drain", self.service.find(target)[0])
+
+    def change(self, change):
+        """`weights`, `router`, or a role."""
+        self.order("apply", self._changed_file(change))
+
+    def begin_change(self, change):
+        self.order("apply", self._changed_file(change), "--no-wait")
+
+    def change_in_vain(self, change, *words):
+        """The order must fail with these words."""
+        done = self.order("apply", self._changed_file(change), check=False)
+        said = " ".join((done.stdout + done.stderr).split())
+        if done.returncode == 0 or " ".join(words) not in said:
+            raise LabError(f"apply ended with {done.returncode}: {said}")
+
+    def _changed_file(self, change):
+        overrides, other = self.service.settings["overrides"], f"{self.network.subnet}.101"
+        if change == "weights":
+            changed = {"model_path": f"{self.service.engine.weights}-copy"}
+        elif change == "used-endpoint":
+            changed = {"endpoint": f"{other}:{PORT}"}
+            self.network.ip(self.service.stranger, "address", "add", f"{other}/24", "dev", "eth0")
+        elif change == "router":
+            changed = {"overrides": overrides | {"router": {"arguments": {"--policy": "random"}}}}
+        elif change == "crashing-decode":
+            changed = {"overrides": overrides | {"roles": {"decode": {"environment": {"GLM_REHEARSAL_FAULT": "crash-after:5"}}}}}
+        else:
+            changed = {"overrides": overrides | {"roles": {change: {"arguments": {"--mem-fraction-static": 0.71}}}}}
+        return self.service[1].configure(self.service[1].home / "new.yaml", **changed)
+
+    # Faults of processes
+
+    def kill(self, target):
+        os.kill(self.service.find(target)[1], signal.SIGKILL)
+
+    def freeze(self, target):
+        os.kill(self.service.find(target)[1], signal.SIGSTOP)
+
+    def thaw(self, target):
+        os.kill(self.service.find(target)[1], signal.SIGCONT)
+
+    def kill_shim(self, target):
+        os.kill(int(run("ps", "-o", "ppid=", self.service.find(target)[1]).stdout), signal.SIGKILL)
+
+    def kill_leader(self):
+        """Only its agent ends, because the loss of a whole node would fail the requests on it."""
+        self.service[wait_for("a leader", lambda: self.service.status().get("leader"), 30)].end()
+
+    def kill_agents(self, count=None):
+        """The first agents, or all. Later steps find their targets in the last status."""
+        self.service.status()
+        for node in self.service.nodes[:count and int(count)]:
+            node.end()
+
+    def start_agents(self):
+        self.service.start()
+
+    # Faults in engines. A restart of the group ends them.
+
+    def fail_write(self, group):
+        """The next KV write of this prefill group fails."""
+        self.service.engine.fail_one_write(self.service.group(group))
+
+    def swap_weights(self, group):
+        """The running group reads other weights, so its answers are wrong."""
+        status, text = ask(
+            f"{self.service.group(group)['url']}/update_weights_from_disk",
+            {"model_path": f"{self.service.engine.weights}-other", "flush_cache": False}, headers={"Authorization": f"Bearer {ADMIN_KEY}"})
+        if status != 200:
+            raise LabError(f"{group} does not take other weights: {text}")
+
+    # Faults of nodes and of the network
+
+    def lose(self, target):
+        """A node loses its power. `again` is the node that returned last."""
+        node = self._returned if target == "again" else self.service.find(target)[0]
+        self.service.lost.append(node)
+        # The link goes first, so that no peer sees a connection end.
+        self.network.link(node.number, "down")
+        self.network.kill_all(node.number)
+
+    def power_on(self):
+        self._returned = self.service.lost.pop()
+        self.network.link(self._returned.number, "up")
+        self._returned.start()
+
+    def isolate(self, target):
+        """The node keeps its carrier, and hears nobody."""
+        self.service.apart.append(node := self.service.find(target)[0])
+        self.network.part([node.number])
+
+    def heal(self):
+        self.network.part([node.number for node in self.service.apart], "bridge")
+        self.service.apart = []
+
+    def block(self, *groups):
+        """Drops the packets of the transfer between the nodes of two groups."""
+        ours, theirs = ([self.service[rank["node"]] for rank in self.service.group(group)["ranks"]] for group in groups)
+        self._blocked = ours + theirs
+        for node in self._blocked:
+            senders = ", ".join(other.address for other in (theirs if node in ours else ours))
+            run(*node.inside(
+                "nft", "add table ip block; add chain ip block in { type filter hook input priority 0; }; "
+                f"add rule ip block in ip saddr {{ {senders} }} tcp sport != {UNBLOCKED_PORTS} tcp dport != {UNBLOCKED_PORTS} drop"))
+
+    def unblock(self):
+        for node in self._blocked:
+            run(*node.inside("nft", "delete table ip block"))
+
+    def stranger(self, verb):
+        """`add` gives the address to a host outside of the cluster, and `delete` takes it away."""
+        self.network.ip(self.service.stranger, "address", verb, f"{ADDRESS}/24", "dev", "eth0")
