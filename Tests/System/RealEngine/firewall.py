@@ -1,58 +1,44 @@
 #!/usr/bin/env python3
-"""firewall.py PROGRAM ENGINE MODEL attacks a cluster with `firewall: apply`. Needs root.
+"""firewall.py ENGINE attacks a cluster with `firewall: apply`.
 
-A mixed group has two of three nodes, each in a network namespace. The fourth namespace is trusted, and the switch is a
-stranger. `ss` tells which ports listen. The arguments are those of check.py.
+A mixed group has two of three nodes. A fourth host is trusted, and the test itself is a stranger. `ss` tells which ports listen.
 """
 
 import contextlib
 import json
 import re
-import shutil
+import signal
 import socket
-import subprocess
 import sys
-import types
 
-from agents import WITH_OWN_SHARED_MEMORY, Agents, ask, expect, wait_for
-from node_loss import SUBNET, Network, enter, first_answer, on_switch, prepare
+from lab import PROGRAM, LabError, Network, ask, chat, expect, isolate, run, wait_for
+from lab.engines import ENGINES
+from lab.service import START_SECONDS, Service
 
-STRANGER, TRUSTED = "switch", 4
+STRANGER, TRUSTED = None, 4
 AGENT_PORTS, ROUTER_PORT = {7600, 7601}, 6688
 # Other programs: one has the port of ssh, and two are in the closed ranges.
 OTHER_PORTS = {22, 22222, 45001}
 
 
-class Lab:
-    def __init__(self, network, program, directory):
-        self.network, self.program, self.directory = network, program, directory
+class Target(Service):
+    """The cluster, and the ways to reach its ports. Nodes are given by their numbers."""
 
-    def run(self, node, *command, check=True):
-        done = subprocess.run(self.network.inside(node, *command), capture_output=True, text=True, timeout=120)
-        if check and done.returncode:
-            sys.exit(f"FAILED  {command}: {done.stdout}{done.stderr}")
-        return done.stdout
-
-    def file(self, node):
-        return self.directory / f"{self.network.address(node)}.yaml"
-
-    def agent(self, node, *words, check=True):
-        return self.run(node, self.program, *words, "--socket", self.file(node).with_suffix(".sock"), check=check)
+    def run(self, node, *command):
+        return run(*self[node].inside(*command)).stdout
 
     def doctor(self):
-        return " ".join(self.agent(1, "doctor", "--json", check=False).split())
+        return " ".join(self[1].glm("doctor", "--json", check=False).stdout.split())
 
     def tables(self, node):
         return self.run(node, "nft", "list", "tables")
 
-    @contextlib.contextmanager
+    def running(self):
+        """Node 3 is revoked later."""
+        return super().running()[::-1]
+
     def at(self, where):
-        with open("/proc/self/ns/net") as home, open(f"/run/netns/{self.network.prefix}-{where}") as there:
-            enter(there)
-            try:
-                yield
-            finally:
-                enter(home)
+        return contextlib.nullcontext() if where is STRANGER else self.network.at(where)
 
     def listen(self, node, port):
         with self.at(node):
@@ -90,131 +76,116 @@ def is_reset(connection):
     return False
 
 
-def stop(agents, node):
-    agents.processes[node - 1].terminate()
-    agents.processes[node - 1].wait(60)
+def restart(target, node, **settings):
+    target[node].end(signal.SIGTERM)
+    target[node].start(**settings)
+    wait_for("the agent", lambda: target.reached(TRUSTED, node, {7601}))
 
 
-def restart(lab, agents, node, settings):
-    """The engines end with the input of their first agent, so that stays open."""
-    stop(agents, node)
-    launcher = lab.network.inside(node, *WITH_OWN_SHARED_MEMORY)
-    agents.processes.append(agents.processes[node - 1])
-    agents.processes[node - 1] = agents.start(lab.network.address(node), settings, launcher)
-    wait_for("the agent", lambda: lab.reached(TRUSTED, node, {7601}))
-
-
-def expect_closed(lab):
+def expect_closed(target):
     for node in (1, 2):
-        ports = lab.engine_ports(node)
+        ports = target.engine_ports(node)
         expect(f"node {node} has ports of engines, {sorted(ports)}", bool(ports), True)
-        expect("  a stranger reaches", lab.reached(STRANGER, node, ports), set())
-        expect("  a stranger reaches over IPv6", lab.reached(STRANGER, node, ports, f"fd00::{node}"), set())
+        expect("  a stranger reaches", target.reached(STRANGER, node, ports), set())
+        expect("  a stranger reaches over IPv6", target.reached(STRANGER, node, ports, f"fd00::{node}"), set())
         for name, source in (("the node itself", node), ("a node", 3 - node), ("a trusted host", TRUSTED)):
-            expect(f"  {name} misses", ports - lab.reached(source, node, ports), set())
-    expect("other programs", lab.reached(STRANGER, 1, OTHER_PORTS), OTHER_PORTS)
-    expect("other programs over IPv6", lab.reached(STRANGER, 1, OTHER_PORTS, "fd00::1"), OTHER_PORTS)
+            expect(f"  {name} misses", ports - target.reached(source, node, ports), set())
+    expect("other programs", target.reached(STRANGER, 1, OTHER_PORTS), OTHER_PORTS)
+    expect("other programs over IPv6", target.reached(STRANGER, 1, OTHER_PORTS, "fd00::1"), OTHER_PORTS)
 
 
-def expect_new_listener_closed(lab, agents):
+def expect_new_listener_closed(target):
     """Without an agent, the kernel cannot tell this listener from a new one of an engine."""
-    with agents.frozen():
-        expect_closed(lab)
-        listener = lab.listen(1, 0)
+    with target.frozen():
+        expect_closed(target)
+        listener = target.listen(1, 0)
         port = listener.getsockname()[1]
-        for address in (lab.network.address(1), "fd00::1"):
-            expect(f"a new random port of {address}", lab.reached(STRANGER, 1, {port}, address), set())
-        with lab.listen(STRANGER, 9000):
-            expect("an outgoing connection", lab.reached(1, 1, {9000}, lab.network.switch_address), {9000})
+        for address in (target.network.address(1), "fd00::1"):
+            expect(f"a new random port of {address}", target.reached(STRANGER, 1, {port}, address), set())
+        with target.listen(STRANGER, 9000):
+            expect("an outgoing connection", target.reached(1, 1, {9000}, target.network.switch_address), {9000})
     with listener:
-        wait_for("the port of another program", lambda: lab.reached(STRANGER, 1, {port}), seconds=20)
+        wait_for("the port of another program", lambda: target.reached(STRANGER, 1, {port}), seconds=20)
 
 
-def expect_modes(lab, agents, settings):
+def expect_modes(target):
     """Node 2 runs with `check`, then with an nft that is missing, and then with `apply` again."""
-    ports = lab.engine_ports(2)
-    restart(lab, agents, 2, settings | {"firewall": "check"})
-    wait_for("open ports", lambda: lab.reached(STRANGER, 2, ports) == ports)
-    wait_for("the doctor's warning", lambda: re.search(r"does not close the ports [-,\d]*18001", lab.doctor()))
-    restart(lab, agents, 2, settings | {"host_root": str(lab.directory)})
-    wait_for("a note", lambda: "firewall: nft is not installed" in json.dumps(agents.status()))
-    with lab.connect(STRANGER, lab.network.address(2), 18001) as early:
+    ports = target.engine_ports(2)
+    restart(target, 2, firewall="check")
+    wait_for("open ports", lambda: target.reached(STRANGER, 2, ports) == ports)
+    wait_for("the doctor's warning", lambda: re.search(r"does not close the ports [-,\d]*8001", target.doctor()))
+    restart(target, 2, host_root=str(target.directory))
+    wait_for("a note", lambda: "firewall: nft is not installed" in json.dumps(target.status()))
+    with target.connect(STRANGER, target.network.address(2), 8001) as early:
         expect("a connection without the firewall is reset", is_reset(early), False)
-        restart(lab, agents, 2, settings)
+        restart(target, 2)
         wait_for("the end of a connection that began before the rules", lambda: is_reset(early), seconds=30)
-    wait_for("no warning", lambda: "does not close" not in lab.doctor())
-    expect("the doctor names the spared ports", "leaves 22222,45001 open" in lab.doctor(), True)
+    wait_for("no warning", lambda: "does not close" not in target.doctor())
+    expect("the doctor names the spared ports", "leaves 22222,45001 open" in target.doctor(), True)
 
 
-def expect_revocation(lab):
-    with lab.connect(3, lab.network.address(1), 18001) as early:
-        lab.agent(1, "members", "revoke", lab.network.address(3), "--yes")
+def expect_revocation(target):
+    with target.connect(3, target.network.address(1), 8001) as early:
+        target[1].glm("members", "revoke", target[3], "--yes")
         wait_for("the end of a revoked node's connection", lambda: is_reset(early), seconds=30)
     for node in (1, 2):
-        wait_for("closed ports", lambda: not lab.reached(3, node, lab.listening(node) - OTHER_PORTS), seconds=10)
-    expect("a revoked node reaches", lab.reached(3, 1, lab.listening(1)), OTHER_PORTS)
+        wait_for("closed ports", lambda: not target.reached(3, node, target.listening(node) - OTHER_PORTS), seconds=10)
+    expect("a revoked node reaches", target.reached(3, 1, target.listening(1)), OTHER_PORTS)
 
 
-def expect_service_without_router(lab):
-    lab.agent(1, "apply", lab.directory / "direct.yaml", "--yes", "--no-wait")
-    wait_for("the port of rank 0", lambda: lab.reached(STRANGER, 1, {18001}))
-    expect("without a router, a stranger reaches", lab.reached(STRANGER, 1, lab.engine_ports(1)), {18001})
-    expect("  and of rank 1", lab.reached(STRANGER, 2, lab.engine_ports(2)), set())
+def expect_service_without_router(target):
+    target[1].glm("apply", target[1].configure(target[1].home / "direct.yaml", endpoint=None), "--yes", "--no-wait")
+    wait_for("the port of rank 0", lambda: target.reached(STRANGER, 1, {8001}))
+    expect("without a router, a stranger reaches", target.reached(STRANGER, 1, target.engine_ports(1)), {8001})
+    expect("  and of rank 1", target.reached(STRANGER, 2, target.engine_ports(2)), set())
 
 
-def main(program, engine, model):
-    known, directory, settings = prepare(engine, model)
-    settings |= {"firewall": "apply", "firewall_trusted": [f"{SUBNET}.{TRUSTED}/32"]}
-    with Network("glm-firewall", SUBNET, 4) as network, on_switch(network), contextlib.ExitStack() as stack:
-        lab = Lab(network, program, directory)
-        lab.run(STRANGER, "ip", "address", "add", "fd00::fe/64", "dev", "bridge", "nodad")
+def main(engine):
+    trusted = [f"{Network.subnet}.{TRUSTED}/32"]
+    with Target(ENGINES[engine](), "mixed", spares=1, is_tiny=True, firewall="apply", firewall_trusted=trusted) as target:
+        run("ip", "address", "add", "fd00::fe/64", "dev", "bridge", "nodad")
         for node in (1, 2):
-            lab.run(node, "ip", "address", "add", f"fd00::{node}/64", "dev", "eth0", "nodad")
-        lab.run(1, "nft", "add table inet site")
+            target.run(node, "ip", "address", "add", f"fd00::{node}/64", "dev", "eth0", "nodad")
+        target.run(1, "nft", "add table inet site")
         for port in OTHER_PORTS:
-            stack.enter_context(lab.listen(1, port))
-        nodes = types.SimpleNamespace(nodes=[1, 2, 3], address=network.address, inside=network.inside)
-        agents = Agents(program, directory, settings, nodes)
+            target.enter_context(target.listen(1, port))
+        question = target.engine.question(6, 8)
+        target.start()
 
         def expect_service():
-            answer = first_answer(known["request"])
-            if engine == "sglang":
-                expect("the answer that Transformers gives", answer, known["answer"])
-            expect("generation", agents.group("mixed-0")["generation"], 1)
+            wait_for("the right answer", lambda: not chat(target.url, question).error, details=lambda: chat(target.url, question).error)
+            expect("generation", target.group("mixed-0")["generation"], 1)
 
         # The stranger also tries during the load, when the engines open their ports.
         def is_ready():
             for node in (1, 2):
-                if reached := lab.reached(STRANGER, node, lab.engine_ports(node)):
-                    sys.exit(f"FAILED  a stranger reached {reached} of node {node} during the load")
-            return agents.status().get("ready")
+                if reached := target.reached(STRANGER, node, target.engine_ports(node)):
+                    raise LabError(f"a stranger reached {reached} of node {node} during the load")
+            return target.status().get("ready")
 
-        wait_for("a ready cluster", is_ready, seconds=600)
+        wait_for("a ready cluster", is_ready, START_SECONDS)
         expect_service()
-        expect_closed(lab)
-        expect_new_listener_closed(lab, agents)
-        expect_modes(lab, agents, settings)
-        lab.run(2, "nft", "flush ruleset")
-        wait_for("the table after a flush", lambda: "glm-agent-firewall" in lab.tables(2), seconds=45)
+        expect_closed(target)
+        expect_new_listener_closed(target)
+        expect_modes(target)
+        target.run(2, "nft", "flush ruleset")
+        wait_for("the table after a flush", lambda: "glm-agent-firewall" in target.tables(2), seconds=45)
         expect_service()
-        expect_revocation(lab)
+        expect_revocation(target)
         expect_service()
-        direct = json.loads(lab.file(1).read_text())
-        del direct["endpoint"]
-        (directory / "direct.yaml").write_text(json.dumps(direct))
-        expect_service_without_router(lab)
-        expect("its health", ask(f"http://{network.address(1)}:18001/health")[0], 200)
+        expect_service_without_router(target)
+        expect("its health", ask(f"http://{target[1].address}:8001/health")[0], 200)
 
-        stop(agents, 1)
-        ports = lab.engine_ports(1) - {18001}
-        expect("after the end of the agent, a stranger reaches", lab.reached(STRANGER, 1, ports), set())
-        lab.run(1, program, "untune", "--config", lab.file(1))
-        expect("after untune, a stranger reaches", lab.reached(STRANGER, 1, ports), ports)
-        expect("tables of the family inet", re.findall(r"inet (\S+)", lab.tables(1)), ["site"])
-    shutil.rmtree(directory)
+        target[1].end(signal.SIGTERM)
+        ports = target.engine_ports(1) - {8001}
+        expect("after the end of the agent, a stranger reaches", target.reached(STRANGER, 1, ports), set())
+        target.run(1, PROGRAM, "untune", "--config", target[1].file)
+        expect("after untune, a stranger reaches", target.reached(STRANGER, 1, ports), ports)
+        expect("tables of the family inet", re.findall(r"inet (\S+)", target.tables(1)), ["site"])
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 4:
+    if len(sys.argv) != 2 or sys.argv[1] not in ENGINES:
         sys.exit(__doc__)
-    main(*sys.argv[1:])
+    isolate()
+    main(sys.argv[1])
