@@ -9,7 +9,10 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("InternalImportsByDefault"),
     .enableUpcomingFeature("MemberImportVisibility"),
-    .unsafeFlags(["-index-ignore-system-modules"], .when(configuration: .debug)),
+    // The verifier looks for faults of the compiler. Release builds keep it.
+    .unsafeFlags(
+        ["-index-ignore-system-modules", "-Xfrontend", "-disable-llvm-verify"],
+        .when(configuration: .debug)),
 ]
 
 func inDebugBuilds(_ flags: [String]) -> [SwiftSetting] {
@@ -28,6 +31,7 @@ let whole =
 let oneBatch = strict + inDebugBuilds(["-driver-batch-count", "1"])
 
 /// The pure cores are optimized in debug builds too, because the tests simulate hundreds of clusters.
+/// So is the rehearsal engine, which computes every token of a test.
 let optimized = whole + inDebugBuilds(["-Osize"])
 
 /// The path of a target. A target without a room has its own folder.
@@ -177,7 +181,8 @@ let simulation = module(
         "Planning", "ClusterState", "WireProtocol", "CBOR", "Node", "Ascend", "Doctor",
     ], settings: optimized)
 let rehearsalEngine = module(
-    "RehearsalEngine", in: "Laboratory", ["Base", "EventLoop", "HTTP", "CSystem", "Profiles"])
+    "RehearsalEngine", in: "Laboratory", ["Base", "EventLoop", "HTTP", "CSystem", "Profiles"],
+    settings: optimized)
 
 // The command line.
 let commandLine = join(
@@ -244,8 +249,12 @@ let tests: [Target] = [
 /// The targets without I/O: Tests/System/Mutations builds a copy of them.
 let cores = join(primitives, ascend, deployment, cluster, node, simulation)
 
+/// `Tests/run only` names one test target here, so that the others are not built.
+let onlyTests = Context.environment["GLM_TEST_TARGET"]
+
 let package = Package(
     name: "glm-agent",
     products: [.executable(name: "glm-agent", targets: ["glm-agent"])],
     targets: join(cLibraries, cores, agent, rehearsalEngine, commandLine, tests)
+        .filter { !$0.isTest || onlyTests == nil || $0.name == onlyTests }
 )

@@ -52,6 +52,36 @@ need_packages() {
 # shellcheck disable=SC2016  # apt expands this
 debian_mirror() { apt-get indextargets --format '$(REPO_URI)' "Label: $1" | sed -n 1p; }
 
+# swift_build OPTION… is the build of Deploy/try and Tests/run, so each uses the work of the other.
+# It is faster without debug information and index, and with the linker of the toolchain. The compiler is faster if malloc
+# uses huge pages and keeps more free blocks. Where colours change with the terminal, everything is built again.
+swift_build() {
+    GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=4000:glibc.malloc.top_pad=67108864 \
+        swift build --disable-index-store -debug-info-format none --no-color-diagnostics -Xswiftc -use-ld=lld "$@" 2>&1 |
+        show_progress
+}
+
+# Prints a line for each target that is compiled, and after 20 seconds without any output. Errors pass unchanged.
+show_progress() {
+    local line part code step='^\[[0-9]+/[0-9]+\] (Compiling ([^ ]+))?' started=$SECONDS seen=" "
+    while true; do
+        code=0
+        IFS= read -r -t 20 part || code=$?
+        line+=$part
+        if [ "$code" -gt 128 ]; then
+            printf '    %3d s  the compiler is still working\n' $((SECONDS - started))
+            continue
+        elif ! [[ $line =~ $step ]]; then
+            [[ -z $line || $line == "remark: Incremental"* ]] || printf '%s\n' "$line"
+        elif [[ -n ${BASH_REMATCH[2]} && $seen != *" ${BASH_REMATCH[2]} "* ]]; then
+            seen+="${BASH_REMATCH[2]} "
+            printf '    %3d s  compiled %s\n' $((SECONDS - started)) "${BASH_REMATCH[2]}"
+        fi
+        [ "$code" = 0 ] || return 0
+        line=
+    done
+}
+
 # need_swift checks that a Swift toolchain of 6.3 or newer is on the PATH.
 need_swift() {
     local where="

@@ -111,7 +111,7 @@ def manifest(bugs):
     text = (ROOT / "Package.swift").read_text()
     text = re.sub(r"    products: \[.*\n", "", text)
     text, count = re.subn(
-        r"targets: join\(cLibraries, cores, .*\)",
+        r"targets: join\(cLibraries, cores, .*\)\n +\.filter .*",
         "targets: cLibraries + cores.filter {\n"
         f"        $0.type != .test || ({json.dumps(test_targets(bugs))} as [String]).contains($0.name)\n"
         "    } + [\n"
