@@ -29,9 +29,13 @@ def at(document, path):
     return document
 
 
-def changes(document):
-    """Documents that must not fit, each with a name."""
+def changes(document, seen):
+    """Documents that must not fit, each with a name. An object with the place and the members of one in `seen` is left out."""
     for path, value in objects(document):
+        shape = tuple(key for key in path if isinstance(key, str)), tuple(value)
+        if shape in seen:
+            continue
+        seen.add(shape)
         place = "/".join(map(str, path)) or "the document"
         changed = copy.deepcopy(document)
         at(changed, path)["surprise"] = 1
@@ -53,13 +57,13 @@ def main():
     named = [pathlib.Path(argument) for argument in sys.argv[1:]]
     documents = named or sorted((HERE / "vectors" / "status").glob("*.json"))
     wrong = [] if documents else ["there is no recorded status"]
-    refused = 0
+    refused, seen = 0, set()
     for path in documents:
         document = json.loads(path.read_text())
         document = document.get("status", document)
         for error in validator.iter_errors(document):
             wrong.append(f"{path.name}: {error.json_path}: {error.message}")
-        for name, changed in changes(document):
+        for name, changed in changes(document, seen):
             refused += 1
             if validator.is_valid(changed):
                 wrong.append(f"{path.name}: the schema lets pass: {name}")

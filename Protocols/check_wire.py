@@ -14,8 +14,8 @@ import cbor2
 from cddl_verifier import Validator
 
 HERE = pathlib.Path(__file__).parent
-# The number of changes that are tried on each vector. The validator takes milliseconds for each.
-CHANGES = 16 if "GLM_TEST_NIGHTLY" in os.environ else 3
+# The number of changes of a vector, and the distance between the changed vectors. The validator takes 50 ms for each.
+CHANGES, STRIDE = (16, 1) if "GLM_TEST_NIGHTLY" in os.environ else (3, 10)
 GRAMMAR = (HERE / "wire.cddl").read_text()
 
 
@@ -105,6 +105,7 @@ def main():
     tried = 0
     for vector in vectors:
         wrong += [f"{vector['name']}: {problem}" for problem in check_vector(vector, grammar)]
+    for vector in vectors[::STRIDE]:
         every = list(changes(cbor2.loads(bytes.fromhex(vector["hex"]))))
         for name, changed in every[:: -(-len(every) // CHANGES)]:
             tried += 1

@@ -30,7 +30,7 @@ LANES = {"waiting": int(os.environ.get("GLM_TEST_WAITING_SUITES", 6)), "fixed po
 # their tests suggests.
 LONG = re.compile("SimulationTests|.*/(Canary|HungDisk|RealRouter|Bench|LostDisks|Drill|TwoClusters|Loading)Tests")
 # These tests run only in `Tests/run thorough`, or if PATTERN is given. They test the simulator and the real router.
-NIGHTLY = "PlantedBugTests|RealRouterTests/(?!`the real router drops)"
+NIGHTLY = "PlantedBugTests|SeedTests/`seeds that once|RealRouterTests/(?!`the real router drops)"
 IS_NIGHT = "GLM_TEST_NIGHTLY" in os.environ
 # This limit only ends a suite that hangs.
 HANG_SECONDS = 3600
@@ -52,7 +52,9 @@ def run(program, suite, pattern, lane):
     # Only the name of a test has a parenthesis. A filter that matches a suite selects all its tests.
     command = [*program, "--no-parallel", "--filter", rf"^(?=.*(?:{pattern})){re.escape(suite)}[./].*\("]
     if kind_of(suite) == "computing":
-        command = ["chrt", "--idle", "0", *command]
+        # mimalloc saves a fifth of the time. A sanitizer needs its own allocator.
+        preload = [] if "LSAN_OPTIONS" in os.environ else ["env", "LD_PRELOAD=libmimalloc.so.2"]
+        command = ["chrt", "--idle", "0", *preload, *command]
     started = time.monotonic()
     with tempfile.TemporaryFile("w+", errors="replace") as output:
         process = subprocess.Popen(

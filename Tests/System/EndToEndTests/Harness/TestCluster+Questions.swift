@@ -76,7 +76,7 @@ extension TestCluster {
             guard loop.now < deadline else {
                 throw TestFailure("not within \(timeout), seen from \(asked.name): \(what)")
             }
-            pause(.milliseconds(100))
+            pause(.milliseconds(250))
         }
     }
 

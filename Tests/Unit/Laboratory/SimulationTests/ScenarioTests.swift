@@ -7,19 +7,27 @@ import Testing
 @testable import Simulation
 
 @Suite struct ScenarioTests {
-    @Test(arguments: 1...8 as ClosedRange<UInt64>)
-    func `a scenario that was written and read again gives the same run`(
+    @Test(arguments: [5, 7, 42] as [UInt64])
+    func `a seed gives the same run, also from its text and while the states are counted`(
         seed: UInt64
     ) throws {
         let scenario = try SimulationConfiguration.scenario(seed: seed)
         let read = try SimulationConfiguration(text: scenario.text)
+        var first = ClusterSimulation(scenario, keepsTranscript: true)
+        var second = ClusterSimulation(read, keepsTranscript: true, keepsCoverage: true)
+        let (one, other) = (first.run(), second.run())
+        #expect(one.steps == other.steps && one.counters == other.counters)
+        #expect(!one.transcript.isEmpty && one.transcript.count == other.transcript.count)
+        let difference = zip(one.transcript, other.transcript).first { $0 != $1 }
+        #expect(difference == nil, "replay it: \(scenario.replayCommand) --trace")
+    }
+
+    @Test(arguments: 1...20 as ClosedRange<UInt64>)
+    func `a scenario can be written and read again`(seed: UInt64) throws {
+        let scenario = try SimulationConfiguration.scenario(seed: seed)
+        let read = try SimulationConfiguration(text: scenario.text)
         #expect(read.text == scenario.text)
         #expect(read.faults == scenario.faults)
-        var first = ClusterSimulation(scenario)
-        var second = ClusterSimulation(read)
-        let (one, other) = (first.run(), second.run())
-        #expect(one.steps == other.steps)
-        #expect(one.counters == other.counters)
     }
 
     @Test(arguments: 1...20 as ClosedRange<UInt64>)
@@ -60,12 +68,5 @@ import Testing
         let result = simulation.run()
         #expect(result.violation == nil)
         #expect(result.counters["failed transfers"] != nil)
-    }
-
-    @Test func `counting the states does not change a run`() throws {
-        let scenario = try SimulationConfiguration.scenario(seed: 5)
-        var seen = ClusterSimulation(scenario, keepsTranscript: true, keepsCoverage: true)
-        var unseen = ClusterSimulation(scenario, keepsTranscript: true)
-        #expect(seen.run().transcript == unseen.run().transcript)
     }
 }

@@ -54,7 +54,7 @@ import Testing
         return result
     }
 
-    /// Additional seeds that once showed a bug.
+    /// Additional seeds that once showed a bug. `Tests/run thorough` and `Tests/run simulation` run them.
     @Test(
         arguments: [
             26, 60, 163, 233, 407, 424, 540, 574, 628, 675, 746, 755, 826, 1157, 1186, 1194, 1669,
@@ -64,19 +64,6 @@ import Testing
         ] as [UInt64])
     func `seeds that once showed a bug break no invariant any more`(seed: UInt64) throws {
         Self.result(of: try .scenario(seed: seed))
-    }
-
-    @Test(arguments: [7, 42, 311] as [UInt64])
-    func `the same seed always gives the same run`(seed: UInt64) throws {
-        let scenario = try SimulationConfiguration.scenario(seed: seed)
-        var first = ClusterSimulation(scenario, keepsTranscript: true)
-        var second = ClusterSimulation(scenario, keepsTranscript: true)
-        let (one, other) = (first.run(), second.run())
-        #expect(one.transcript == other.transcript)
-        #expect(one.steps == other.steps)
-        #expect(!one.transcript.isEmpty)
-        let difference = zip(one.transcript, other.transcript).first { $0 != $1 }
-        #expect(difference == nil, "replay it: \(scenario.replayCommand) --trace")
     }
 
     @Test func `different seeds give different runs`() throws {
