@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Real agents with real container runtimes. `Tests/run containers` provides the runtimes.
+"""Real agents with real container runtimes. `Tests/run docker` provides the runtimes.
 
 The arguments are those of unittest. The exit code is 77 if nothing failed but a runtime could not start.
 """
