@@ -5,6 +5,7 @@ the report of a rehearsal, which holds one (`glm-agent rehearse --once --json`).
 
 import copy
 import json
+import os
 import pathlib
 import sys
 
@@ -30,10 +31,10 @@ def at(document, path):
 
 
 def changes(document, seen):
-    """Documents that must not fit, each with a name. An object with the place and the members of one in `seen` is left out."""
+    """Documents that must not fit, each with a name. Only the thorough check repeats an object with the place and the members of one in `seen`."""
     for path, value in objects(document):
         shape = tuple(key for key in path if isinstance(key, str)), tuple(value)
-        if shape in seen:
+        if shape in seen and "GLM_TEST_NIGHTLY" not in os.environ:
             continue
         seen.add(shape)
         place = "/".join(map(str, path)) or "the document"

@@ -9,6 +9,7 @@ import concurrent.futures
 import configparser
 import contextlib
 import json
+import os
 import pathlib
 import shlex
 import subprocess
@@ -31,7 +32,7 @@ HOLDS, MISSED, KNOWN = 0, 1, 3
 
 
 def make_client(service, scenario):
-    """The client, and the seconds for which it waits for an answer. scenarios.ini describes the three clients."""
+    """The client, and the seconds for which it waits for an answer, or 0 for `users`. scenarios.ini describes the three clients."""
     question = service.engine.question
     service.set_times(token=0.25 if service.is_tiny else 0.05, prefill=scenario.getfloat("pass", 0) / PASS_TOKENS)
     if "users" in scenario:
@@ -88,8 +89,11 @@ def measure(service, steps, scenario):
             poll(is_calm, max(load_seconds + (90 if service.is_tiny else 60), begun + goals.get("harm", 0) + timeout - time.monotonic()), pause=1)
         ended, groups = time.monotonic(), service.ready_groups()
     steps.finish()
+    # A gray fault may show only after the client has left. That must not count as a missing group.
+    if "harm" not in goals:
+        groups = service.ready_groups()
     return seen_by_client(client.chats, looks, begun, ended) | {
-        "loads": len(service.loads() - loads), "groups": groups if timeout else service.ready_groups()}, goals
+        "loads": len(service.loads() - loads), "groups": groups}, goals
 
 
 def judge(scenario, engine, keeps_logs):
@@ -124,7 +128,7 @@ def main():
     parser.add_argument("words", nargs="*", help="run only the scenarios whose name contains one of them")
     parser.add_argument("--engine", choices=ENGINES, default=Rehearsal.name)
     parser.add_argument("--file", type=pathlib.Path, default=SCENARIOS, help="other scenarios, with the defaults of scenarios.ini")
-    parser.add_argument("--jobs", type=int, default=3, help="how many scenarios run at the same time")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="how many scenarios run at the same time")
     parser.add_argument("--keep", action="store_true", help="keep the logs of all scenarios")
     parser.add_argument("--one", help=argparse.SUPPRESS)
     arguments = parser.parse_intermixed_args()
