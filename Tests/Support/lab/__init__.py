@@ -2,5 +2,5 @@
 
 from .client import Chat, Client, Question, ask, chat, request
 from .cluster import Cluster, Node
-from .commands import PROGRAM, ROOT, LabError, expect, output, poll, run, wait_for, write
+from .commands import PROGRAM, ROOT, LabError, children, expect, output, parent, poll, run, wait_for, write
 from .network import Loopback, Network, isolate

@@ -29,6 +29,14 @@ def output(*words, **options):
     return done.stdout + done.stderr
 
 
+def children(pid):
+    return [int(word) for word in output("pgrep", "--parent", pid).split()]
+
+
+def parent(pid):
+    return int(run("ps", "-o", "ppid=", pid).stdout)
+
+
 def write(path, text, mode=0o644):
     """Writes a file and makes its directory. Returns the path."""
     path.parent.mkdir(parents=True, exist_ok=True)

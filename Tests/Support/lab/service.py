@@ -5,7 +5,7 @@ import pathlib
 import time
 
 from .cluster import Cluster
-from .commands import LabError, run, write
+from .commands import LabError, children, write
 from .engines import ADMIN_KEY, Rehearsal
 from .layouts import LAYOUTS, tiny_profile
 from .network import Network
@@ -113,8 +113,8 @@ class Service(Cluster):
 
 
 def descendants(parents):
-    children = [int(pid) for parent in parents for pid in run("pgrep", "--parent", parent, check=False).stdout.split()]
-    return children and children + descendants(children)
+    found = [pid for parent in parents for pid in children(parent)]
+    return found and found + descendants(found)
 
 
 def title(pid):

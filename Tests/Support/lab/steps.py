@@ -6,7 +6,7 @@ import signal
 import time
 
 from .client import ask
-from .commands import LabError, run, wait_for
+from .commands import LabError, parent, run, wait_for
 from .engines import ADMIN_KEY
 from .service import ADDRESS, PORT, START_SECONDS
 
@@ -125,7 +125,7 @@ class Steps:
         os.kill(self.service.find(target)[1], signal.SIGCONT)
 
     def kill_shim(self, target):
-        os.kill(int(run("ps", "-o", "ppid=", self.service.find(target)[1]).stdout), signal.SIGKILL)
+        os.kill(parent(self.service.find(target)[1]), signal.SIGKILL)
 
     def kill_leader(self):
         """Only its agent ends, because the loss of a whole node would fail the requests on it."""

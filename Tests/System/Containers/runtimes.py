@@ -40,14 +40,6 @@ def ready_group(text, after):
     return status.get("ready") and status["groups"][0]["generation"] > after and status["groups"][0]
 
 
-def children(pid):
-    return [int(word) for word in output("pgrep", "-P", pid).split()]
-
-
-def parent(pid):
-    return int(run("ps", "-o", "ppid=", pid).stdout)
-
-
 def exists(pid):
     return Path(f"/proc/{pid}").exists()
 

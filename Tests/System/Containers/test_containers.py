@@ -13,8 +13,8 @@ import unittest
 from pathlib import Path
 
 import isolation
-from lab import PROGRAM, ROOT, LabError, chat, output, run, wait_for, write
-from runtimes import HOME, IMAGE, PretendCluster, Runtime, children, exists, parent
+from lab import PROGRAM, ROOT, LabError, chat, children, output, parent, run, wait_for, write
+from runtimes import HOME, IMAGE, PretendCluster, Runtime, exists
 
 MIXED = {"profile": "glm-5.1-w4a8-16p-in3k5-out1k5-50ms", "count": 2}
 ROUTED = {"profile": "glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms", "count": 4}
