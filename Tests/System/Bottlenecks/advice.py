@@ -28,7 +28,7 @@ LOADS = {
 def profile(prefill, decode):
     """Each group has one node. The rehearsal engine does not limit the running requests."""
     text = PAIR.replace("cards: 3", f"cards: {prefill + decode}").replace("nodes: 2", "nodes: 1")
-    text = text.replace("--tp-size: 2", "--tp-size: 1").replace("  --max-running-requests: 4\n", "")
+    text = text.replace("--tp-size: 2", "--tp-size: 1")
     return text.replace("prefill:\n    groups: 1", f"prefill:\n    groups: {prefill}").replace(
         "decode:\n    groups: 1", f"decode:\n    groups: {decode}")
 

@@ -19,8 +19,8 @@ MIXED = PAIR.partition("roles:")[0].replace("cards: 3", "cards: 1") + (
     "roles: {mixed: {groups: 1, nodes: 1, devices: 1, ports: {http: 18000, dist_init: 15000}}}")
 
 
-def share(fraction):
-    return PAIR.replace("\narguments:", f"\narguments:\n  --mem-fraction-static: {fraction}")
+def pair_with(argument):
+    return PAIR.replace("\narguments:", f"\narguments:\n  {argument}")
 
 
 # The name, the variables of the model, the profile, and the expected kind and stage.
@@ -29,8 +29,9 @@ CASES = [
     ("slow prefill that fills decode", {"PREFILL_SECONDS": 0.05, "MEMORY_TOKENS": 150}, PAIR, "prefill", "prefill_queue"),
     ("slow network", {"TRANSFER_SECONDS": 0.03}, PAIR, "network", "transfer"),
     ("large batches", {"BATCH_SECONDS": 0.05}, PAIR, "decode", "decode"),
-    ("small cache", {"MEMORY_TOKENS": 600}, share(0.1), "memory", "decode_queue"),
-    ("the same with a larger share", {"MEMORY_TOKENS": 600}, share(0.9), "none", None),
+    ("full batches", {"BATCH_SECONDS": 0.05}, pair_with("--max-running-requests: 4"), "decode", "decode_queue"),
+    ("small cache", {"MEMORY_TOKENS": 600}, pair_with("--mem-fraction-static: 0.1"), "memory", "decode_queue"),
+    ("the same with a larger share", {"MEMORY_TOKENS": 600}, pair_with("--mem-fraction-static: 0.9"), "none", None),
     ("small cache of a mixed engine", {"MEMORY_TOKENS": 60}, MIXED, "memory", "prefill_queue"),
 ]
 

@@ -20,7 +20,6 @@ arguments:
   --node-rank: "{rank}"
   --disaggregation-transfer-backend: mooncake_tcp
   --max-total-tokens: 2048
-  --max-running-requests: 4
   --enable-metrics: true
 roles:
   prefill:
