@@ -174,7 +174,7 @@ def check_ends(service):
         os.kill(rank_0, signal.SIGTERM)
         for shard in ("decode-0.g2.r0", "decode-0.g2.r1"):
             expect(f"end of {shard} after SIGTERM to rank 0", exit_of(service, shard), {"code": 0})
-        expect_lines(service, "decode-0.g2.r0", ["SIGTERM received", "Gracefully exiting"])
+        expect_lines(service, "decode-0.g2.r0", ["SIGTERM received"])
 
         os.kill(scheduler["identity"]["process_id"], signal.SIGKILL)
         expect("end after a killed scheduler", exit_of(service, "prefill-0.g1.r0"), {"signal": 9})

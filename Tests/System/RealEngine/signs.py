@@ -84,7 +84,8 @@ class Observer:
                 self.say(f"  /v1/loads of {rank}: {change(loads[rank], load, only_progress)}")
             self.say_rising(counters, PROGRESS if only_progress else PROGRESS + ENDS)
             counters = self.counters()
-            self.say(f"  /health: {self.health()}")
+            if not only_progress:
+                self.say(f"  /health: {self.health()}")
         kinds = {(chat.error or "right text").partition(":")[0] for chat in client.chats if chat.begun > start}
         self.say(f"  streams: {', '.join(sorted(kinds))}")
         return counters
@@ -150,7 +151,7 @@ def record(observer):
     observer.say("and after the clients have left:")
     observer.say_rising(counters, ENDS)
     observer.recover("thaw prefill-0/0/scheduler")
-    # Each DP rank of SGLang gives up at another time, which depends on its heartbeats.
+    # Each DP rank of SGLang gives up at another time, which depends on its heartbeats. So does the answer of /health.
     observer.observe("blocked path", "block prefill-0 decode-0", only_progress=True)
     observer.recover("unblock")
 
