@@ -2,6 +2,7 @@
 
 import inspect
 import os
+import re
 import signal
 import time
 
@@ -22,12 +23,19 @@ class Steps:
     @classmethod
     def parse(cls, text):
         """The method and the arguments of each step. `kill-shim holder, wait 3` is `kill_shim("holder")` and `wait("3")`."""
-        steps = [(verb.replace("-", "_"), words) for verb, *words in filter(None, map(str.split, text.split(",")))]
-        for name, words in steps:
+        known = [name.replace("_", "-") for name in dir(cls) if name[0] != "_" and name not in ("parse", "perform", "finish")]
+        steps = []
+        for verb, *words in filter(None, map(str.split, text.split(","))):
+            name, step = verb.replace("-", "_"), " ".join([verb, *words])
+            if name.replace("_", "-") not in known:
+                raise LabError(f"`{step}` is no step; the steps are {', '.join(known)}")
             try:
-                inspect.signature(getattr(cls, name)).bind(None, *words)
-            except (AttributeError, TypeError) as error:
-                raise LabError(f"`{' '.join([name, *words])}` is no step of {__file__}: {error}") from None
+                target = inspect.signature(getattr(cls, name)).bind(None, *words).arguments.get("target", "holder")
+            except TypeError as error:
+                raise LabError(f"`{step}`: {error}") from None
+            if not re.fullmatch(r"holder|standby|[^/]+/\d+(/.+)?", target) and (name, target) != ("lose", "again"):
+                raise LabError(f"`{step}`: a target is holder, standby, a rank such as decode-0/1, or its child such as decode-0/1/scheduler")
+            steps.append((name, words))
         return steps
 
     def perform(self, text):

@@ -20,8 +20,13 @@ def goals_of(scenario, load_seconds):
     if scenario["layout"] not in LAYOUTS:
         raise LabError(f"there is no layout {scenario['layout']}; there are: {', '.join(LAYOUTS)}")
     words = {"load": round(load_seconds), "endless": math.inf}
-    return {name: sum(float(words.get(term.strip(), term)) for term in scenario[name].split("+"))
-            for name in FIGURES if scenario.get(name, "any") != "any"}
+
+    def goal(name):
+        try:
+            return sum(float(words.get(term.strip(), term)) for term in scenario[name].split("+"))
+        except ValueError:
+            raise LabError(f"`{name} = {scenario[name]}`: a goal is `any`, `endless`, or a sum of numbers and `load`") from None
+    return {name: goal(name) for name in FIGURES if scenario.get(name, "any") != "any"}
 
 
 def missed(figures, goals):

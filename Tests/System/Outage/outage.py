@@ -135,7 +135,14 @@ def main():
     file = configparser.ConfigParser()
     file.read_string(SCENARIOS.read_text())
     file.clear()
-    file.read_string(arguments.file.read_text(), str(arguments.file))
+    try:
+        file.read_string(arguments.file.read_text(), str(arguments.file))
+    except (OSError, configparser.Error) as error:
+        return f"{error}\nA scenario is a line `[NAME]`, and lines `KEY = VALUE`."
+    for name in file.sections():
+        engines = file[name]["engines"].split()
+        if not engines or set(engines) - set(ENGINES):
+            return f"{name}: `engines = {' '.join(engines)}` must name some of: {' '.join(ENGINES)}"
     if arguments.one:
         return judge(file[arguments.one], arguments.engine, arguments.keep)
 
