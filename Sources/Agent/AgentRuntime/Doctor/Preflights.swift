@@ -89,12 +89,23 @@ final class Preflights {
         }
     }
 
-    /// Numbers and addresses are left out, because they differ between ranks and generations.
     private func key(_ spec: LaunchSpec, _ engine: EngineKind) -> [AnyHashable] {
-        let words = (spec.argv + spec.environment.flatMap { [$0.name, $0.value] }).filter {
-            !$0.trimmingPrefix("tcp://").allSatisfy { $0.isNumber || ".:,-".contains($0) }
-        }
+        let words = Self.lasting(spec.argv + spec.environment.flatMap { [$0.name, $0.value] })
         return examiner.installation + [engine, spec.source, spec.removed, words]
+    }
+
+    /// Leaves out addresses, ports and the rank, because they differ between ranks and generations.
+    static func lasting(_ words: [String]) -> [String] {
+        zip([""] + words, words).compactMap { (name: String, word: String) -> String? in
+            let isPlace =
+                name.hasSuffix("-port") || name.hasSuffix("_PORT")
+                || ["--node-rank", "NODE_RANK", "RANK"].contains(name)
+            let bare = word.trimmingPrefix("tcp://")
+            let isAddress =
+                bare.allSatisfy { $0.isHexDigit || ".:[]".contains($0) }
+                && (bare.count(where: { $0 == "." }) == 3 || bare.count(where: { $0 == ":" }) > 1)
+            return isAddress || (isPlace && Int(word) != nil) ? nil : word
+        }
     }
 }
 
