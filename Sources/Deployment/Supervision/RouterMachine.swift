@@ -55,10 +55,12 @@ public enum StaleWorkers: Hashable, Sendable {
     case allExcept(Set<String>)
 
     /// A router that knows the data-parallel ranks of a worker lists each as `URL@RANK`.
+    static func worker(of url: String) -> String { String(url.prefix { $0 != "@" }) }
+
     func contains(_ url: String) -> Bool {
         switch self {
-        case .only(let urls): urls.contains(url)
-        case .allExcept(let urls): !urls.contains(String(url.prefix { $0 != "@" }))
+        case .only(let urls): urls.contains(Self.worker(of: url))
+        case .allExcept(let urls): !urls.contains(Self.worker(of: url))
         }
     }
 }
@@ -130,7 +132,7 @@ public struct RouterMachine: Hashable, Sendable {
             return nil
         case .listed(let listed):
             listedURLs = listed.filter { $0.isHealthy || gone.contains($0.url) }.map {
-                String($0.url.prefix { $0 != "@" })
+                StaleWorkers.worker(of: $0.url)
             }.uniqued.sorted()
             return next(after: listed, at: now)
         }
@@ -143,6 +145,7 @@ public struct RouterMachine: Hashable, Sendable {
     ) -> RouterCall? {
         let stale = listed.filter { gone.contains($0.url) }
         let known = Set(listed.map(\.url))
+        let present = Set(known.map(StaleWorkers.worker))
         removed = removed.filter { known.contains($0.key) && gone.contains($0.key) }
         added = added.filter { now - $0.value < Self.additionLimit }
         if let fresh = stale.first(where: { removed[$0.url] == nil }) {
@@ -150,9 +153,8 @@ public struct RouterMachine: Hashable, Sendable {
         }
         // An addition that the router has accepted cannot be taken back.
         if incompatible.isDisjoint(with: (listedURLs ?? []) + added.keys),
-            let missing = serving.first(where: {
-                !known.contains($0.url) && added[$0.url] == nil
-            })
+            let missing = serving.first(where: { !present.contains($0.url) && added[$0.url] == nil }
+            )
         {
             added[missing.url] = now
             return call(.add(missing))
@@ -172,7 +174,7 @@ public struct RouterMachine: Hashable, Sendable {
     private mutating func remove(_ stale: RouterAnswer.Listed, at now: Instant) -> RouterCall {
         removed[stale.url] = now
         // The worker may return before the time limit of its last addition.
-        added[stale.url] = nil
+        added[StaleWorkers.worker(of: stale.url)] = nil
         return call(.remove(identity: stale.identity, url: stale.url))
     }
 

@@ -67,6 +67,20 @@ import Testing
         #expect(bench.orders.count == 4)
     }
 
+    @Test
+    func
+        `a worker that the router lists by its ranks is not added again, and is removed with all of them`()
+    {
+        var bench = Bench()
+        bench.workers = ["http://d@0", "http://d@1"]
+        bench.machine.want(serving: [Self.decode], gone: .only([]), at: bench.now)
+        bench.run(for: .seconds(60))
+        #expect(bench.orders == [])
+        bench.machine.want(serving: [], gone: .only(["http://d"]), at: bench.now)
+        bench.run(for: .seconds(2))
+        #expect(bench.workers == [])
+    }
+
     @Test func `a group that restarts twice within seconds is added twice`() {
         var bench = Bench()
         for _ in 0..<2 {
