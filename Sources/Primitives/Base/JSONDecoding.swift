@@ -44,9 +44,7 @@ extension JSONValue {
     /// Reads a member. A missing member counts as null.
     func read<Value: Decodable>(_ name: String) throws(JSONMismatch) -> Value {
         let member = self[name] ?? .null
-        do {
-            return try Value(from: JSONReader(json: member))
-        } catch {
+        do { return try JSONReader(json: member).decode(Value.self) } catch {
             throw JSONMismatch(error, in: name, member)
         }
     }
@@ -85,7 +83,11 @@ struct JSONReader: Decoder, SingleValueDecodingContainer {
             json.integerValue.flatMap { Value(exactly: $0) },
             Value.bitWidth == 64 ? "a whole number" : "a whole number of \(Value.bitWidth) bits")
     }
-    func decode<Value: Decodable>(_: Value.Type) throws -> Value { try Value(from: self) }
+    func decode<Value: Decodable>(_: Value.Type) throws -> Value {
+        guard Value.self == Duration.self else { return try Value(from: self) }
+        let milliseconds = json.integerValue.map { min(max($0, 0), 1 << 42) }
+        return try found(milliseconds.map { Duration.milliseconds($0) } as? Value, "milliseconds")
+    }
 }
 
 private struct JSONMemberReader<Key: CodingKey>: KeyedDecodingContainerProtocol {

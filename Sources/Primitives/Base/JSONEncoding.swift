@@ -1,6 +1,7 @@
 // Writes `Codable` values as JSON. The members have the order of the type's properties, or of its `CodingKeys` if it
 // declares them. A nil value becomes null. The property `ageSeconds` becomes the member `age_seconds`.
 // An enum with data becomes an object with one member, which has the unchanged name of the case.
+// A duration becomes a number of milliseconds.
 
 extension Encodable {
     /// The JSON form.
@@ -145,7 +146,14 @@ private final class JSONWriter: Encoder, SingleValueEncodingContainer {
     func encode<Value: FixedWidthInteger & Encodable>(_ value: Value) {
         json = Int64(exactly: value).map { .integer($0) } ?? .number(Double(value))
     }
-    func encode<Value: Encodable>(_ value: Value) throws { try value.encode(to: self) }
+    func encode<Value: Encodable>(_ value: Value) throws {
+        // The form of the standard library has numbers that JSON cannot hold.
+        if Value.self == Duration.self, let duration = value as? Duration {
+            json = .integer(duration.nanoseconds / 1_000_000)
+        } else {
+            try value.encode(to: self)
+        }
+    }
 }
 
 private struct JSONMemberWriter<Key: CodingKey>: KeyedEncodingContainerProtocol {
@@ -162,7 +170,7 @@ private struct JSONMemberWriter<Key: CodingKey>: KeyedEncodingContainerProtocol 
 
     func encode<Value: Encodable>(_ value: Value, forKey key: Key) throws {
         if value is any JSONInlined { return try value.encode(to: writer) }
-        try nested(key) { try value.encode(to: $0) }
+        try nested(key) { try $0.encode(value) }
     }
 
     private func write<Value: Encodable>(_ value: Value?, _ key: Key) throws {
