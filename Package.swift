@@ -103,7 +103,7 @@ let ascend = join(
 // Profiles, planning, checks and supervision.
 let deployment = join(
     module(
-        "Profiles", in: "Deployment", ["Base", "CBOR", "YAML"],
+        "Profiles", in: "Deployment", ["Base", "YAML"],
         embedsFiles: true, settings: optimized),
     module(
         "Planning", in: "Deployment",
@@ -118,18 +118,20 @@ let deployment = join(
 let cluster = join(
     module("Membership", in: "Cluster", ["Base"], settings: optimized),
     module("Consensus", in: "Cluster", ["Base"], settings: optimized),
+    // Applying an entry needs only this target. It must not import a rule: SourceRuleTests.
+    module("StateStore", in: "Cluster", ["Base", "CBOR"], settings: optimized),
     module(
         "ClusterState", in: "Cluster",
         [
             "Base", "CBOR", "YAML", "Ascend", "Diagnosis", "Profiles", "Doctor", "Planning",
-            "Supervision",
+            "Supervision", "StateStore",
         ],
         settings: optimized),
     module(
         "WireProtocol", in: "Cluster",
         [
             "Base", "CBOR", "Ascend", "Membership", "Consensus", "Diagnosis", "Supervision",
-            "Profiles", "Planning", "ClusterState", "Doctor",
+            "Profiles", "Planning", "ClusterState", "Doctor", "StateStore",
         ], settings: optimized))
 
 // One node as a pure machine.
@@ -137,7 +139,7 @@ let node = module(
     "Node",
     [
         "Base", "YAML", "Ascend", "Membership", "Consensus", "Diagnosis", "Supervision",
-        "Profiles", "Planning", "ClusterState", "WireProtocol", "CBOR", "Doctor",
+        "Profiles", "Planning", "ClusterState", "WireProtocol", "CBOR", "Doctor", "StateStore",
     ], tests: ["Simulation"], settings: optimized)
 
 // The program on a node: it runs what the machine decides, on one loop thread.
@@ -171,6 +173,7 @@ let agent = join(
             "Base", "YAML", "EventLoop", "Transport", "HTTP", "Storage", "Engines", "Host",
             "ControlAPI", "Node", "Profiles", "Planning", "ClusterState", "Supervision",
             "Consensus", "Membership", "WireProtocol", "Ascend", "Doctor", "Diagnosis", "COpenSSL",
+            "StateStore",
         ], tests: ["PretendNode"], embedsFiles: true))
 
 // A simulator for many nodes, and an engine that needs no NPU.
@@ -179,6 +182,7 @@ let simulation = module(
     [
         "Base", "YAML", "Membership", "Consensus", "Diagnosis", "Supervision", "Profiles",
         "Planning", "ClusterState", "WireProtocol", "CBOR", "Node", "Ascend", "Doctor",
+        "StateStore",
     ], settings: optimized)
 let rehearsalEngine = module(
     "RehearsalEngine", in: "Laboratory", ["Base", "EventLoop", "HTTP", "CSystem", "Profiles"],
@@ -203,8 +207,7 @@ let commandLine = join(
 let fuzzed: [Target.Dependency] = [
     "Base", "CBOR", "YAML", "Ascend", "Diagnosis", "Profiles", "Planning", "Doctor", "Supervision",
     "Consensus", "ClusterState", "WireProtocol", "Node", "EventLoop", "HTTP", "Transport",
-    "Storage",
-    "Host", "Engines", "ControlAPI", "AgentRuntime", "Simulation",
+    "Storage", "StateStore", "Host", "Engines", "ControlAPI", "AgentRuntime", "Simulation",
 ]
 
 // Tests of the program and of the repository, and the programs that tests need.

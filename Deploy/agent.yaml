@@ -52,7 +52,7 @@ profile: glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms
 # gets a router, which demands the key.
 # api_key_file: /etc/glm-agent/api-key
 
-# The profiles to run when not even one group of each role fits on the usable nodes. The first one that fits is used.
+# The profiles to run when a role has no group that fits on the usable nodes and starts. The first one that fits is used.
 # Each gets the address and the key of the profile above, and the overrides that fit it. An entry may be a whole profile.
 # fallback: [glm-5.1-w4a8-16p-in3k5-out1k5-50ms]
 
@@ -169,6 +169,6 @@ model_path: /data/glm-5.1-w4a8
 #   canary_interval: 60s     # how often a test request checks groups that serve no user; or off
 #   backoff_initial: 5s      # the pause before the first restart; each further failure doubles it
 #   backoff_limit: 10m       # the longest pause before a restart
-#   restart_budget: 5        # after this number of failed starts in a row, a group waits for an operator
+#   restart_budget: 5        # after so many failures in a row, the fallback runs; a deployment that has never served is given up
 #   settle_after: 5m         # how long a group must serve before its earlier failures no longer count
 #   plan_grace: 30s          # how long a new leader waits for missing nodes before the first plan

@@ -1,7 +1,7 @@
 """Checks the published vectors of the wire with a decoder and a CDDL validator that are not ours.
 
 Every vector of Protocols/vectors/wire is read by cbor2, must be its canonical encoding, must read in
-diagnostic notation as it says, and must fit its rule of wire.cddl. Then the check proves that it can
+diagnostic notation as it says, and must fit its rule of wire.cddl. Each row must fit the rule of its key. Then the check proves that it can
 fail: vectors are changed in ways that no reader may accept, and every change must be noticed."""
 
 import json
@@ -76,6 +76,20 @@ def changes(value):
             yield f"{place} wraps another item", replaced(value, path, cbor2.dumps([99]))
 
 
+def rows(rule, value):
+    """The rule and the bytes of each row that a transaction or a store writes."""
+    writes = value[1] if rule in ("transaction", "store") else []
+    return [("row-" + key.split("/")[0], row) for key, row in writes if row is not None]
+
+
+def misfits(rule, encoded, grammar):
+    """Why the bytes do not fit the rule."""
+    result = grammar.validate(encoded, root_type=rule, require_deterministic=True)
+    if not result.valid:
+        return [f"{rule}: {problem}" for problem in result.diagnostics or ["does not fit"]]
+    return [problem for row in rows(rule, cbor2.loads(encoded)) for problem in misfits(*row, grammar)]
+
+
 def check_vector(vector, grammar):
     """What is wrong with a vector."""
     encoded = bytes.fromhex(vector["hex"])
@@ -84,16 +98,15 @@ def check_vector(vector, grammar):
         yield "is not in canonical form"
     if diagnostic(value) != vector["diagnostic"]:
         yield f"reads as {diagnostic(value)}"
-    result = grammar.validate(encoded, root_type=vector["rule"], require_deterministic=True)
-    for problem in result.diagnostics:
-        yield str(problem)
+    yield from misfits(vector["rule"], encoded, grammar)
 
 
 def words_missing(vectors):
-    """The words of the grammar that no vector says."""
-    seen = " ".join(vector["diagnostic"] for vector in vectors)
-    words = set(re.findall(r'"(\w+)"', GRAMMAR))
-    return sorted(word for word in words if f'"{word}"' not in seen)
+    """The words and the kinds of rows of the grammar that no vector has."""
+    written = [row for vector in vectors for row in rows(vector["rule"], cbor2.loads(bytes.fromhex(vector["hex"])))]
+    seen = " ".join([vector["diagnostic"] for vector in vectors] + [diagnostic(cbor2.loads(row)) for _, row in written])
+    words = {word for word in re.findall(r'"(\w+)"', GRAMMAR) if f'"{word}"' not in seen}
+    return sorted(words | set(re.findall(r"^row-\w+", GRAMMAR, re.MULTILINE)) - {rule for rule, _ in written})
 
 
 def main():
@@ -110,7 +123,7 @@ def main():
         for name, changed in every[:: -(-len(every) // CHANGES)]:
             tried += 1
             encoded = cbor2.dumps(changed, canonical=True)
-            if grammar.validate(encoded, root_type=vector["rule"]).valid:
+            if not misfits(vector["rule"], encoded, grammar):
                 wrong.append(f"{vector['name']}: the grammar lets pass: {name}")
     for line in wrong:
         print(line, file=sys.stderr)

@@ -17,9 +17,9 @@ extension NodePart {
     /// In the plan's order. Routers without a current report are left out.
     var addressReports: [AddressReport] {
         (state.plan?.wanted ?? []).filter { $0.role == .router }.compactMap { router in
-            let record = state.record(of: router.name)
-            guard let node = record.launched?.ranks.first?.node, absentSince(node) == nil,
-                let found = view.reports[node]?[record.shard(.master)]?.address
+            guard let instance = state.latest(of: router.name), let node = instance.nodes.first,
+                absentSince(node) == nil,
+                let found = view.reports[node]?[instance.shard(.master)]?.address
             else { return nil }
             return AddressReport(router: router.name, node: node, state: found)
         }

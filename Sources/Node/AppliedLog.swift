@@ -2,13 +2,15 @@
 
 import Base
 import CBOR
-import ClusterState
-import Consensus
+public import ClusterState
+public import Consensus
 import Planning
+public import StateStore
 import WireProtocol
 
 /// The part of the log that this node has applied.
 struct AppliedLog: Sendable {
+    private(set) var replica = Replica()
     private(set) var state = ReplicatedState()
     /// The plan before the current one. Nil if this node did not see the change.
     private(set) var previousPlan: Plan?
@@ -50,44 +52,28 @@ struct AppliedLog: Sendable {
 
     mutating func persisted(_ token: PersistToken) { lastPersisted = max(lastPersisted, token) }
 
-    /// The command of an entry. Nil if the entry has none, or if it cannot be read.
-    static func command(of entry: LogEntry) -> Command? {
-        guard case .command(let bytes) = entry.payload else { return nil }
-        return try? Command(decoding: bytes)
-    }
-
     /// Whether a node can continue from the state in a snapshot.
     static func isUsable(_ state: [UInt8]) -> Bool {
-        (try? ReplicatedState(decoding: state)).map { $0.validationError == nil } ?? false
+        (try? StateStore(decoding: state)) != nil
     }
 
+    var digest: StateDigest { StateDigest(replica.store.digest, at: index, of: term) }
+
     /// Applies the next entry.
-    /// - Returns: why the state refuses the command, and the new events of the ledger.
-    mutating func apply(
-        _ entry: LogEntry, _ command: Command?
-    ) -> (refusal: CommandRefusal?, events: [LedgerEvent]) {
+    /// - Returns: the new events of the ledger. Nil if the entry has changed nothing, because it is no transaction or is
+    ///   based on another version.
+    mutating func apply(_ entry: LogEntry) -> [LedgerEvent]? {
         advance(to: entry.index, of: entry.term)
-        guard case .command = entry.payload else { return (nil, []) }
-        guard let command else {
-            state.skip(because: .unreadable)
-            return (nil, state.ledger.suffix(1))
+        guard let transaction = entry.transaction, replica.apply(transaction) else { return nil }
+        let old = state
+        state = replica.state
+        for instance in old.instances != state.instances ? old.running : []
+        where !(state.instance(instance.id)?.isRunning ?? false) {
+            endings[instance.name] = entry.index
         }
-        let (sequence, plan) = (state.nextSequence, state.plan)
-        let serial = state.roster.serial
-        let refusal = state.apply(command)
-        switch command.action {
-        case .end(let group, _, _, _), .restart(let group, _), .adopt(let group, _, _, _):
-            endings[group] = entry.index
-        case .stop(let group, let strategy) where strategy.isAtOnce:
-            for name in group.map({ [$0] }) ?? state.groups.map(\.name) {
-                endings[name] = entry.index
-            }
-        case .rollOut(let step, _): for id in step.reinstate { endings[id.group] = entry.index }
-        default: break
-        }
-        if state.plan != plan { previousPlan = plan }
-        if state.roster.serial != serial { rosterChangedAt = entry.index }
-        return (refusal, Array(state.ledger.suffix(Int(state.nextSequence - sequence))))
+        if state.plan != old.plan { previousPlan = old.plan }
+        if state.roster.serial != old.roster.serial { rosterChangedAt = entry.index }
+        return state.events(since: old)
     }
 
     /// Whether the entry at this index is new to this node, and was not already on its disk at the start.
@@ -100,17 +86,28 @@ struct AppliedLog: Sendable {
     func isOwn(_ entry: LogEntry) -> Bool { ownTerms.contains(entry.term) }
 
     mutating func restore(_ snapshot: Snapshot) {
-        let epoch = state.epoch
         do {
-            state = try ReplicatedState(decoding: snapshot.state)
+            restore(try StateStore(decoding: snapshot.state), at: snapshot.index, of: snapshot.term)
         } catch {
             fatalError("the snapshot of index \(snapshot.index) is no cluster state: \(error)")
         }
+    }
+
+    mutating func restore(_ store: StateStore, at index: LogIndex, of term: Term) {
+        let epoch = state.epoch
+        replica = Replica(store)
+        state = replica.state
         if state.epoch != epoch { previousPlan = nil }
-        rosterChangedAt = snapshot.index
-        endings = Dictionary(
-            state.groups.map { ($0.name, snapshot.index) }, uniquingKeysWith: { first, _ in first })
-        advance(to: snapshot.index, of: snapshot.term)
+        rosterChangedAt = index
+        endings = Dictionary(uniqueKeysWithValues: state.groups.map { ($0.name, index) })
+        advance(to: index, of: term)
+    }
+
+    /// What operators must know about the rows that this node cannot use.
+    var notes: [NodeNote] {
+        guard let first = replica.unusable.min(by: { $0.key < $1.key }) else { return [] }
+        let key = first.key.printable.shortened(to: 100)
+        return [.unusableRows(count: replica.unusable.count, key: key, first.value)]
     }
 
     private mutating func advance(to index: LogIndex, of term: Term) {
@@ -128,5 +125,22 @@ struct AppliedLog: Sendable {
             let known = consensus.knownBefore, index >= known
         else { return }
         isCaughtUp = true
+    }
+}
+
+extension LogEntry {
+    /// Nil if the entry has none, or if it cannot be read.
+    public var transaction: Transaction? {
+        guard case .command(let bytes) = payload else { return nil }
+        return try? Transaction(decoding: bytes)
+    }
+}
+
+extension Replica {
+    /// The state on a disk, as if every entry there were committed.
+    public init(on disk: DurableState) {
+        var store = disk.snapshot.flatMap { try? StateStore(decoding: $0.state) } ?? StateStore()
+        for transaction in disk.entries.compactMap(\.transaction) { store.apply(transaction) }
+        self.init(store)
     }
 }

@@ -30,7 +30,7 @@ public enum NodeInput: Sendable {
     /// All problems found in the log of a shard so far.
     case logFound(ShardID, [LogFinding])
     /// The leader probed the engine of a group on another node. This is the result.
-    case masterProbed(GenerationID, ProbeResult)
+    case masterProbed(InstanceID, ProbeResult)
     /// The result of `callCanary`.
     case canaryAnswered(CanaryAnswer)
     /// The answer of this node's router process to `callRouter`.
@@ -57,9 +57,9 @@ public enum NodeInput: Sendable {
 
 /// A request that an operator can send to any agent.
 public enum OperatorRequest: Hashable, Sendable {
-    case propose(Command.Action)
+    case propose(Order)
     /// Ask the leader what these orders would do together. The answer is a document with a `Preview`.
-    case preview([Command.Action])
+    case preview([Order])
     /// Change the nodes of the cluster, if the leader finds it safe.
     case members(MembersOrder)
     /// Show what a deployment would change, without changing anything. The answer is a document.
@@ -117,7 +117,7 @@ public enum NodeAction: Sendable {
     case probe(ShardID, ProbeTarget)
     /// This shard is no longer needed. Its logs may be kept for a while.
     case forget(ShardID)
-    case probeMaster(GenerationID, ProbeTarget)
+    case probeMaster(InstanceID, ProbeTarget)
     case callCanary(CanaryCall)
     case callRouter(ShardID, Endpoint, RouterCall)
     /// Read all new log lines of this shard now, including CANN's own logs. `logFound` returns the findings.

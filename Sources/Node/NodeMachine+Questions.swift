@@ -7,6 +7,7 @@ import Diagnosis
 public import Membership
 public import Planning
 public import Profiles
+import StateStore
 public import WireProtocol
 
 extension NodeMachine {
@@ -16,6 +17,8 @@ extension NodeMachine {
     /// The agreed policy. Before the first deployment, that of this node's file.
     public var policy: Policy { view.policy }
 
+    /// The number of transactions in that state.
+    public var version: UInt64 { agreed.replica.store.version }
     /// The last index of the log that this node has applied.
     public var appliedIndex: LogIndex { agreed.index }
 
@@ -99,20 +102,21 @@ extension NodeMachine {
     /// The engines of this node that serve, and its routers. Each has the addresses at which its metrics may be.
     public var metricsSources: [ShardID: [Endpoint]] {
         var sources: [ShardID: [Endpoint]] = [:]
-        for record in state.runningGenerations where record.phase == .running {
-            guard let group = record.launched, let rank = group.rank(of: configuration.local)
+        for instance in state.running {
+            let group = instance.assignment
+            guard let rank = group.rank(of: configuration.local)
             else { continue }
-            if group.role.isEngine, record.hasServed {
+            if group.role.isEngine, instance.hasServed {
                 let address = group.ranks[rank.value].address
-                sources[record.shard(rank)] = [Endpoint(host: address, port: group.http.port)]
+                sources[instance.shard(rank)] = [Endpoint(host: address, port: group.http.port)]
             } else if group.role == .router,
-                let router = state.deployment(ofRevision: record.revision)?.profile.router
+                let router = state.deployment(ofRevision: instance.revision)?.profile.router
             {
                 // sglang_router has a port for its metrics, and sgl-router has them on its main port.
                 let own = Endpoint(
                     host: group.http.host,
                     port: group.metricsPort ?? UInt16(clamping: router.metricsPort))
-                sources[record.shard(rank)] = [own, group.http]
+                sources[instance.shard(rank)] = [own, group.http]
             }
         }
         return sources

@@ -3,13 +3,14 @@
 // informs people. The machine passes values between the parts and runs Raft, on which all parts depend. A node acts on
 // committed state only, and reports its observations to the leader. The simulator runs this same machine.
 
-import Planning
 public import Base
-public import Consensus
-public import Membership
 import CBOR
 import ClusterState
+public import Consensus
 import Diagnosis
+public import Membership
+import Planning
+import StateStore
 import WireProtocol
 
 /// One node.
@@ -29,6 +30,7 @@ public struct NodeMachine: Sendable {
     private var leaderViewAt: Instant?
     private var requests: Requests
     private var senders: SenderRules
+    private var repair = StateRepair()
     /// When the worker or the controller needs a tick.
     private var partsDeadline: Instant?
     private var generator: SeededGenerator
@@ -57,7 +59,8 @@ public struct NodeMachine: Sendable {
             seed: generator.next(), at: now)
         agreed = AppliedLog(restoredIndex: consensus.lastIndex)
         directory = Directory(
-            configuration, agreed, consensus, disk: Roster(on: restored), incarnation: incarnation,
+            configuration, agreed, consensus, disk: Replica(on: restored).state.roster,
+            incarnation: incarnation,
             seed: membershipSeed, at: now, wall: wall)
         worker = Worker(directory.view)
         consensus.logRank = directory.logRank
@@ -279,8 +282,17 @@ public struct NodeMachine: Sendable {
             controller?.cluster.receive(message, from: sender, at: now)
             return .periodic
         case .view(let view):
-            if sender == consensus.leader { (leaderView, leaderViewAt) = (view, now) }
+            guard sender == consensus.leader else { return .periodic }
+            (leaderView, leaderViewAt) = (view, now)
+            perform(view.digest.flatMap { repair.compare($0, with: agreed.digest) }, with: sender)
             return .periodic
+        case .snapshotWanted(let offset):
+            guard controller != nil, directory.nodes.contacts.isMember(sender) else { break }
+            send(.snapshot(StateRepair.piece(from: offset, of: agreed)), to: sender)
+        case .snapshot(let piece):
+            guard sender == consensus.leader else { break }
+            let limit = configuration.consensus.snapshotBytesLimit
+            perform(repair.receive(piece, own: agreed.digest, limitBytes: limit), with: sender)
         case .revoke(let node): return .other(forDirectory: .revoke(node, by: sender))
         case .request(let id, _, _) where !directory.nodes.contacts.isMember(sender):
             answer(.peer(sender, id), .refused(.state(.notMember(sender))))
@@ -356,7 +368,8 @@ public struct NodeMachine: Sendable {
     /// Adds the notes of the directory and the controller to this node's report.
     private func withNotes(_ report: NodeReport) -> NodeReport {
         var report = report
-        report.notes += directory.notes + (controller?.notes ?? [])
+        report.notes += directory.notes + agreed.notes + (controller?.notes ?? [])
+        if repair.differs { report.notes.append(.differingState) }
         return report
     }
 
@@ -364,9 +377,9 @@ public struct NodeMachine: Sendable {
         for step in steps {
             switch step {
             case .act(let action): actions.append(action)
-            case .propose(let action, let subject):
-                let proposal = requests.newProposal(for: .controller(subject))
-                driveConsensus(.propose(Command(action, at: wall).encoded, proposal))
+            case .commit(let next, let order):
+                let proposal = requests.newProposal(for: .controller(.state), answering: order)
+                driveConsensus(.propose(agreed.replica.transaction(to: next).encoded, proposal))
             case .change(let change):
                 driveConsensus(
                     .change(change, requests.newProposal(for: .controller(.participants))))
@@ -416,10 +429,9 @@ public struct NodeMachine: Sendable {
         // The ledger records only agreed orders, so log every order here.
         if request.isOrder { log(.info, "an order arrives from \(requester.name) on \(node)") }
         switch request {
-        // The ledger uses the clock of the leader, so only the action of the command counts.
-        case .propose(let command): propose(command.action, for: asker, by: requester)
+        case .propose(let order): propose(order, for: asker, by: requester)
         case .preview(let orders): answer(asker, admission?.answer(previewing: orders) ?? deposed)
-        case .members(let order): serve(order, for: asker, by: requester)
+
         // A replaced leader may not know yet that it no longer leads. Therefore a majority must confirm this leader.
         case .confirm: driveConsensus(.read(requests.newRead(for: asker)))
         case .inventory(let node):
@@ -438,46 +450,25 @@ public struct NodeMachine: Sendable {
         }
     }
 
-    private mutating func serve(
-        _ order: MembersOrder, for asker: Recipient, by requester: Requester
-    ) {
-        guard let cluster = admission?.cluster else { return answer(asker, deposed) }
-        if let refusal = MemberAdmission(cluster: cluster).refusal(of: order, consensus) {
+    private mutating func propose(_ order: Order, for asker: Recipient, by requester: Requester) {
+        guard let admission else { return answer(asker, deposed) }
+        if let refusal = admission.refusal(of: order, consensus) {
             return answer(asker, .refused(refusal))
         }
-        switch order {
-        case .add(let node): propose(.admit(node), for: asker, by: requester)
-        case .remove(let node, _): propose(.removeNode(node), for: asker, by: requester)
-        case .invite(let node, let token): propose(.invite(node, token), for: asker, by: requester)
-        case .revoke(let node): propose(.revoke(node), for: asker, by: requester)
-        case .uninvite(let node): propose(.uninvite(node), for: asker, by: requester)
-        case .promote(let node): propose(.setVoter(node, mayVote: true), for: asker, by: requester)
-        case .demote(let node): propose(.setVoter(node, mayVote: false), for: asker, by: requester)
-        case .lead(let node) where node == configuration.local:
-            answer(asker, .accepted(.unchanged(.leader(node))))
-        case .lead(let node):
-            driveConsensus(.transferLeadership(to: node, requests.newProposal(for: .asker(asker))))
-        }
-    }
-
-    private mutating func propose(
-        _ action: Command.Action, for asker: Recipient, by requester: Requester
-    ) {
-        if let refusal = admission?.refusal(of: action) {
-            return answer(asker, .refused(refusal))
-        }
-        if consensus.role == .leader, consensus.participants.cluster == nil {
-            driveConsensus(.form)
-            guard consensus.participants.cluster != nil else {
-                return answer(asker, .refused(.forming(waitsFor: [])))
+        if case .members(.lead(let node)) = order {
+            guard node != configuration.local else {
+                return answer(asker, .accepted(.unchanged(.leader(node))))
             }
+            return driveConsensus(
+                .transferLeadership(to: node, requests.newProposal(for: .asker(asker))))
         }
-        if case .stop(let group, _) = action {
-            let view = view
-            if let steps = controller?.endOrphans(group, seeing: view) { perform(steps) }
+        if consensus.participants.cluster == nil { driveConsensus(.form) }
+        guard consensus.participants.cluster != nil else {
+            return answer(asker, .refused(.forming(waitsFor: [])))
         }
-        let proposal = requests.newProposal(for: .asker(asker))
-        driveConsensus(.propose(Command(action, at: wall, askedBy: requester).encoded, proposal))
+        if !(controller?.orders.add(order, from: asker, by: requester) ?? false) {
+            answer(asker, .refused(.tooManyQuestions(of: requester.node)))
+        }
     }
 
     private var deposed: PeerAnswer { .refused(.deposed(mayBeAgreed: false)) }
@@ -517,21 +508,32 @@ public struct NodeMachine: Sendable {
     }
 
     private mutating func apply(_ entry: LogEntry) {
-        let command = AppliedLog.command(of: entry)
-        var result = PeerAnswer.accepted(.done)
-        if requests.isAwaited(entry), let order = command?.action {
-            result = .accepted(state.consequence(of: order))
-        }
-        let (refusal, events) = agreed.apply(entry, command)
-        actions += events.map {
+        let events = agreed.apply(entry)
+        actions += (events ?? []).map {
             .ledger($0, isNew: agreed.isNew(at: entry.index), isOwn: agreed.isOwn(entry))
         }
-        // An order for a state that already holds succeeds. Otherwise the state changed after the leader's check.
-        if let refusal, refusal != .redundant { result = .refused(.state(refusal)) }
-        perform(requests.committed(entry, result))
-        let length = agreed.index.value - consensus.snapshotIndex.value
-        if length >= configuration.logLimit {
-            driveConsensus(.compact(upTo: agreed.index, state: state.encoded))
+        perform(requests.committed(entry, hasEffect: events != nil))
+        if agreed.index.value - consensus.snapshotIndex.value >= configuration.logLimit
+            || !repair.isSaved
+        {
+            compact()
+        }
+    }
+
+    private mutating func compact() {
+        repair.isSaved = agreed.index > consensus.snapshotIndex
+        driveConsensus(.compact(upTo: agreed.index, state: agreed.replica.store.encoded))
+    }
+
+    private mutating func perform(_ step: StateRepair.Step?, with leader: NodeID) {
+        switch step {
+        case .ask(let offset): send(.snapshotWanted(offset: offset), to: leader)
+        case .restore(let store):
+            log(.error, "the agreed state differed from that of \(leader); its snapshot is taken")
+            agreed.restore(store, at: agreed.index, of: agreed.term)
+            directory.compareDeployment(with: agreed.state)
+            compact()
+        case nil: break
         }
     }
 
@@ -571,6 +573,7 @@ public struct NodeMachine: Sendable {
         }
         if let controller {
             requests.reader.inherit(controller.cluster.reports.all)
+            for asker in controller.orders.askers { answer(asker, deposed) }
             let why =
                 controller.cluster.term == term
                 ? "too few voters answer it" : "term \(term) has begun elsewhere"

@@ -144,7 +144,7 @@ extension NodeView {
     /// removed.
     private func isAwaited(_ node: NodeID) -> Bool {
         let state = agreed.state
-        return (state.groups + state.predecessors).contains { $0.launched?.rank(of: node) != nil }
+        return state.instances.contains { $0.has(node) }
             || state.roster.isAgreed && !contacts.isMember(node)
     }
 
@@ -194,18 +194,6 @@ extension NodeView {
     }
 }
 
-extension GroupRecord {
-    /// The shard of this rank in the newest generation.
-    func shard(_ rank: NodeRank) -> ShardID {
-        ShardID(group: name, generation: generation, rank: rank)
-    }
-}
-
-extension Assignment {
-    /// The nodes in the order of their ranks.
-    var nodes: [NodeID] { ranks.map(\.node) }
-}
-
 extension TimeSpan {
     /// Whether the clock difference is plausible: less than a century.
     var isSane: Bool {
@@ -244,25 +232,22 @@ extension NodePart {
 
     func absentSince(_ node: NodeID) -> Instant? { view.absentSince(node) }
 
+    /// What the leader last said about a running instance. Nil if it has not judged it yet.
+    func summary(of instance: Instance) -> GroupSummary? {
+        leaderView.groups.last { $0.group == instance.name && $0.generation == instance.generation }
+    }
+
     /// What the leader last said about a group. Nil if the log has launched or ended a generation since.
     func summary(of record: GroupRecord) -> GroupSummary? {
-        if record.phase == .running,
-            let own = leaderView.groups.last(where: {
-                $0.group == record.name && $0.generation == record.generation
-            })
-        {
-            return own
+        guard let summary = leaderView[record.name], summary.generation >= record.generation else {
+            return nil
         }
-        guard let summary = leaderView[record.name], summary.generation >= record.generation
-        else { return nil }
-        let hasEnded = summary.generation == record.generation && record.phase != .running
-        return hasEnded && summary.serves == true ? nil : summary
+        let hasEnded = summary.generation == record.generation && !record.hasCurrent
+        return hasEnded && summary.answers == .yes ? nil : summary
     }
 }
 
 /// The subject of a proposal. Each subject has at most one proposal under way.
 enum ProposalSubject: Hashable, Sendable {
-    case deployment, plan, rollout, election, members, roster, keys, participants, succession,
-        service
-    case group(GroupName)
+    case state, participants, succession
 }

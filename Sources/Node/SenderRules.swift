@@ -19,8 +19,7 @@ struct SenderRules: Sendable {
 
     /// Something that no correct node sends.
     enum Violation: Equatable, Sendable {
-        /// It asks for a command that only the leader decides on.
-        case notAnOrder
+
         case notMember, reportsForAnother
         /// It claims to lead, but no voter follows it.
         case notElected
@@ -82,10 +81,6 @@ struct SenderRules: Sendable {
         case .report(let report): return speaks(sender, of: report.node)
         case .findings(let findings): return speaks(sender, of: findings.node)
         case .inventory(let inventory): return speaks(sender, of: inventory.node)
-        case .request(_, .propose(let command), _) where !command.action.isOrder:
-            return .drop(.notAnOrder)
-        case .request(_, .preview(let orders), _) where !orders.allSatisfy(\.isOrder):
-            return .drop(.notAnOrder)
         case .revoke where !directory.nodes.contacts.isMember(sender):
             return .drop(.notMember)
         default: return .accept

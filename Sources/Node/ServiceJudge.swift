@@ -10,36 +10,36 @@ import Supervision
 struct ServiceJudge: NodePart {
     let view: NodeView
     /// The wanted groups of each role, in the plan's order. A store does not answer requests, so it is left out.
-    /// `serves` is nil if it is not known.
-    private var roles: [(role: Role, groups: [(name: GroupName, serves: Bool?)])] = []
 
-    init(_ view: NodeView, serves: (GroupName) -> Bool?) {
+    private var roles: [(role: Role, groups: [(name: GroupName, serves: Answer)])] = []
+
+    init(_ view: NodeView, serves: (GroupName) -> Answer) {
         self.view = view
         let wanted = (view.agreed.state.plan?.wanted ?? []).filter { $0.role != .store }
         // No client reaches a router while nobody holds the floating address.
         let unreached = isAddressUnheld ? addressReports.map(\.router) : []
         roles = wanted.map(\.role).uniqued.map { role in
             let names = wanted.filter { $0.role == role }.map(\.name)
-            return (role, names.map { ($0, unreached.contains($0) ? false : serves($0)) })
+            return (role, names.map { ($0, unreached.contains($0) ? .no : serves($0)) })
         }
     }
 
     var capacity: [RoleCapacity] {
         roles.map { role, groups in
-            RoleCapacity(role, serving: groups.count { $0.serves == true }, wanted: groups.count)
+            RoleCapacity(role, serving: groups.count { $0.serves == .yes }, wanted: groups.count)
         }
     }
 
-    /// Whether requests are answered. This needs one group of every role. Nil if it is not known.
-    var answers: Bool? {
-        guard downRoles.isEmpty else { return false }
-        return !roles.isEmpty && capacity.allSatisfy { $0.serving > 0 } ? true : nil
+    /// Whether requests are answered. This needs one group of every role.
+    var answers: Answer {
+        guard downRoles.isEmpty else { return .no }
+        return !roles.isEmpty && capacity.allSatisfy { $0.serving > 0 } ? .yes : .unknown
     }
 
     /// Nil if it is not known.
     var service: Service? {
-        guard let answers else { return nil }
-        guard answers else { return Service(.notServing, because: cause(of: .notServing)) }
+        guard answers != .unknown else { return nil }
+        guard answers == .yes else { return Service(.notServing, because: cause(of: .notServing)) }
         guard missing.isEmpty else { return Service(.reduced, because: cause(of: .reduced)) }
         if state.isFallback { return Service(.reduced, because: .fallback) }
         let isKnown = capacity.allSatisfy { !$0.role.isEngine || $0.serving == $0.wanted }
@@ -49,13 +49,13 @@ struct ServiceJudge: NodePart {
     /// What the next better level needs: one group of each list.
     var missing: [[GroupName]] {
         guard downRoles.isEmpty else { return downRoles }
-        return roles.filter(\.role.isEngine).flatMap(\.groups).filter { $0.serves == false }
+        return roles.filter(\.role.isEngine).flatMap(\.groups).filter { $0.serves == .no }
             .map { [$0.name] }
     }
 
     /// The groups of each role in which none serves. The routers count only if they have engines.
     private var downRoles: [[GroupName]] {
-        let down = roles.filter { $0.groups.allSatisfy { $0.serves == false } }
+        let down = roles.filter { $0.groups.allSatisfy { $0.serves == .no } }
         let engines = down.filter(\.role.isEngine)
         return (engines.isEmpty ? down : engines).map { $0.groups.map(\.name) }
     }
@@ -77,8 +77,8 @@ struct ServiceJudge: NodePart {
     private func cause(missing group: GroupName) -> Service.Cause? {
         let record = state.record(of: group)
         if record.isStoppedByOperator { return .stopped }
-        if record.takesTraffic {
-            guard absences(in: record).isEmpty else { return .nodeLost }
+        if let current = state.current(of: group), current.takesTraffic {
+            guard absences(in: current).isEmpty else { return .nodeLost }
             // After an outage, a router needs a moment to find its engines again.
             return group.role == .router && state.service.current?.level == .notServing
                 ? nil : .failure
@@ -92,16 +92,16 @@ struct ServiceJudge: NodePart {
         }
         var last = restarts(of: group).first
         switch last?.reason {
-        case .storeLost(let other, _), .jointRestart(let other, _, _):
+        case .storeLost(let other, _), .jointRestart(let other, _):
             last = state.restartLedger.last(of: other)
         default: break
         }
         if last?.kind == .failure {
             // An engine often fails before its lost node is noticed. The load after that keeps the cause.
             let isLost =
-                record.phase == .running
+                record.hasCurrent
                 ? state.service.current?.cause == .nodeLost && restarts(of: group).count == 1
-                : !absences(in: record).isEmpty
+                : !absences(in: state.latest(of: group)).isEmpty
             return isLost ? .nodeLost : .failure
         }
         if last?.kind == .nodeLost { return .nodeLost }
@@ -114,8 +114,9 @@ struct ServiceJudge: NodePart {
         missing.compactMap { groups -> WallTime? in
             let times = groups.compactMap { group in
                 let record = state.record(of: group)
-                return record.hasServed
-                    ? absences(in: record).min().flatMap(view.wall(at:))
+                let current = state.current(of: group)
+                return current?.hasServed ?? false
+                    ? absences(in: current).min().flatMap(view.wall(at:))
                     : failureOfPredecessor(of: record)?.time
                         ?? restarts(of: group).last.map { $0.failedAt ?? $0.detectedAt }
             }
@@ -135,7 +136,7 @@ struct ServiceJudge: NodePart {
         return state.restartLedger.sinceServed(group).filter { $0.detectedAt >= revision.time }
     }
 
-    private func absences(in record: GroupRecord) -> [Instant] {
-        (record.launched?.nodes ?? []).filter { !view.hostAnswers($0) }.compactMap(absentSince)
+    private func absences(in instance: Instance?) -> [Instant] {
+        (instance?.nodes ?? []).filter { !view.hostAnswers($0) }.compactMap(absentSince)
     }
 }

@@ -235,9 +235,6 @@ public final class Agent {
         loads.update()
         guard isNew else { return }
         log(.info, EventDocument(event).logLine(at: driver.loop.wallTime))
-        if case .skipped(let error, _) = event.content {
-            notes.set(.entries, [.skippedEntry(error)])
-        }
     }
 
     /// The work that follows the steps of the machine, so it needs no timer of its own.

@@ -8,6 +8,7 @@ import Glibc
 public import Host
 import Planning
 import Profiles
+import Storage
 public import YAML
 
 /// The findings on this host.
@@ -24,6 +25,9 @@ public struct ConfigurationFindings: Sendable {
 
     public init() {}
 }
+
+/// What an operator does to go from 1.x to this version.
+public let upgradeSteps = StorageError.upgradeSteps
 
 extension AgentConfiguration {
     /// Reads the configuration and compares it with the host. If the secret is missing, everything else is still
@@ -129,7 +133,9 @@ extension AgentConfiguration {
             findings.errors.append(diagnostic("state_directory", "\(place) is not a directory"))
             return
         }
-        if let problem = problemOfKeeping(directory, in: place) {
+        // The `upgrade` of every version runs this check before it changes a node.
+        let older = DurableStore.refusal(ofOlder: directory)?.description
+        if let problem = older ?? problemOfKeeping(directory, in: place) {
             findings.obstacles.append(diagnostic("state_directory", problem))
         } else if access(place, W_OK | X_OK) != 0 {
             // The agent may run as another user.

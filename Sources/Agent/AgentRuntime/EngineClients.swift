@@ -52,7 +52,7 @@ final class EngineClients {
 
     /// Probes rank 0 on another node. A router may listen on the loopback address of its node. On this host, that
     /// address could reach another router.
-    func probeMaster(of group: GenerationID, _ target: ProbeTarget) {
+    func probeMaster(of group: InstanceID, _ target: ProbeTarget) {
         let isLoopback = { (host: String) in host.hasPrefix("127.") || host == "::1" }
         let machine = driver.machine
         guard isLoopback(target.http.host),

@@ -9,6 +9,8 @@ import ControlAPI
 public import EventLoop
 import Glibc
 public import Host
+import Node
+import StateStore
 import Storage
 import WireProtocol
 
@@ -66,16 +68,16 @@ public final class StateRecovery {
     public func perform() throws(AgentError) {
         let requester = Requester(
             name: requesterName(user: getuid(), process: getpid()), node: node)
-        let commands = [
-            // If the roster is replicated already, this command has no effect.
-            Command(.initializeRoster(listed), at: loop.wallTime),
-            Command(.recoverAlone(own), at: loop.wallTime, askedBy: requester),
-        ]
+        let replica = Replica(on: state)
+        var next = replica.state
+        // If the roster is agreed already, this has no effect.
+        next.initializeRoster(listed)
+        next.recoverAlone(own, Stamp(loop.wallTime, askedBy: requester))
         var entropy = SystemRandomNumberGenerator()
         let recovered = state.recovered(
             asOnlyVoter: node, on: store.identity.disk,
             of: ClusterNumber(continuing: state.participants?.cluster, random: entropy.next()),
-            commands: commands.map { $0.encoded })
+            commands: [replica.transaction(to: next).encoded])
         let request = PersistRequest(
             token: PersistToken(1),
             entries: recovered.entries.filter { $0.index > lastIndex },
@@ -93,7 +95,7 @@ extension DurableState {
     /// The store does not know what a snapshot contains. So the agent checks it before it starts from it.
     func checkSnapshot(path: String) throws(StorageError) {
         do {
-            if let snapshot { _ = try ReplicatedState(decoding: snapshot.state) }
+            if let snapshot { _ = try StateStore(decoding: snapshot.state) }
         } catch {
             throw .damaged(
                 path: path, offset: 0,

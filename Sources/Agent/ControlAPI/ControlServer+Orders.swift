@@ -170,7 +170,7 @@ extension ControlServer {
             throw Rejection(.notFound, text, Advice.groups, isUnknownName: true)
         }
         guard let shard = state.newestShard(body.target),
-            state.record(of: shard.group).phase == .running,
+            state.record(of: shard.group).hasCurrent,
             let node = state.nodeOfShard(body.target)
         else {
             throw Rejection(
@@ -196,8 +196,8 @@ extension ControlServer {
 }
 
 extension OrderBody {
-    /// The commands of an order. There is at least one.
-    fileprivate func actions(_ order: String, mayInterrupt: Bool) throws -> [Command.Action] {
+    /// The orders of a request. There is at least one.
+    fileprivate func actions(_ order: String, mayInterrupt: Bool) throws -> [Order] {
         let strategy = Strategy(
             isAtOnce: atOnce == true, mayBorrow: noBorrow != true, mayInterrupt: mayInterrupt)
         let group = group.map { GroupName($0) }

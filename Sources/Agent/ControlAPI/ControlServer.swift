@@ -292,7 +292,7 @@ public final class ControlServer {
         // The cluster has gone back by itself. One more step would return to the revision that has failed.
         if case .undo = state.revisions.last?.author { return state.revision }
         // While a rollout runs or has stopped, some generations still run the last good deployment.
-        return state.runningGenerations.map(\.revision).filter { $0 < state.revision }.max()
+        return state.running.map(\.revision).filter { $0 < state.revision }.max()
             ?? state.revision - 1
     }
 

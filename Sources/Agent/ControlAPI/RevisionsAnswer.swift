@@ -32,6 +32,8 @@ public struct RevisionsAnswer: Codable, Sendable {
                     ("the cluster, because revision \(failed) has failed", nil)
                 case .fallback(let wanted):
                     ("the leader, as the fallback of revision \(wanted)", nil)
+                case .retry(let wanted):
+                    ("the leader, because the fallback of revision \(wanted) has failed", nil)
                 case .order(let requester): (requester?.name ?? "an operator", requester?.node)
                 }
             let earlier = state.revisions.filter { $0.number < revision.number }

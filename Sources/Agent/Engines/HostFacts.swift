@@ -36,8 +36,9 @@ struct HostFacts: Sendable {
     }
 
     func findings(at now: Int64, hasRebooted: Bool) -> [LogFinding] {
+        let hasKilled = killedAt.map { now - $0 < Self.killWindow } ?? false
         let killed =
-            killedAt.map { now - $0 < Self.killWindow } == true
+            hasKilled
             ? "The kernel has killed a process for lack of memory in the two minutes before."
             : "The kernel has not killed any process for lack of memory at that time."
         let full = directories.filter { networkMount(of: $0) == nil }.compactMap(Self.lackOfSpace)
@@ -47,7 +48,9 @@ struct HostFacts: Sendable {
             (.space, full.isEmpty ? nil : full.joined(separator: " ")),
             (.mount, modelPath.flatMap(networkMount).map { "The weights are on \($0)." }),
         ]
-        return facts.compactMap { fact, line in line.map { LogFinding(fact, line: $0) } }
+        return facts.compactMap { fact, line in
+            line.map { LogFinding(fact, line: $0, count: fact == .kills && !hasKilled ? 0 : 1) }
+        }
     }
 
     /// The rows of a file in /proc. Without the file, the fact is left out.

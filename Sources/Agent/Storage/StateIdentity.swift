@@ -35,8 +35,8 @@ public struct StateIdentity: Hashable, Sendable {
 
 extension StateIdentity {
     /// The format of the whole directory. Increase it with every change that an older agent would misread, such as
-    /// a new command in the log.
-    private static let format = 1
+    /// a new kind of entry in the log.
+    private static let format = 2
 
     /// The part of the file that every version can read.
     private struct Header: Decodable {
@@ -68,7 +68,8 @@ extension StateIdentity {
         guard document.isIntact else {
             throw .damaged(path: path, offset: 0, reason: "its checksum does not match")
         }
-        if let format = try? Header(json: document).format, format > Self.format {
+        if let format = try? Header(json: document).format, format != Self.format {
+            if format < Self.format { throw .older(path: path) }
             throw .newer(path: path, format: format)
         }
         guard let found = try? Document(json: document), found.format == Self.format,

@@ -8,7 +8,7 @@ import ClusterState
 /// The identity of the agent at the other end of a stream.
 struct Hello: Hashable {
     /// Increase this with every change that an older agent would misread. Both ends must have the same version.
-    static let currentVersion: UInt16 = 1
+    static let currentVersion: UInt16 = 2
     /// A hello comes from an agent that is not identified yet, so its size is limited.
     static let limitBytes = 1024
 

@@ -49,6 +49,10 @@ public enum Diagnoser {
         let asked = FailureKind.named(first.finding.kind).hostFacts
         context.host = sorted.filter { $0.rank == rank && asked.contains($0.finding.kind) }
             .map(\.finding.line)
+        context.hasOutOfMemoryKill = sorted.contains {
+            $0.rank == rank && $0.finding.kind == FailureKind.Fact.kills.rawValue
+                && asked.contains($0.finding.kind) && $0.finding.count > 0
+        }
         return FailureDiagnosis(
             kind: first.finding.kind, rank: rank, node: blamed?.node ?? first.node,
             worldRank: accused.map { $0.worldRanks.first } ?? first.finding.worldRank,

@@ -31,7 +31,7 @@ public struct RankFinding: Hashable, Sendable {
 }
 
 /// Why a generation ended, according to its logs.
-public struct FailureDiagnosis: Hashable, Sendable {
+public struct FailureDiagnosis: Codable, Hashable, Sendable {
     /// The ID of the ``FailureKind``.
     public let kind: String
     /// The rank that failed first.
@@ -54,8 +54,13 @@ public struct FailureDiagnosis: Hashable, Sendable {
     /// Set if the text that selects the meaning was removed.
     private var selected: FailureKind?
 
+    private enum CodingKeys: CodingKey {
+        case kind, rank, node, worldRank, die, line, time, accuser, tiedRanks, otherFindings
+        case context
+    }
+
     /// A finding of another rank.
-    public struct OtherFinding: Hashable, Sendable {
+    public struct OtherFinding: Codable, Hashable, Sendable {
         public let rank: NodeRank
         public let node: NodeID
         public let kind: String
@@ -144,15 +149,14 @@ public struct FailureDiagnosis: Hashable, Sendable {
             .nodeLost, .agentAway, .notServing,
         ]
         return outside.contains { $0.id == kind }
-            && !context.host.contains { $0.hasPrefix("The kernel has killed") }
+            && !context.hasOutOfMemoryKill
     }
 
-    /// Whether two generations show the same failure. Times, pids, addresses, ranks and nodes do not count.
-    public func isSameFailure(as other: FailureDiagnosis) -> Bool {
-        guard kind == other.kind else { return false }
-        guard FailureKind.named(kind).isGeneral else { return true }
-        guard let frame = context.frames.first else { return line.wording == other.line.wording }
-        return frame == other.context.frames.first && line.wording.first == other.line.wording.first
+    /// Equal for two generations that show the same failure. Times, pids, addresses, ranks and nodes do not count.
+    public var signature: String {
+        guard FailureKind.named(kind).isGeneral else { return kind }
+        let words = context.frames.first.map { [$0[...]] + line.wording.prefix(1) } ?? line.wording
+        return "\(kind) \(words.joined(separator: " ").utf8.fnv1a)"
     }
 
     /// For example `rank 3 on node-2, die 5`.

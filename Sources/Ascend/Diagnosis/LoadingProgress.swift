@@ -6,7 +6,7 @@ public import Base
 import YAML
 
 /// The progress at one moment.
-public struct LoadingProgress: Hashable, Sendable {
+public struct LoadingProgress: Codable, Hashable, Sendable {
     /// The phases in the order in which an engine goes through them.
     public enum Phase: String, Codable, Hashable, Sendable, CaseIterable, Comparable {
         /// The ranks connect to each other.
@@ -141,5 +141,15 @@ public struct LoadingReader: Hashable, Sendable {
             }
             return LoadingProgress.Steps(done: done, total: total)
         }
+    }
+}
+
+/// The pair `[done, total]`.
+extension LoadingProgress.Steps: JSONScalar {
+    public var scalar: [Int] { [done, total] }
+
+    public init?(scalar: [Int]) {
+        guard scalar.count == 2 else { return nil }
+        self.init(done: scalar[0], total: scalar[1])
     }
 }

@@ -3,7 +3,7 @@
 
 import Base
 
-public struct LogContext: Hashable, Sendable {
+public struct LogContext: Codable, Hashable, Sendable {
     /// Nil if the log shows no phase yet.
     public internal(set) var phase: LoadingProgress.Phase?
     /// The other lines of the same message.
@@ -16,6 +16,8 @@ public struct LogContext: Hashable, Sendable {
     public internal(set) var nearby: [String]
     /// What the agent found out about its host.
     public internal(set) var host: [String]
+    /// Whether the kernel has killed a process of that host for lack of memory.
+    public internal(set) var hasOutOfMemoryKill = false
 
     /// The largest number of lines in each list, and of their characters together. Raft replicates them.
     static let lineLimit = 10

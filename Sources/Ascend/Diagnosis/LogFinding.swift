@@ -3,7 +3,7 @@
 import Base
 
 /// One finding in the log of one rank.
-public struct LogFinding: Hashable, Sendable {
+public struct LogFinding: Codable, Hashable, Sendable {
     /// The ID of the ``FailureKind``.
     public let kind: String
     /// The text for people, at most ``lineLimit`` characters.
@@ -39,11 +39,14 @@ public struct LogFinding: Hashable, Sendable {
         self.count = count
     }
 
-    /// A fact. It has no time.
-    public init(_ fact: FailureKind.Fact, line: String = "", phase: LoadingProgress.Phase? = nil) {
+    /// A fact about the host or the log. `count` is 0 if the line says that it did not happen.
+    public init(
+        _ fact: FailureKind.Fact, line: String = "", phase: LoadingProgress.Phase? = nil,
+        count: Int = 1
+    ) {
         self.init(
             kind: fact.rawValue, line: line, time: TimeSpan(earliest: 0, latest: 0),
-            context: LogContext(phase: phase))
+            context: LogContext(phase: phase), count: count)
     }
 
     public var role: FailureKind.Role { FailureKind.named(kind).role }
@@ -60,7 +63,7 @@ public struct LogFinding: Hashable, Sendable {
 }
 
 /// The rank that a line blames. The line names it by its rank or by the address of its host and its die.
-public struct Accused: Hashable, Sendable {
+public struct Accused: Codable, Hashable, Sendable {
     /// Ranks in the world of dies.
     public let worldRanks: [Int]
     /// The node rank of the first of these ranks.
@@ -80,7 +83,7 @@ public struct Accused: Hashable, Sendable {
 }
 
 /// A range of possible times of one event, in microseconds since 1970.
-public struct TimeSpan: Hashable, Sendable {
+public struct TimeSpan: Codable, Hashable, Sendable {
     public let earliest: Int64
     public let latest: Int64
 

@@ -107,7 +107,7 @@ extension Credential.Objection {
 }
 
 /// A node with its key.
-public struct KeyedNode: Hashable, Sendable {
+public struct KeyedNode: Codable, Hashable, Sendable {
     public let node: NodeID
     public let key: NodeKey
 
@@ -115,4 +115,9 @@ public struct KeyedNode: Hashable, Sendable {
         self.node = node
         self.key = key
     }
+}
+
+extension NodeKey: JSONScalar {
+    public var scalar: String { digits }
+    public init(scalar: String) { self.init(scalar) }
 }

@@ -6,26 +6,29 @@ public import Diagnosis
 public import Supervision
 
 /// One event of the ledger.
-public struct LedgerEvent: Hashable, Sendable {
+public struct LedgerEvent: Codable, Hashable, Sendable {
     /// What happened.
-    public indirect enum Content: Hashable, Sendable {
+    public indirect enum Content: Codable, Hashable, Sendable {
         case deployed(revision: UInt64, profile: String, atOnce: Bool)
         /// The remaining groups of the rollout change at once.
         case rolloutAtOnce(profile: String)
-        /// The wanted revision does not fit, so its fallback runs.
+        /// The wanted revision does not fit or does not start, so its fallback runs.
         case fellBack(revision: UInt64, profile: String, wanted: UInt64)
+        /// The fallback did not serve either, so the wanted revision is tried again.
+        case retried(revision: UInt64, profile: String, wanted: UInt64)
         /// The first generation of a revision has failed, so the deployment before it is in force again.
-        case undone(revision: UInt64, returnsTo: UInt64, GenerationID, EndReason)
+        case undone(revision: UInt64, returnsTo: UInt64, InstanceID, EndReason)
         /// The generation continues until its successor serves or its requests have finished.
-        case retired(GenerationID, EndReason)
-        case traffic(GenerationID, Traffic)
-        case reinstated(GenerationID)
+        case retired(InstanceID, EndReason)
+        case admitted(InstanceID)
+        case withdrawn(InstanceID)
+        case reinstated(InstanceID)
         case planned(Epoch, [GroupNodes])
         case launched(GroupName, Generation, after: EndReason?)
         /// The launch of this generation was lost with disks. It was taken over or ended.
         case adopted(GroupName, Generation, runs: Bool)
         case ended(GroupName, Generation, EndCause)
-        case gaveUp(GenerationID, EndCause, RestartRule)
+        case gaveUp(InstanceID, EndCause, RestartRule)
         case diagnosed(GroupName, Generation, FailureDiagnosis)
         /// `load` is the time since the launch. `restart` led to this generation.
         case ready(GroupName, Generation, load: Duration?, restart: RestartRecord?)
@@ -37,7 +40,7 @@ public struct LedgerEvent: Hashable, Sendable {
         case joined([NodeID])
         case lost([NodeID])
         /// Nil if the cordon was removed.
-        case cordoned(NodeID, Cordon.Kind?)
+        case cordoned(NodeID, Cordon?)
         case added(ConfiguredNode)
         case removed(NodeID)
         case voterSet(NodeID, mayVote: Bool)
@@ -47,8 +50,6 @@ public struct LedgerEvent: Hashable, Sendable {
         case identified(KeyedNode)
         case revoked(NodeID)
         case ordered(RecordedOrder)
-        /// `leader` is the leader of the newest known term.
-        case skipped(ValidationError, leader: NodeID?)
         case notServing(Service.Cause?, [RoleCapacity])
         case reduced(Service.Cause?, [RoleCapacity])
         /// `after`: how long the outage or the reduction lasted.
@@ -57,7 +58,7 @@ public struct LedgerEvent: Hashable, Sendable {
     }
 
     /// The nodes of a planned group, by rank.
-    public struct GroupNodes: Hashable, Sendable {
+    public struct GroupNodes: Codable, Hashable, Sendable {
         public let group: GroupName
         public let nodes: [NodeID]
     }
@@ -85,8 +86,6 @@ public struct LedgerEvent: Hashable, Sendable {
         case ordered
         /// The operator made or withdrew a join token, a node joined with it, or the operator revoked the key of a node.
         case invited, uninvited, identified, revoked
-        /// A committed entry could not be applied.
-        case skipped
 
         /// No request is answered, or requests are answered again.
         case notServing = "not-serving"
@@ -96,7 +95,7 @@ public struct LedgerEvent: Hashable, Sendable {
 
         /// Whether events of this kind may repeat often without an operator's action.
         var isFrequent: Bool {
-            [.elected, .joined, .lost, .skipped, .notServing, .serving, .reduced, .restored]
+            [.elected, .joined, .lost, .notServing, .serving, .reduced, .restored]
                 .contains(self)
         }
     }
@@ -110,10 +109,11 @@ public struct LedgerEvent: Hashable, Sendable {
 
     public var kind: Kind {
         switch content {
-        case .deployed, .rolloutAtOnce, .fellBack: .deployed
+        case .deployed, .rolloutAtOnce, .fellBack, .retried: .deployed
         case .undone: .undone
         case .retired: .retired
-        case .traffic(_, let traffic): traffic == .admitted ? .admitted : .withdrawn
+        case .admitted: .admitted
+        case .withdrawn: .withdrawn
         case .reinstated: .reinstated
         case .planned: .planned
         case .launched: .launched
@@ -139,7 +139,7 @@ public struct LedgerEvent: Hashable, Sendable {
         case .identified: .identified
         case .revoked: .revoked
         case .ordered: .ordered
-        case .skipped: .skipped
+
         case .notServing: .notServing
         case .serving: .serving
         case .reduced: .reduced
@@ -159,7 +159,7 @@ public struct LedgerEvent: Hashable, Sendable {
             node
         case .added(let new): new.node
         case .identified(let keyed): keyed.node
-        case .skipped(_, let leader): leader
+
         default: nil
         }
     }
@@ -173,7 +173,7 @@ public struct LedgerEvent: Hashable, Sendable {
             .ended(let group, let generation, _), .diagnosed(let group, let generation, _),
             .ready(let group, let generation, _, _), .settled(let group, let generation):
             (group, generation)
-        case .retired(let id, _), .traffic(let id, _), .reinstated(let id),
+        case .retired(let id, _), .admitted(let id), .withdrawn(let id), .reinstated(let id),
             .undone(_, _, let id, _), .gaveUp(let id, _, _):
             (id.group, id.generation)
         case .wanted(let group, _): (group, nil)
@@ -184,10 +184,15 @@ public struct LedgerEvent: Hashable, Sendable {
 }
 
 extension ReplicatedState {
-    /// Adds the event of a command to the ledger.
-    mutating func note(_ command: Command, _ content: LedgerEvent.Content) {
+    /// The events that have happened after an earlier state.
+    public func events(since earlier: ReplicatedState) -> [LedgerEvent] {
+        Array(ledger.reversed().prefix { $0.sequence >= earlier.nextSequence }.reversed())
+    }
+
+    /// Adds an event to the ledger.
+    mutating func note(_ stamp: Stamp, _ content: LedgerEvent.Content) {
         let event = LedgerEvent(
-            sequence: nextSequence, time: command.time, content: content, askedBy: command.askedBy)
+            sequence: nextSequence, time: stamp.time, content: content, askedBy: stamp.askedBy)
         ledger.append(event)
         nextSequence += 1
         let kind = event.kind
@@ -199,10 +204,4 @@ extension ReplicatedState {
         if ledger.count > Self.ledgerLimit { ledger.removeFirst(ledger.count - Self.ledgerLimit) }
     }
 
-    /// Records a committed entry that cannot be applied. The entry's time may be wrong too, so the event gets the time
-    /// of the previous event.
-    public mutating func skip(because error: ValidationError) {
-        let time = ledger.last?.time ?? WallTime(millisecondsSinceEpoch: 0)
-        note(Command(.joined([]), at: time), .skipped(error, leader: restartLedger.leader))
-    }
 }

@@ -1,5 +1,5 @@
 // The reply that an operator gets to an order: what was ordered. It is computed from the state before the order is
-// applied. Views/OrderText.swift makes its sentence. Rollout/Preview.swift tells what happens to the groups.
+// applied. Views/OrderText.swift makes its sentence. Preview.swift tells what happens to the groups.
 
 public import Base
 import Planning
@@ -11,7 +11,7 @@ public enum OrderConsequence: Codable, Hashable, Sendable {
     public enum Fact: Codable, Hashable, Sendable {
         case deployed(profile: String)
         /// Nil if the node has no cordon.
-        case cordon(NodeID, Cordon.Kind?)
+        case cordon(NodeID, Cordon?)
         case member(ConfiguredNode)
         case removed(NodeID)
         case setVoter(NodeID, mayVote: Bool)
@@ -42,10 +42,9 @@ public enum OrderConsequence: Codable, Hashable, Sendable {
 
 extension ReplicatedState {
     /// What follows if the state accepts this order, or finds it redundant.
-    /// - Returns: `done` for commands that no operator gives.
-    public func consequence(of action: Command.Action) -> OrderConsequence {
-        if let fact = holds(action) { return .unchanged(fact) }
-        return switch action {
+    public func consequence(of order: Order) -> OrderConsequence {
+        if let fact = holds(order) { return .unchanged(fact) }
+        return switch order {
         case .restart(let name, _): .restart(name, isDeploymentWanted: isWanted)
         case .stop(let name, _): .stop(name)
         case .start(let name): .start(name, isDeploymentWanted: isWanted || name == nil)
@@ -54,45 +53,48 @@ extension ReplicatedState {
         case .cordon(let node, .cordon, _): .cordon(node, keeps: ranks(of: node))
         case .cordon(let node, _, _): .drain(node)
         case .uncordon(let node): .uncordon(node, keeps: ranks(of: node))
-
-        case .admit(let new): .admit(new.node)
-        case .removeNode(let node): .removeNode(node)
-        case .setVoter(let node, let mayVote): .setVoter(node, mayVote: mayVote)
-        case .invite(let node, let token): .invite(node.node, expires: token.expires)
-        case .uninvite(let node): .uninvite(node)
-        case .revoke(let node): .revoke(node)
-        case .seed, .plan, .launch, .adopt, .end, .settle, .elected, .joined, .lost, .serves,
-            .amend, .giveUp,
-            .initializeRoster, .recoverAlone, .record, .identify, .fallBack, .undo, .pairsChecked,
-            .rollOut,
-            .service:
-            .done
+        case .members(.add(let new)): .admit(new.node)
+        case .members(.remove(let node, _)): .removeNode(node)
+        case .members(.promote(let node)): .setVoter(node, mayVote: true)
+        case .members(.demote(let node)): .setVoter(node, mayVote: false)
+        case .members(.invite(let node, let token)): .invite(node.node, expires: token.expires)
+        case .members(.uninvite(let node)): .uninvite(node)
+        case .members(.revoke(let node)): .revoke(node)
+        case .members(.lead), .record: .done
         }
     }
 
     /// The fact that an order asks for, if it holds already.
-    public func holds(_ action: Command.Action) -> OrderConsequence.Fact? {
-        switch action {
+    public func holds(_ order: Order) -> OrderConsequence.Fact? {
+        switch order {
         case .apply(let new, let wanted)
         where new == deployment
             && (wanted == strategy || provenRevision == revision && !wanted.isAtOnce):
             .deployed(profile: new.profile.name)
         case .scale(let counts, let strategy):
             deployment(scaledTo: counts).flatMap { holds(.apply($0, strategy)) }
-        case .cordon(let node, let kind, _) where isCordoned(node, asMuchAs: kind):
-            .cordon(node, cordon(of: node)?.kind)
-        case .uncordon(let node)
-        where cordon(of: node) == nil && !lostNodes.contains { $0.node == node } && !isAvoided(node):
-            .cordon(node, nil)
-        case .admit(let new) where roster.nodes.contains(new): .member(new)
-        case .removeNode(let node) where roster.departures.contains(where: { $0.node.node == node }):
+        case .cordon(let node, let kind, let strategy) where isCordoned(node, kind, strategy):
+            .cordon(node, cordon(of: node))
+        case .uncordon(let node) where !taints.contains { $0.node == node }: .cordon(node, nil)
+        case .members(.add(let new)) where roster.nodes.contains(new): .member(new)
+        case .members(.remove(let node, _))
+        where roster.departures.contains(where: { $0.node.node == node }):
             .removed(node)
-        case .setVoter(let node, let mayVote) where roster.entry(of: node)?.mayVote == mayVote:
-            .setVoter(node, mayVote: mayVote)
-        case .uninvite(let node) where roster.credentials[node]?.token?.isPending != true:
+        case .members(.promote(let node)) where roster.entry(of: node)?.mayVote ?? false:
+            .setVoter(node, mayVote: true)
+        case .members(.demote(let node)) where !(roster.entry(of: node)?.mayVote ?? true):
+            .setVoter(node, mayVote: false)
+        case .members(.uninvite(let node))
+        where !(roster.credentials[node]?.token?.isPending ?? false):
             .noToken(node)
         default: nil
         }
+    }
+
+    /// Another strategy is a new order, as long as the drain has something to move.
+    private func isCordoned(_ node: NodeID, _ kind: Cordon, _ strategy: Strategy) -> Bool {
+        guard let known = order(for: node), known.cordon >= kind else { return false }
+        return !kind.isDraining || known.strategy == strategy || !current.contains { $0.has(node) }
     }
 
     private func deploying(_ new: Deployment?) -> OrderConsequence {

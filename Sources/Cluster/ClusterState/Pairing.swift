@@ -1,10 +1,13 @@
-// Which prefill and decode groups have met, and what follows when one of them restarts. The rules depend on the installed
-// MemFabric. They come with the launch, so that agents of all versions apply the same ones.
+// Which prefill and decode groups may work together. The limits come from the installed MemFabric (memfabric.yaml), and are
+// agreed with the launch.
+//
+// Before MemFabric 1.1.3, all groups share the transfer store in the memory of its owner. When the owner ends, everything that
+// the groups wrote there is lost. They may fail to connect to a new store, so they restart together with it.
 
 public import Base
 import Planning
 public import Profiles
-public import Supervision
+import Supervision
 
 /// The MemFabric of a launch.
 public struct TransferRule: Hashable, Sendable {
@@ -21,194 +24,189 @@ extension TransferRule {
             version: version, sharesStore: known.sharesStore, decodeRankLimit: known.decodeRankLimit
         )
     }
+
+    var rankLimitReason: EndReason? {
+        decodeRankLimit.map { .decodeRankLimit($0, memfabric: version) }
+    }
 }
 
-/// The part that a generation of a prefill or decode group has in transfers.
+/// The part that an instance of a prefill or decode group has in transfers.
 public struct Pairing: Hashable, Sendable {
     /// Nil if the version of MemFabric is unknown.
     public var rule: TransferRule?
-    /// The groups of the other role that have served at the same time as this generation.
+    /// The groups of the other role that have served at the same time as this instance.
     public var partners: [GroupName] = []
-    /// For a prefill group: the ranks of all decode generations that it has met, one for each device.
+    /// For a prefill group: the ranks of all decode instances that it has met, one for each device.
     public var decodeRanks = 0
-    /// Whether the generation is a successor or has restarted alone, and no test request has checked its pairs yet.
+    /// Whether it is a successor or has restarted alone, and no test request has checked its pairs yet.
     public var isUnchecked = false
-    /// Set if the generation must end because another group restarts, or because it has failed its test.
-    public var dueEnd: EndReason?
-}
-
-/// A group of this role has restarted alone with this MemFabric, and its pairs did not work then.
-public struct FailedLoneRestart: Hashable, Sendable {
-    public let role: Role
-    public let memfabric: Version
-    public let time: WallTime
+    /// For a prefill group: whether it must not meet the decode instance that was launched last.
+    public var isAtRankLimit = false
 }
 
 extension ReplicatedState {
-    /// Whether the engines need the transfer store. The running groups decide, or else the last launch. If nothing is
-    /// known, they do.
-    public var sharesStore: Bool {
-        let running = runningGenerations.compactMap(\.pairing.rule)
-        guard running.isEmpty else { return running.contains(where: \.sharesStore) }
-        let launches = groups.filter {
-            $0.launched?.store != nil && $0.launched?.role.isEngine == true
+    /// Whether requests may pass between two instances. A prefill group and a decode group may pair if their settings
+    /// were together in one revision.
+    public func canPair(_ one: Instance, _ other: Instance) -> Bool {
+        guard one.role != other.role, one.role.isEngine, other.role.isEngine else { return true }
+        if one.pairing.isAtRankLimit && other.isPending
+            || other.pairing.isAtRankLimit && one.isPending
+        {
+            return false
         }
-        let never = WallTime(millisecondsSinceEpoch: .min)
-        return launches.max { $0.launchedAt ?? never < $1.launchedAt ?? never }?.pairing.rule?
-            .sharesStore ?? true
+        guard one.revision != other.revision, let first = deployment(ofRevision: one.revision),
+            let second = deployment(ofRevision: other.revision)
+        else { return true }
+        return first.canPair(with: second)
     }
 
-    /// Whether all groups restart when a group of this role does.
-    public func restartsJointly(_ role: Role, with rule: TransferRule?) -> Bool {
-        failedLoneRestarts.contains { $0.role == role && $0.memfabric == rule?.version }
+    /// Whether a running engine cannot pair with the groups that are launched now.
+    func isObsolete(_ instance: Instance) -> Bool {
+        guard instance.role.isEngine else { return false }
+        if instance.pairing.isAtRankLimit { return true }
+        guard instance.revision != revision, let old = deployment(ofRevision: instance.revision),
+            let deployment
+        else { return false }
+        return !old.canPair(with: deployment)
     }
 
-    /// A generation was launched. If a partner knows an earlier one, this is a lone restart.
-    mutating func pairLaunched(_ name: GroupName) {
-        var record = record(of: name)
-        if name.role == .decode, endPrefillGroupsAtTheirLimit(for: record) {
-            record.traffic = .pending
+    /// The serving instances with which an instance transfers.
+    private func partners(of instance: Instance) -> [Instance] {
+        let other = [Role.prefill: Role.decode, .decode: .prefill][instance.role]
+        return instances.filter {
+            $0.role == other && $0.hasServed && $0.stage != .withdrawn && canPair(instance, $0)
         }
-        if runningGenerations.contains(where: { $0.traffic == .admitted && !canPair(record, $0) }) {
-            record.traffic = .pending
+    }
+
+    /// An instance was launched. It needs a test if it cannot pair with a group that gets requests. If a partner knows an
+    /// earlier instance, this is a lone restart, and its pairs are checked.
+    mutating func pairLaunched(_ id: InstanceID) {
+        guard var new = instance(id) else { return }
+        if new.role == .decode, markPrefillGroupsAtTheirLimit(for: new) {
+            new.stage = .loading(needsTest: true)
         }
-        record.pairing.isUnchecked = record.traffic == .pending
-        if let rule = record.pairing.rule, let role = name.role, isAlone(record) {
-            record.pairing.isUnchecked = true
-            if restartsJointly(role, with: rule) {
-                endServingPairs(.jointRestart(with: name, memfabric: rule.version, failure: nil))
-                record.pairing.isUnchecked = record.traffic == .pending
+        if instances.contains(where: { $0.isAdmitted && !canPair(new, $0) }) {
+            new.stage = .loading(needsTest: true)
+        }
+        let isAlone = partners(of: new).contains {
+            !$0.pairing.isAtRankLimit && $0.pairing.partners.contains(new.name)
+        }
+        new.pairing.isUnchecked = new.isPending || isAlone && new.pairing.rule != nil
+        update(id) { $0 = new }
+    }
+
+    /// An instance has begun to serve, so it meets the serving groups of the other role.
+    mutating func pairServes(_ new: Instance) {
+        for partner in partners(of: new) {
+            for (one, other) in [(new, partner), (partner, new)] {
+                let ranks = one.role == .prefill ? deviceCount(of: other) : 0
+                update(one.id) {
+                    $0.pairing.decodeRanks += ranks
+                    $0.pairing.partners = ($0.pairing.partners + [other.name]).uniqued
+                }
             }
         }
-        update(record)
     }
 
-    private func isAlone(_ record: GroupRecord) -> Bool {
-        partners(of: record).contains {
-            $0.pairing.dueEnd == nil && $0.pairing.partners.contains(record.name)
+    // MARK: - The limit of decode ranks
+
+    /// - Returns: whether a prefill group must not meet this decode instance.
+    private mutating func markPrefillGroupsAtTheirLimit(for decode: Instance) -> Bool {
+        let loading = running.filter { $0.role == .decode && !$0.hasServed }
+        for prefill in partners(of: decode) where rankLimit(of: prefill, meeting: loading) != nil {
+            update(prefill.id) { $0.pairing.isAtRankLimit = true }
         }
+        return running.contains(where: \.pairing.isAtRankLimit)
     }
 
-    /// A generation has begun to serve, so it meets the serving groups of the other role.
-    mutating func pairServes(_ name: GroupName) {
-        var record = record(of: name)
-        for var partner in partners(of: record) {
-            if name.role == .prefill {
-                record.pairing.decodeRanks += deviceCount(of: partner)
-            } else {
-                partner.pairing.decodeRanks += deviceCount(of: record)
-            }
-            record.pairing.partners = (record.pairing.partners + [partner.name]).uniqued
-            partner.pairing.partners = (partner.pairing.partners + [name]).uniqued
-            update(partner)
-        }
-        update(record)
-    }
-
-    /// A failure counts against MemFabric only if the same launch has worked before. If a predecessor still serves, the other
-    /// groups continue, because their restart would interrupt the service.
-    mutating func pairsChecked(
-        _ command: Command, _ name: GroupName, _ generation: Generation, failure: CanaryFinding?
-    ) -> CommandRefusal? {
-        var record = record(of: name)
-        guard record.generation == generation, record.phase == .running, record.pairing.isUnchecked,
-            let launched = record.launched
-        else { return .redundant }
-        record.pairing.isUnchecked = false
-        update(record)
-        // Requests that were only refused or late prove nothing against a group that already has users.
-        guard let failure, failure.verdict == .unexplained || record.traffic == .pending else {
-            return nil
-        }
-        let isKnown =
-            record.traffic == .admitted
-            || deployment(ofRevision: provenRevision)?.runsTheSame(launched) == true
-            || runningGenerations.contains {
-                $0.takesTraffic && $0.name.role == name.role && $0.revision == record.revision
-            }
-        let rule =
-            isKnown && failure.verdict == .unexplained && !partners(of: record).isEmpty
-            ? record.pairing.rule : nil
-        if let rule, !restartsJointly(launched.role, with: rule) {
-            failedLoneRestarts.append(
-                FailedLoneRestart(role: launched.role, memfabric: rule.version, time: command.time))
-            failedLoneRestarts = failedLoneRestarts.suffix(Self.failedLoneRestartLimit)
-        }
-        if let rule, servingPredecessor(of: name) == nil {
-            endServingPairs(.jointRestart(with: name, memfabric: rule.version, failure: failure))
-        } else {
-            record.pairing.dueEnd = .canaryFailed(
-                RankPlace(.master, on: launched.ranks[0].node), failure)
-            update(record)
-        }
-        return nil
-    }
-
-    private static let failedLoneRestartLimit = 8
-
-    /// A group that still loads has met no other group, so it continues.
-    private mutating func endServingPairs(_ reason: EndReason) {
-        for var record in runningGenerations
-        where record.hasServed && [.prefill, .decode].contains(record.name.role) {
-            record.pairing.dueEnd = reason
-            update(record)
-        }
-    }
-
-    /// - Returns: whether a prefill group must not meet this decode generation.
-    private mutating func endPrefillGroupsAtTheirLimit(for decode: GroupRecord) -> Bool {
-        let loading = runningGenerations.filter { $0.name.role == .decode && !$0.hasServed }
-        for var prefill in partners(of: decode) where prefill.pairing.dueEnd == nil {
-            prefill.pairing.dueEnd = rankLimit(of: prefill, meeting: loading)
-            update(prefill)
-        }
-        return runningGenerations.contains(where: \.isAtRankLimit)
-    }
-
-    /// Why a prefill generation cannot meet the ranks of these decode groups in addition. Nil if it can. A restart helps
+    /// Why a prefill instance cannot meet the ranks of these decode groups in addition. Nil if it can. A restart helps
     /// only a prefill group that has met decode ranks which are gone.
-    func rankLimit(of prefill: GroupRecord, meeting decodes: [GroupRecord]) -> EndReason? {
-        let serving = runningGenerations.filter {
-            $0.name.role == .decode && $0.hasServed && $0.traffic != .withdrawn
+    func rankLimit(of prefill: Instance, meeting decodes: [Instance]) -> EndReason? {
+        let serving = running.filter {
+            $0.role == .decode && $0.hasServed && $0.stage != .withdrawn
         }
         let met = prefill.pairing.decodeRanks
         guard let rule = prefill.pairing.rule, let limit = rule.decodeRankLimit,
             met > serving.map(deviceCount).reduce(0, +),
             met + decodes.map(deviceCount).reduce(0, +) > limit
         else { return nil }
-        return .decodeRankLimit(limit, memfabric: rule.version)
+        return rule.rankLimitReason
     }
 
-    /// The prefill groups can stay if the decode generation that they must not meet was given up.
+    /// The prefill groups can stay if the decode instance that they must not meet was given up.
     mutating func forgetRankLimits() {
-        guard groups.contains(where: \.isAtRankLimit), let plan,
-            groups.allSatisfy({
-                $0.name.role != .decode || $0.takesTraffic
-                    || $0.phase != .running && !plan.contains($0.name)
+        let marked = instances.filter {
+            $0.pairing.isAtRankLimit && $0.isCurrent && $0.takesTraffic
+        }
+        guard !marked.isEmpty, let plan,
+            groups.allSatisfy({ group in
+                group.name.role != .decode
+                    || current(of: group.name)?.takesTraffic ?? !plan.contains(group.name)
             })
         else { return }
-        for (index, record) in groups.enumerated() where record.isAtRankLimit && record.takesTraffic
-        {
-            groups[index].pairing.dueEnd = nil
-        }
+        for prefill in marked { update(prefill.id) { $0.pairing.isAtRankLimit = false } }
     }
 
-    /// The serving generations with which a generation transfers.
-    private func partners(of record: GroupRecord) -> [GroupRecord] {
-        guard
-            let other = record.name.role.flatMap({
-                [Role.prefill: Role.decode, .decode: .prefill][$0]
-            })
-        else { return [] }
-        return runningGenerations.filter {
-            $0.hasServed && $0.name.role == other && $0.traffic != .withdrawn && canPair(record, $0)
-        }
-    }
-
-    private func deviceCount(of record: GroupRecord) -> Int {
-        guard let group = record.launched,
-            let role = deployment(ofRevision: record.revision)?.profile.role(group.role)
+    private func deviceCount(of instance: Instance) -> Int {
+        guard let role = deployment(ofRevision: instance.revision)?.profile.role(instance.role)
         else { return 0 }
-        return group.ranks.count * role.devices.devices(ofGroup: group.index).count
+        return instance.nodes.count * role.devices.devices(ofGroup: instance.assignment.index).count
+    }
+
+    // MARK: - The shared store
+
+    /// Whether the engines need the transfer store. The running groups decide, or else the last launch. If nothing is
+    /// known, they do.
+    public var sharesStore: Bool {
+        let rules = instances.compactMap { $0.isRunning ? $0.pairing.rule : nil }
+        guard rules.isEmpty else { return rules.contains(where: \.sharesStore) }
+        let launches = instances.filter { $0.assignment.store != nil && $0.role.isEngine }
+        let never = WallTime(millisecondsSinceEpoch: .min)
+        return launches.max { $0.launchedAt ?? never < $1.launchedAt ?? never }?.pairing.rule?
+            .sharesStore ?? true
+    }
+
+    /// The groups that use the transfer store of this group, in the plan's order; empty if the group does not own a
+    /// shared store.
+    public func sharers(ofStoreIn group: GroupName) -> [GroupName] {
+        guard let plan, sharesStore else { return [] }
+        return plan.groups.filter { $0.needs.contains(group) }.map(\.name)
+    }
+
+    /// Why a running instance must end at once because of the store. If the operator stopped the owner, the other groups
+    /// keep running, because connected groups keep each other's addresses.
+    func lostStore(of instance: Instance) -> EndReason? {
+        guard let launchedWith = instance.storeGeneration,
+            let owner = instance.assignment.storeOwner, sharesStore,
+            instance.stage != .withdrawn, instance.isRetired || isWanted(instance.name)
+        else { return nil }
+        // The store moves to another group, which starts only when no group of the old store is left.
+        if let next = plan?.storeOwner, next != owner, isWanted(next), current(of: next) == nil {
+            return .storeLost(owner: owner, ended: nil)
+        }
+        guard owner != instance.name else { return nil }
+        let (store, record) = (self.instance(InstanceID(owner, launchedWith)), record(of: owner))
+        if store?.isRunning ?? false { return nil }
+        let ended = store?.generation ?? (record.lastEnd == nil ? nil : record.generation)
+        let isReplaced = record.generation != .none && ended != launchedWith
+        return isReplaced || isWanted(owner) ? .storeLost(owner: owner, ended: ended) : nil
+    }
+
+    /// Why a group cannot be launched yet because of the store. The store must run first. A new store may start only after
+    /// every group that used the old one has ended. A store in its own process must already serve. Otherwise rank 0 of the
+    /// prefill group on the same node, which also tries to open a store, may take the port first.
+    func awaitedStore(of group: Assignment) -> GroupWait? {
+        guard let owner = group.storeOwner, sharesStore else { return nil }
+        guard owner == group.name else {
+            if let store = current(of: owner), store.assignment.store == group.store,
+                store.role != .store || store.hasServed
+            {
+                return nil
+            }
+            return .store(owner: owner, isStopped: !isWanted(owner))
+        }
+        let sharers = sharers(ofStoreIn: owner)
+        return running.first { sharers.contains($0.name) && $0.storeGeneration != nil }
+            .map { .storeSharer($0.name) }
     }
 }

@@ -9,7 +9,7 @@ extension ReplicatedState {
     public var withoutEngineText: ReplicatedState {
         var state = self
         state.groups = groups.map(\.withoutEngineText)
-        state.predecessors = predecessors.map(\.withoutEngineText)
+        state.instances = instances.map(\.withoutEngineText)
         state.ledger = ledger.map(\.withoutEngineText)
         state.restartLedger.records = restartLedger.records.map(\.withoutEngineText)
         state.revisions = revisions.map { revision in
@@ -19,25 +19,29 @@ extension ReplicatedState {
             return Revision(
                 number: revision.number, time: revision.time,
                 author: .undo(of: failed, id, reason.withoutEngineText),
-                deployment: revision.deployment)
+                deployment: revision.deployment, strategy: revision.strategy,
+                isProven: revision.isProven)
         }
         return state
     }
 }
 
 extension GroupRecord {
-    /// `failedStarts` stays, because the restart rule compares its lines. No view shows them.
+    /// `series` stays, because the restart rule compares its lines. No view shows them.
     fileprivate var withoutEngineText: GroupRecord {
         var record = self
-        record.retirement = retirement?.withoutEngineText
-        record.pairing.dueEnd = pairing.dueEnd?.withoutEngineText
+        record.lastEnd = lastEnd?.withoutEngineText
         if let cause = lastFailure?.cause { record.lastFailure?.cause = cause.withoutEngineText }
-        switch phase {
-        case .ended(let cause): record.phase = .ended(cause.withoutEngineText)
-        case .failed(let cause): record.phase = .failed(cause.withoutEngineText)
-        case .idle, .running: break
-        }
         return record
+    }
+}
+
+extension Instance {
+    /// The reasons of a retirement and of a drain have no such text.
+    fileprivate var withoutEngineText: Instance {
+        var instance = self
+        if case .ended(let reason) = stage { instance.stage = .ended(reason.withoutEngineText) }
+        return instance
     }
 }
 
@@ -65,10 +69,11 @@ extension LedgerEvent {
                 .diagnosed(group, generation, diagnosis.withoutEngineText)
             case .ready(let group, let generation, let load, let restart):
                 .ready(group, generation, load: load, restart: restart?.withoutEngineText)
-            case .deployed, .rolloutAtOnce, .fellBack, .traffic, .reinstated, .planned, .adopted,
+            case .deployed, .rolloutAtOnce, .fellBack, .retried, .admitted, .withdrawn, .reinstated,
+                .planned, .adopted,
                 .settled, .wanted, .restarted, .elected, .joined, .lost, .cordoned, .added,
                 .removed, .voterSet, .recovered, .invited, .uninvited, .identified, .revoked,
-                .ordered, .skipped, .notServing, .reduced, .serving, .restored:
+                .ordered, .notServing, .reduced, .serving, .restored:
                 content
             }
         return LedgerEvent(sequence: sequence, time: time, content: shown, askedBy: askedBy)

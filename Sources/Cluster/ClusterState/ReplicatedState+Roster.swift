@@ -1,21 +1,31 @@
 // Changes of the roster. The leader checks each change against its observations before it proposes the change. This
 // file checks only the rules that do not depend on observations.
 
-import Base
+public import Base
 
 extension ReplicatedState {
     /// The nodes of the leader's configuration file become the nodes of the cluster.
-    mutating func initializeRoster(_ nodes: [ConfiguredNode]) -> CommandRefusal? {
-        guard !roster.isAgreed else { return .redundant }
-        guard !nodes.isEmpty, Set(nodes.map(\.node)).count == nodes.count else {
-            return .invalidRoster
-        }
+    public mutating func initializeRoster(_ nodes: [ConfiguredNode]) {
+        guard !roster.isAgreed else { return }
         roster = Roster(serial: 1, entries: nodes.map { Roster.Entry($0) }, departures: [])
-        return nil
     }
 
-    mutating func admit(_ command: Command, _ new: ConfiguredNode, hasToken: Bool = false)
-        -> CommandRefusal?
+    mutating func apply(_ order: MembersOrder, _ stamp: Stamp) -> OrderRefusal? {
+        switch order {
+        case .add(let node): admit(stamp, node)
+        case .remove(let node, _): removeNode(stamp, node)
+        case .promote(let node): setVoter(stamp, node, mayVote: true)
+        case .demote(let node): setVoter(stamp, node, mayVote: false)
+        case .invite(let node, let token): invite(stamp, node, token)
+        case .uninvite(let node): uninvite(stamp, node)
+        case .revoke(let node): revoke(stamp, node)
+        // Raft hands over the leadership.
+        case .lead: nil
+        }
+    }
+
+    private mutating func admit(_ stamp: Stamp, _ new: ConfiguredNode, hasToken: Bool = false)
+        -> OrderRefusal?
     {
         if let refusal = reasonNotToAdmit(new, hasToken: hasToken) { return refusal }
         var entry = Roster.Entry(new)
@@ -26,12 +36,12 @@ extension ReplicatedState {
         roster.serial += 1
         roster.entries.append(entry)
         roster.departures.removeAll { $0.node.node == new.node }
-        note(command, .added(new))
+        note(stamp, .added(new))
         return nil
     }
 
     /// Why a node cannot be added; nil if it can.
-    public func reasonNotToAdmit(_ new: ConfiguredNode, hasToken: Bool = false) -> CommandRefusal? {
+    public func reasonNotToAdmit(_ new: ConfiguredNode, hasToken: Bool = false) -> OrderRefusal? {
         guard roster.isAgreed else { return .noRoster }
         if roster.nodes.contains(new) { return hasToken ? nil : .redundant }
         if !hasToken, roster.credentials[new.node]?.isRevoked == true { return .revoked(new.node) }
@@ -40,18 +50,18 @@ extension ReplicatedState {
         return member.map { .conflict(new: new, member: $0) }
     }
 
-    mutating func removeNode(_ command: Command, _ node: NodeID) -> CommandRefusal? {
+    private mutating func removeNode(_ stamp: Stamp, _ node: NodeID) -> OrderRefusal? {
         guard let entry = roster.entry(of: node) else {
             return roster.knownNode(node) == nil ? notInRoster(node) : .redundant
         }
         guard roster.entries.count > 1 else { return .lastNode(node) }
         roster.serial += 1
         depart(entry.node)
-        note(command, .removed(node))
+        note(stamp, .removed(node))
         return nil
     }
 
-    mutating func setVoter(_ command: Command, _ node: NodeID, mayVote: Bool) -> CommandRefusal? {
+    private mutating func setVoter(_ stamp: Stamp, _ node: NodeID, mayVote: Bool) -> OrderRefusal? {
         guard let index = roster.entries.firstIndex(where: { $0.node.node == node }) else {
             return notInRoster(node)
         }
@@ -60,13 +70,43 @@ extension ReplicatedState {
         else { return .lastVoter(node) }
         roster.serial += 1
         roster.entries[index].mayVote = mayVote
-        note(command, .voterSet(node, mayVote: mayVote))
+        note(stamp, .voterSet(node, mayVote: mayVote))
         return nil
+    }
+
+    // MARK: - Contact
+
+    /// A node leads in a term.
+    /// `unasked` are the nodes that could not be asked for their log summary when this leader began the cluster or
+    /// continued it without most of its voters.
+    public mutating func elected(
+        _ node: NodeID, term: UInt64, unasked: [NodeID] = [], _ stamp: Stamp
+    ) {
+        guard term > electedTerm else { return }
+        (electedTerm, restartLedger.leader) = (term, node)
+        if !unasked.isEmpty { self.unasked = unasked.sorted() }
+        note(stamp, .elected(node, term: term, unasked: unasked))
+    }
+
+    /// The leader has gained or lost contact with these nodes. Nodes whose state does not change are ignored.
+    public mutating func notePresence(joined: [NodeID] = [], lost: [NodeID] = [], _ stamp: Stamp) {
+        guard !joined.isEmpty || !lost.isEmpty else { return }
+        let new = Set(joined).subtracting(present).sorted()
+        let gone = Set(present).intersection(lost).sorted()
+        present = Set(present + new).subtracting(gone).sorted()
+        unasked.removeAll(where: new.contains)
+        for node in new + gone where losses(of: node) > 0 {
+            taint(node, losses: losses(of: node), at: stamp.time)
+        }
+        blameRecentFailures(on: gone, at: stamp.time)
+        if !gone.isEmpty { note(stamp, .lost(gone)) }
+        if !new.isEmpty { note(stamp, .joined(new)) }
     }
 
     // MARK: - Keys
 
-    mutating func identify(_ command: Command, _ nodes: [KeyedNode]) -> CommandRefusal? {
+    /// These nodes have joined with these keys. It has an effect only for nodes whose key the roster awaits.
+    public mutating func identify(_ nodes: [KeyedNode], _ stamp: Stamp) {
         let keys = Dictionary(nodes.map { ($0.node, $0.key) }) { first, _ in first }
         let before = roster.entries
         for (index, entry) in before.enumerated() {
@@ -76,30 +116,28 @@ extension ReplicatedState {
             token?.isUsed = true
             roster.entries[index].credential = Credential(key: key, token: token)
             guard token != nil else { continue }
-            note(command, .identified(KeyedNode(node, key: key)))
+            note(stamp, .identified(KeyedNode(node, key: key)))
         }
-        guard roster.entries != before else { return .redundant }
-        roster.serial += 1
-        return nil
+        if roster.entries != before { roster.serial += 1 }
     }
 
-    mutating func invite(_ command: Command, _ node: ConfiguredNode, _ token: JoinToken)
-        -> CommandRefusal?
+    private mutating func invite(_ stamp: Stamp, _ node: ConfiguredNode, _ token: JoinToken)
+        -> OrderRefusal?
     {
-        if !roster.nodes.contains(node), let refusal = admit(command, node, hasToken: true) {
+        if !roster.nodes.contains(node), let refusal = admit(stamp, node, hasToken: true) {
             return refusal
         }
         for index in roster.entries.indices where roster.entries[index].node == node {
             roster.entries[index].credential.token = token
         }
         roster.serial += 1
-        note(command, .invited(node.node, expires: token.expires))
+        note(stamp, .invited(node.node, expires: token.expires))
         return nil
     }
 
     /// The token expires. Without a token, the secret of the cluster would admit the node.
-    mutating func uninvite(_ command: Command, _ node: NodeID) -> CommandRefusal? {
-        guard holds(command.action) == nil else { return .redundant }
+    private mutating func uninvite(_ stamp: Stamp, _ node: NodeID) -> OrderRefusal? {
+        guard holds(.members(.uninvite(node))) == nil else { return .redundant }
         for index in roster.entries.indices where roster.entries[index].node.node == node {
             roster.entries[index].credential.token?.expire()
         }
@@ -107,12 +145,12 @@ extension ReplicatedState {
             roster.departures[index].credential.token?.expire()
         }
         roster.serial += 1
-        note(command, .uninvited(node))
+        note(stamp, .uninvited(node))
         return nil
     }
 
-    mutating func revoke(_ command: Command, _ node: NodeID) -> CommandRefusal? {
-        if roster.contains(node), let refusal = removeNode(command, node) { return refusal }
+    private mutating func revoke(_ stamp: Stamp, _ node: NodeID) -> OrderRefusal? {
+        if roster.contains(node), let refusal = removeNode(stamp, node) { return refusal }
         guard let index = roster.departures.firstIndex(where: { $0.node.node == node }) else {
             return notInRoster(node)
         }
@@ -121,7 +159,7 @@ extension ReplicatedState {
         // The revoked node knows the tokens of all other nodes, so the unused tokens expire now.
         for index in roster.entries.indices { roster.entries[index].credential.token?.expire() }
         roster.serial += 1
-        note(command, .revoked(node))
+        note(stamp, .revoked(node))
         return nil
     }
 
@@ -131,15 +169,14 @@ extension ReplicatedState {
     private static let skippedChanges: UInt64 = 1 << 20
 
     /// This node continues alone. All other nodes are removed, as their logs may contradict its own.
-    mutating func recoverAlone(_ command: Command, _ own: ConfiguredNode) -> CommandRefusal? {
+    public mutating func recoverAlone(_ own: ConfiguredNode, _ stamp: Stamp) {
         roster.serial += Self.skippedChanges
         for other in roster.nodes where other.node != own.node { depart(other) }
         var entry = Roster.Entry(own)
         entry.credential = roster.credentials[own.node] ?? Credential()
         roster.entries = [entry]
         roster.departures.removeAll { $0.node.node == own.node }
-        note(command, .recovered(own.node))
-        return nil
+        note(stamp, .recovered(own.node))
     }
 
     private mutating func depart(_ node: ConfiguredNode) {
@@ -154,11 +191,10 @@ extension ReplicatedState {
             roster.departures.remove(at: oldest)
         }
         present.removeAll { $0 == node.node }
-        cordons.removeAll { $0.node == node.node }
-        lostNodes.removeAll { $0.node == node.node }
+        taints.removeAll { $0.node == node.node }
     }
 
-    private func notInRoster(_ node: NodeID) -> CommandRefusal? {
+    private func notInRoster(_ node: NodeID) -> OrderRefusal? {
         roster.isAgreed ? .notMember(node) : .noRoster
     }
 }

@@ -1,25 +1,25 @@
-// The replicated state of the cluster. Every node applies the same committed commands in the same order and so has the
-// same state. A command that breaks a rule is refused on every node alike. The state contains no observations: nodes
-// report shard states and health to the leader, which compares them with this state.
+// The agreed state of the cluster, as tables. Only the leader changes it: `reconcile` and the orders of operators make the
+// next state from a copy, and the log carries the rows that differ (Replica.swift). The state contains no observations:
+// nodes report them to the leader, which compares them with this state.
 
 public import Base
 public import Planning
-public import Profiles
 public import Supervision
 
-/// The replicated state of the cluster.
+/// The agreed state of the cluster.
 public struct ReplicatedState: Hashable, Sendable {
     /// The history of the deployment, oldest first. The last revision is in force.
-    public internal(set) var revisions: [Revision]
+    public internal(set) var revisions: [Revision] = []
     /// False while the operator has stopped the whole deployment.
     public internal(set) var isWanted = true
     public internal(set) var plan: Plan?
-    public internal(set) var epoch = Epoch.none
     /// Sorted by name. A record stays after its group is gone, so that generation numbers are never reused.
     public internal(set) var groups: [GroupRecord] = []
-    /// The latest events, oldest first, at most ``ledgerLimit``.
-    public internal(set) var ledger: [LedgerEvent] = []
-    public internal(set) var nextSequence: UInt64 = 1
+    /// Sorted by group and generation: the latest launch of each group, and the retired ones that may have processes.
+    public internal(set) var instances: [Instance] = []
+    /// Sorted by node.
+    public internal(set) var taints: [Taint] = []
+    public internal(set) var roster = Roster()
     /// The newest term whose leader is known; 0 before the first.
     public internal(set) var electedTerm: UInt64 = 0
     /// The nodes that the leader has recorded as present, sorted.
@@ -27,24 +27,11 @@ public struct ReplicatedState: Hashable, Sendable {
     /// The nodes that could not be asked for their log summary when the cluster began or continued, and have not joined
     /// since; sorted.
     public internal(set) var unasked: [NodeID] = []
+    /// The latest events, oldest first, at most ``ledgerLimit``.
+    public internal(set) var ledger: [LedgerEvent] = []
+    public internal(set) var nextSequence: UInt64 = 1
     /// The durations and causes of the restarts.
     public internal(set) var restartLedger = RestartLedger()
-    /// The nodes that an operator keeps out of future plans, sorted.
-    public internal(set) var cordons: [Cordon] = []
-    /// The strategy of the last order, until everything runs as ordered.
-    public internal(set) var strategy = Strategy()
-    /// The last revision that has served with all its groups. 0 if there is none.
-    public internal(set) var provenRevision: UInt64 = 0
-    /// Generations that have retired and whose processes may still exist, oldest first.
-    public internal(set) var predecessors: [GroupRecord] = []
-
-    public internal(set) var roster = Roster()
-    /// Sorted by name.
-    public internal(set) var lostNodes: [LostNode] = []
-    /// The nodes that failures have shown to be at fault; sorted.
-    public internal(set) var avoidedNodes: [NodeID] = []
-    /// The oldest comes first.
-    public internal(set) var failedLoneRestarts: [FailedLoneRestart] = []
     public internal(set) var service = ServiceRecord()
 
     /// The number of events that are kept.
@@ -53,11 +40,10 @@ public struct ReplicatedState: Hashable, Sendable {
     /// could displace the events about groups.
     public static let frequentEventLimit = 60
 
-}
+    /// The state before the first entry.
+    public init() {}
 
-extension ReplicatedState {
-    /// The state before the first command.
-    public init() { self.init(revisions: []) }
+    public var epoch: Epoch { plan?.epoch ?? .none }
 
     /// The state without the keys and the join tokens of the nodes.
     public var withoutCredentials: ReplicatedState {
@@ -72,101 +58,103 @@ extension ReplicatedState {
         revision <= 1 && ledger.allSatisfy { $0.kind.isFrequent || $0.kind == .deployed }
     }
 
+    // MARK: - Groups and their instances
+
     /// The record of a group; an empty one if the group was never launched.
     public func record(of group: GroupName) -> GroupRecord {
-        // A search by index copies only the record that it finds.
+        // A search by index copies only the row that it finds.
         groups.indices.first { groups[$0].name == group }.map { groups[$0] }
             ?? GroupRecord(name: group)
     }
 
-    /// The groups that use the transfer store of this group, in the plan's order; empty if the group does not own a
-    /// shared store.
-    public func sharers(ofStoreIn group: GroupName) -> [GroupName] {
-        guard let plan, sharesStore else { return [] }
-        return plan.groups.filter { $0.needs.contains(group) }.map(\.name)
-    }
-
     /// Whether the operator wants this group to run.
     public func isWanted(_ group: GroupName) -> Bool {
-        isWanted && !record(of: group).isStoppedByOperator && plan?.contains(group) == true
+        isWanted && !record(of: group).isStoppedByOperator && plan?.contains(group) ?? false
+    }
+
+    public func instance(_ id: InstanceID) -> Instance? {
+        instances.indices.first { instances[$0].id == id }.map { instances[$0] }
+    }
+
+    /// The launch that stands for a group, even if it has retired or ended.
+    public func latest(of group: GroupName) -> Instance? { instance(record(of: group).id) }
+
+    /// The instance of a group that runs and has not retired. A wanted group without one is launched.
+    public func current(of group: GroupName) -> Instance? {
+        instances.indices.first { instances[$0].name == group && instances[$0].isCurrent }.map {
+            instances[$0]
+        }
+    }
+
+    public var current: [Instance] { instances.filter(\.isCurrent) }
+    /// All instances that should have processes.
+    public var running: [Instance] { instances.filter(\.isRunning) }
+    /// The instances that make way for a successor, and whose processes may still exist.
+    public var retired: [Instance] { instances.filter(\.isRetired) }
+
+    /// The retired instance of a group that still gets its requests.
+    public func servingPredecessor(of group: GroupName) -> Instance? {
+        instances.first { $0.name == group && $0.isRetired && $0.takesTraffic }
+    }
+
+    /// Whether a group answers requests, through any of its instances.
+    public func serves(_ group: GroupName, answers: (Instance) -> Answer) -> Answer {
+        let known = instances.filter { $0.name == group && $0.isAdmitted }.map(answers)
+        return known.contains(.yes) ? .yes : known.contains(.unknown) ? .unknown : .no
+    }
+
+    /// The ranks that the plan assigns to a node, including the router's.
+    public func ranks(of node: NodeID) -> [HeldRank] {
+        (plan?.groups ?? []).compactMap { group in
+            group.rank(of: node).map { HeldRank($0, of: group.name) }
+        }
+    }
+
+    var timing: Timing { deployment?.policy.timing ?? Timing() }
+
+    mutating func update(_ group: GroupName, _ change: (inout GroupRecord) -> Void) {
+        var record = record(of: group)
+        change(&record)
+        groups.put(record, sortedBy: \.name)
+    }
+
+    mutating func update(_ id: InstanceID, _ change: (inout Instance) -> Void) {
+        if let index = instances.firstIndex(where: { $0.id == id }) { change(&instances[index]) }
     }
 }
 
-/// The replicated record of one group.
-public struct GroupRecord: Hashable, Sendable {
-    public let name: GroupName
-    /// The current launch. All other generations are fenced, except predecessors.
-    public var generation = Generation.none
-    /// The newest generation that was launched as a successor and given up for the current one.
-    public var abandoned = Generation.none
-    public var traffic = Traffic.admitted
-    /// For a predecessor: why it has retired. Nil again if it has ended without time for its requests.
-    public var retirement: EndReason?
-    /// Whether an operator wants this generation replaced.
-    public var isRestartOrdered = false
-    public var phase = GroupPhase.idle
-    /// The group as the newest generation was launched: nodes, ranks and ports.
-    public var launched: Assignment?
-    /// For a router: the workers in its command. The agent keeps the list of a running router current.
-    public var workers: [PlannedWorker] = []
-    /// The revision that the newest generation runs.
-    public var revision: UInt64 = 0
-    /// The version of SGLang for which all ranks get their arguments. Nil for other programs and for an adopted launch.
-    public var sglang: Version?
-    /// The number of failed launches in a row. It determines the backoff and survives a change of leader.
-    public var failures = 0
-    /// Those of them since the group last got requests.
-    public var failedStarts = FailedStarts()
-    /// The number of launches after a failure, a lost node or a changed plan. Restarts by the operator do not count.
-    public var restarts = 0
-    public var isStoppedByOperator = false
-    /// When the newest generation was launched, and when it first served; nil before that.
-    public var launchedAt: WallTime?
-    public var servesSince: WallTime?
-    /// The generation of the store's owner when this generation was launched. Nil if the group shares no store.
-    public var storeGeneration: Generation?
-    public var pairing = Pairing()
-    /// The other cluster from which this group last took over engines. The generation numbers continue from there.
-    public var formerCluster: ClusterNumber?
-    /// The latest failure or node loss.
-    public var lastFailure: GroupFailure?
-    /// How long the last generation that served took from its launch until it served.
-    public var lastLoad: Duration?
+/// A rank that a node holds.
+public struct HeldRank: Codable, Hashable, Sendable {
+    public let group: GroupName
+    public let rank: NodeRank
 
-    public init(name: GroupName) {
-        self.name = name
+    public init(_ rank: NodeRank, of group: GroupName) {
+        self.group = group
+        self.rank = rank
     }
-
-    /// The newest generation that was ever launched.
-    public var lastGeneration: Generation { max(generation, abandoned) }
-    public var nextGeneration: Generation { lastGeneration.next }
-
-    /// The rank of the running generation on a node. Nil if there is none.
-    public func runningRank(on node: NodeID) -> NodeRank? {
-        phase == .running ? launched?.rank(of: node) : nil
-    }
-
-    /// Whether the running generation has served. A degraded one may still be loading.
-    public var hasServed: Bool { phase == .running && servesSince != nil }
 }
 
-/// An unplanned end of a generation.
-public struct GroupFailure: Hashable, Sendable {
-    public let generation: Generation
-    public internal(set) var cause: EndCause
-    /// By the clock of the leader that ended the generation.
+/// When a change is made, and for whom.
+public struct Stamp: Hashable, Sendable {
+    /// By the clock of the leader.
     public let time: WallTime
+    /// Nil if the leader has decided by itself.
+    public let askedBy: Requester?
 
+    public init(_ time: WallTime, askedBy: Requester? = nil) {
+        (self.time, self.askedBy) = (time, askedBy)
+    }
 }
 
-/// The replicated phase of a group.
-public indirect enum GroupPhase: Hashable, Sendable {
-    /// The group was never launched.
-    case idle
-    /// The newest generation should run.
-    case running
-    /// The newest generation has ended or must end on every node. The next one may be launched.
-    case ended(EndCause)
-    /// The group is given up by its ``RestartRule``.
-    case failed(EndCause)
+extension Array {
+    /// Replaces the element with the same key, or inserts the element at its place.
+    mutating func put<Key: Comparable>(_ element: Element, sortedBy key: (Element) -> Key) {
+        let new = key(element)
+        let index = firstIndex { key($0) >= new } ?? endIndex
+        if index < endIndex, key(self[index]) == new {
+            self[index] = element
+        } else {
+            insert(element, at: index)
+        }
+    }
 }

@@ -8,7 +8,7 @@ import Diagnosis
 public import Supervision
 
 /// One restart of a group.
-public struct RestartRecord: Hashable, Sendable {
+public struct RestartRecord: Codable, Hashable, Sendable {
     /// The parts of a restart, in order.
     public enum Part: String, Hashable, Sendable, CaseIterable {
         /// From the failure to the leader's decision.
@@ -21,6 +21,8 @@ public struct RestartRecord: Hashable, Sendable {
         case ready
     }
 
+    /// Increases with each record.
+    public let number: UInt64
     public let group: GroupName
     /// The generation that ended.
     public let ended: Generation

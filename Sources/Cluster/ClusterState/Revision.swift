@@ -1,23 +1,27 @@
 // Each change of the deployment is a revision. The file of the first leader seeds revision 1, and an operator makes
-// the next one. The leader makes one only for a fallback that the operator has named. The state keeps the newest revisions, and every revision that a group still runs.
+// the next one. The leader makes one only for a fallback that the operator has named, for the way back from a fallback
+// that fails, and to undo a change. A revision is *proven* when all its roles have served.
+// The state keeps the newest revisions, and every revision that a group still runs.
 
 public import Base
 import CBOR
 public import Planning
-public import Supervision
 import Profiles
+public import Supervision
 
 /// One deployment with its origin.
 public struct Revision: Hashable, Sendable {
-    public enum Author: Hashable, Sendable {
+    public enum Author: Codable, Hashable, Sendable {
         /// The configuration file of this node.
         case file(of: NodeID)
         /// An operator. Nil if the order has no name.
         case order(Requester?)
-        /// The leader, because this revision did not fit on the usable nodes.
+        /// The leader, because this revision did not fit on the usable nodes, or did not start on them.
         case fallback(of: UInt64)
+        /// The leader, because the fallback of this revision did not serve either.
+        case retry(of: UInt64)
         /// The cluster, because the first generation of this revision has failed.
-        case undo(of: UInt64, GenerationID, EndReason)
+        case undo(of: UInt64, InstanceID, EndReason)
     }
 
     /// 1 for the first deployment.
@@ -26,6 +30,9 @@ public struct Revision: Hashable, Sendable {
     public let time: WallTime
     public let author: Author
     public let deployment: Deployment
+    /// How the groups change to it.
+    public internal(set) var strategy = Strategy()
+    public internal(set) var isProven = false
 }
 
 extension ReplicatedState {
@@ -49,7 +56,7 @@ extension ReplicatedState {
     private func isFallback(_ revision: Revision) -> Bool {
         switch revision.author {
         case .fallback: true
-        case .file, .order: false
+        case .file, .order, .retry: false
         case .undo:
             revisions.last { $0.number < revision.number && $0.deployment == revision.deployment }
                 .map(isFallback) == true
@@ -61,71 +68,108 @@ extension ReplicatedState {
         revisions.last { $0.number == number }?.deployment
     }
 
-    /// Whether a deployment differs from the one in force in its policy at most.
-    func launchesAsBefore(_ new: Deployment) -> Bool {
-        var old = deployment
-        old?.policy = new.policy
-        return old == new
+    /// The newest revision that has served with all its roles. 0 if there is none.
+    public var provenRevision: UInt64 { revisions.last(where: \.isProven)?.number ?? 0 }
+
+    /// The strategy of the revision in force.
+    var strategy: Strategy { revisions.last?.strategy ?? Strategy() }
+
+    /// Whether the leader has made the revision in force to restore the service.
+    var isOwnRevision: Bool {
+        if case .retry = revisions.last?.author { true } else { isFallback }
     }
 
-    mutating func seed(_ command: Command, _ first: Deployment, from node: NodeID)
-        -> CommandRefusal?
-    {
-        guard revisions.isEmpty else { return .redundant }
-        add(first, by: .file(of: node), command)
-        return nil
+    /// Whether the launch of a group under the revision in force has ever served, or is the cluster's own choice.
+    func hasServed(_ group: GroupName) -> Bool {
+        if provenRevision == revision || isOwnRevision { return true }
+        if instances.contains(where: {
+            $0.takesTraffic && $0.revision == revision && $0.role == group.role
+        }) {
+            return true
+        }
+        guard let planned = plan?.group(group) else { return provenRevision > 0 }
+        return revisions.contains { $0.isProven && $0.deployment.runsTheSame(planned) }
     }
 
-    mutating func apply(_ command: Command, _ new: Deployment, _ strategy: Strategy)
-        -> CommandRefusal?
-    {
-        if strategy.isAtOnce { cutRequests { _ in true } }
+    /// Whether the revision in force launches a group differently than the proven one.
+    func isChanged(_ group: Assignment) -> Bool {
+        provenRevision != revision
+            && deployment(ofRevision: provenRevision).map { !$0.runsTheSame(group) } ?? false
+    }
+
+    /// Whether the change is undone if this group cannot start. It is if the change has altered the launch of the group, and
+    /// no group of its role gets requests with the new one.
+    func dependsOnUnprovenChange(_ group: Assignment) -> Bool {
+        guard !strategy.isAtOnce, case .order = revisions.last?.author, isChanged(group) else {
+            return false
+        }
+        return !current.contains {
+            $0.takesTraffic && $0.revision == revision && $0.role == group.role
+        }
+    }
+
+    // MARK: - New revisions
+
+    /// The first deployment, from the file of that node.
+    public mutating func seed(_ first: Deployment, from node: NodeID, _ stamp: Stamp) {
+        if revisions.isEmpty { add(first, by: .file(of: node), Strategy(), stamp) }
+    }
+
+    mutating func deploy(_ new: Deployment, _ wanted: Strategy, _ stamp: Stamp) -> OrderRefusal? {
+        if wanted.isAtOnce { hurry { _ in true } }
         guard new != deployment else {
             // An operator who does not want to wait may change the remaining groups with another strategy.
-            guard strategy != self.strategy, provenRevision != revision || strategy.isAtOnce else {
-                return .redundant
-            }
-            self.strategy = strategy
-            if strategy.isAtOnce { note(command, .rolloutAtOnce(profile: new.profile.name)) }
+            guard holds(.apply(new, wanted)) == nil else { return .redundant }
+            revisions[revisions.count - 1].strategy = wanted
+            if wanted.isAtOnce { note(stamp, .rolloutAtOnce(profile: new.profile.name)) }
             return nil
         }
-        if !launchesAsBefore(new) || strategy.isAtOnce { self.strategy = strategy }
-
-        add(new, by: .order(command.askedBy), command)
-        reviveFailed()
-        forgetStops(outside: new)
-        trimHistory()
+        // A change of the policy launches nothing, so a rollout that is under way keeps its strategy.
+        var old = deployment
+        old?.policy = new.policy
+        let continues = old == new && provenRevision != revision && !wanted.isAtOnce
+        add(new, by: .order(stamp.askedBy), continues ? strategy : wanted, stamp)
+        reviveAll()
         return nil
     }
 
-    /// Nothing serves, so all groups change at once.
-    mutating func fallBack(_ command: Command, from number: UInt64, to index: Int)
-        -> CommandRefusal?
-    {
-        guard number == revision, let new = deployment?.fallingBack(to: index),
-            let wanted = wantedRevision
-        else { return .redundant }
-        strategy = .atOnce
-        add(new, by: .fallback(of: wanted.number), command)
-        reviveFailed()
-        forgetStops(outside: new)
-        trimHistory()
-        return nil
+    /// Changes to a fallback, or back from one. Nothing serves, so all groups change at once. The pauses between their starts
+    /// go on growing.
+    mutating func switchOver(to new: Deployment, by author: Revision.Author, _ stamp: Stamp) {
+        hurry { _ in true }
+        add(new, by: author, .atOnce, stamp)
+        for index in groups.indices {
+            (groups[index].series, groups[index].isGivenUp) = (FailureSeries(), false)
+        }
     }
 
-    mutating func add(_ new: Deployment, by author: Revision.Author, _ command: Command) {
+    /// Returns to the proven revision.
+    mutating func undo(failed: InstanceID, _ reason: EndReason, _ stamp: Stamp) {
+        guard let proven = deployment(ofRevision: provenRevision) else { return }
+        add(proven, by: .undo(of: revision, failed, reason), strategy, stamp)
+        reviveAll()
+    }
+
+    private mutating func add(
+        _ new: Deployment, by author: Revision.Author, _ strategy: Strategy, _ stamp: Stamp
+    ) {
+        let (number, name) = (revision + 1, new.profile.name)
+        let event: LedgerEvent.Content =
+            switch author {
+            case .undo(let failed, let id, let reason):
+                .undone(revision: failed, returnsTo: provenRevision, id, reason)
+            case .fallback(let wanted): .fellBack(revision: number, profile: name, wanted: wanted)
+            case .retry(let wanted): .retried(revision: number, profile: name, wanted: wanted)
+            case .file, .order:
+                .deployed(revision: number, profile: name, atOnce: strategy.isAtOnce)
+            }
         revisions.append(
-            Revision(number: revision + 1, time: command.time, author: author, deployment: new))
-        if case .undo(let failed, let id, let reason) = author {
-            return note(command, .undone(revision: failed, returnsTo: provenRevision, id, reason))
-        }
-        if case .fallback(let wanted) = author {
-            return note(
-                command, .fellBack(revision: revision, profile: new.profile.name, wanted: wanted))
-        }
-        note(
-            command,
-            .deployed(revision: revision, profile: new.profile.name, atOnce: strategy.isAtOnce))
+            Revision(
+                number: number, time: stamp.time, author: author, deployment: new,
+                strategy: strategy))
+        note(stamp, event)
+        forgetStops(outside: new)
+        trimHistory()
     }
 
     /// A group that is added again later is a new group, so the operator's stop ends with the old one.
@@ -138,12 +182,12 @@ extension ReplicatedState {
 
     private mutating func trimHistory() {
         let inUse = Set(
-            runningGenerations.map(\.revision) + [
+            running.map(\.revision) + [
                 revision, provenRevision, wantedRevision?.number ?? 0,
             ])
         var bytes = 0
         let newest = revisions.suffix(Self.historyLimit).reversed().prefix {
-            bytes += $0.encoded.count
+            bytes += $0.deployment.encoded.count
             return bytes <= Self.historyLimitBytes
         }
         let kept = inUse.union(newest.map(\.number))

@@ -88,9 +88,18 @@ extension Roster {
         return Dictionary(all.filter { $0.1 != Credential() }) { first, _ in first }
     }
 
-    /// The first node of the planned group that is not in the roster.
-    public func nonMember(in group: Assignment) -> NodeID? {
-        guard isAgreed else { return nil }
-        return group.ranks.map(\.node).first { !contains($0) }
-    }
+}
+
+/// An operator's order to change the nodes of the cluster.
+public enum MembersOrder: Hashable, Sendable {
+    case add(ConfiguredNode)
+    /// If forced, the node is removed even if it has a rank of a running group.
+    case remove(NodeID, isForced: Bool)
+    case promote(NodeID)
+    case demote(NodeID)
+    /// The node must become the leader.
+    case lead(NodeID)
+    case invite(ConfiguredNode, JoinToken)
+    case uninvite(NodeID)
+    case revoke(NodeID)
 }

@@ -26,17 +26,17 @@ extension ReplicatedState {
     }
 
     /// A fallback is not scaled, because it would then replace the deployment that the operator wants back.
-    public func refusal(toScale counts: [RoleCount]) -> CommandRefusal? {
+    public func refusal(toScale counts: [RoleCount]) -> OrderRefusal? {
         if isFallback, let wanted = wantedRevision { return .fallbackRuns(wanted: wanted.number) }
         let roles = deployment?.profile.counts.map(\.role) ?? []
         return counts.first { !roles.contains($0.role) }.map { .unknownRole($0.role, known: roles) }
     }
 
-    mutating func scale(_ command: Command, _ counts: [RoleCount], _ strategy: Strategy)
-        -> CommandRefusal?
+    mutating func scale(_ counts: [RoleCount], _ strategy: Strategy, _ stamp: Stamp)
+        -> OrderRefusal?
     {
         if let refusal = refusal(toScale: counts) { return refusal }
         guard let scaled = deployment(scaledTo: counts) else { return .redundant }
-        return apply(command, scaled, strategy)
+        return deploy(scaled, strategy, stamp)
     }
 }

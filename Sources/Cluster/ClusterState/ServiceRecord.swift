@@ -122,10 +122,10 @@ extension ReplicatedState {
     }
 
     /// Records another level or cause. Only another level is an event.
-    mutating func recordService(
-        _ command: Command, _ new: Service, _ capacity: [RoleCapacity], since: WallTime
-    ) -> CommandRefusal? {
-        guard new != service.current else { return .redundant }
+    public mutating func recordService(
+        _ new: Service, _ capacity: [RoleCapacity], since: WallTime, _ stamp: Stamp
+    ) {
+        guard new != service.current else { return }
         let time = max(since, service.causeSince ?? since)
         // The first start has taken nothing from a client, so it is no event.
         let old = service.current?.level ?? .notServing
@@ -133,17 +133,16 @@ extension ReplicatedState {
         service.count(until: time)
         if new.level != service.current?.level { service.since = time }
         (service.current, service.causeSince) = (new, time)
-        guard new.level != old else { return nil }
-        if old == .notServing { note(command, .serving(after: lasted)) }
+        guard new.level != old else { return }
+        if old == .notServing { note(stamp, .serving(after: lasted)) }
         switch new.level {
-        case .notServing: note(command, .notServing(new.cause, capacity))
+        case .notServing: note(stamp, .notServing(new.cause, capacity))
         case .reduced:
             service.reducedSince = service.reducedSince ?? time
-            note(command, .reduced(new.cause, capacity))
+            note(stamp, .reduced(new.cause, capacity))
         case .full:
             guard let reduced = service.reducedSince.take() else { break }
-            note(command, .restored(after: RestartRecord.time(from: reduced, to: time)))
+            note(stamp, .restored(after: RestartRecord.time(from: reduced, to: time)))
         }
-        return nil
     }
 }

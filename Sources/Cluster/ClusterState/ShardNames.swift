@@ -8,7 +8,7 @@ extension ReplicatedState {
     /// short name of a rank.
     public func newestShard(_ name: String) -> ShardID? {
         for record in groups {
-            guard let launched = record.launched, let rank = launched.rank(of: name) else {
+            guard let rank = instance(record.id)?.assignment.rank(of: name) else {
                 continue
             }
             return ShardID(group: record.name, generation: record.generation, rank: rank)
@@ -18,8 +18,7 @@ extension ReplicatedState {
 
     /// The ranks that people see for a group: those that run, else the planned ones, else those of its last launch.
     public func shownGroup(_ name: GroupName) -> Assignment? {
-        let record = record(of: name)
-        return record.phase == .running ? record.launched : plan?.group(name) ?? record.launched
+        current(of: name)?.assignment ?? plan?.group(name) ?? latest(of: name)?.assignment
     }
 
     /// Whether the plan has a rank with that short name.
@@ -38,13 +37,13 @@ extension ReplicatedState {
     public func nodeOfShard(_ name: String) -> NodeID? {
         guard let shard = newestShard(name) ?? ShardID(directoryName: name) else { return nil }
         let nodes =
-            record(of: shard.id)?.launched?.ranks.map(\.node) ?? recordedNodes(of: shard.id)
-            ?? record(of: shard.group).launched?.ranks.map(\.node) ?? []
+            instance(shard.id)?.nodes ?? recordedNodes(of: shard.id)
+            ?? latest(of: shard.group)?.nodes ?? []
         return nodes.indices.contains(shard.rank.value) ? nodes[shard.rank.value] : nil
     }
 
     /// The nodes of a generation that has no record any more. The ledger has the plan that it was launched with.
-    private func recordedNodes(of id: GenerationID) -> [NodeID]? {
+    private func recordedNodes(of id: InstanceID) -> [NodeID]? {
         var nodes: [NodeID]?
         for event in ledger {
             switch event.content {

@@ -1,16 +1,15 @@
-// Commands and states that no correct leader writes. Names become file names, addresses become arguments, and counters
-// are increased. So a node checks them before it uses them. These rules must be the same in every version, because all
-// nodes must skip the same entries.
+// Rows and orders that no correct node writes. Names become file names, addresses become arguments, and counters are
+// increased. So a node checks them before it uses them.
 
-import Supervision
 import Base
-import Planning
+public import Planning
+import Supervision
 
-/// Why a command or a state is invalid.
+/// Why a row or an order is invalid.
 public enum ValidationError: String, Codable, Hashable, Sendable, CaseIterable {
-    /// The entry cannot be decoded.
+    /// The row cannot be decoded.
     case unreadable
-    case counterTooHigh, runsWithoutLaunch, duplicateGroup
+    case counterTooHigh, wrongKey, duplicateGroup
     /// A group has no ranks, or two ranks on one node.
     case invalidRanks
     case invalidGroupName, invalidNodeName, invalidAddress
@@ -19,62 +18,42 @@ public enum ValidationError: String, Codable, Hashable, Sendable, CaseIterable {
 /// No real cluster counts this far, and adding to a smaller number cannot overflow.
 private let countLimit: UInt64 = 1 << 62
 
-extension Command.Action {
-    /// Why no node can apply this command, whatever the state is. Nil if the command is well-formed.
-    public var validationError: ValidationError? {
-        switch self {
-        case .plan(let plan): plan.validationError
-        case .scale(let counts, _):
-            counts.allSatisfy { RoleCount.range.contains($0.groups) } ? nil : .counterTooHigh
-        case .adopt(let group, let generation, _, _):
-            group.validationError ?? (generation.value < countLimit / 2 ? nil : .counterTooHigh)
-        case .initializeRoster(let nodes): nodes.firstError(\.validationError)
-        case .admit(let node), .recoverAlone(let node), .invite(let node, _): node.validationError
-        default: nil
-        }
-    }
-
-    /// Whether an operator may ask for this command. Only a leader decides on all others.
-    public var isOrder: Bool {
-        switch self {
-        case .apply, .scale, .stop, .start, .restart, .cordon, .uncordon, .record: true
-        default: false
-        }
-    }
+func counterError(_ counters: UInt64...) -> ValidationError? {
+    counters.allSatisfy { $0 < countLimit } ? nil : .counterTooHigh
 }
 
-extension ReplicatedState {
-    /// Why this state cannot result from any commands. Nil if no such reason is known.
+extension Order {
+    /// Why no state accepts this order. Nil if it is well-formed.
     public var validationError: ValidationError? {
-        let counters =
-            revisions.map(\.number) + [epoch.value, nextSequence, roster.serial]
-            + groups.flatMap {
-                [
-                    $0.lastGeneration.value, UInt64($0.failures), UInt64($0.restarts),
-                    UInt64($0.failedStarts.count),
-                ]
-            }
-        guard counters.allSatisfy({ $0 < countLimit }) else { return .counterTooHigh }
-        let nodes = roster.nodes + roster.departures.map(\.node)
-        return plan?.validationError ?? (groups + predecessors).firstError(\.validationError)
-            ?? nodes.firstError(\.validationError)
+        switch self {
+        case .scale(let counts, _):
+            counts.allSatisfy { RoleCount.range.contains($0.groups) } ? nil : .counterTooHigh
+        case .members(.add(let node)), .members(.invite(let node, _)): node.validationError
+        default: nil
+        }
     }
 }
 
 extension GroupRecord {
-    fileprivate var validationError: ValidationError? {
-        guard phase != .running || launched != nil && generation != .none else {
-            return .runsWithoutLaunch
-        }
-        return name.validationError ?? launched?.validationError
+    var validationError: ValidationError? {
+        let counts = [series.count, series.failedStarts].map { UInt64(truncatingIfNeeded: $0) }
+        return name.validationError
+            ?? counterError(generation.value, lastGeneration.value, counts[0], counts[1])
+    }
+}
+
+extension Instance {
+    var validationError: ValidationError? {
+        guard assignment.name == name, generation != .none else { return .wrongKey }
+        return assignment.validationError ?? counterError(generation.value)
     }
 }
 
 extension Plan {
-    fileprivate var validationError: ValidationError? {
+    public var validationError: ValidationError? {
         let names = groups.map(\.name) + unplaced.map(\.name)
         guard Set(names).count == names.count else { return .duplicateGroup }
-        return groups.firstError(\.validationError)
+        return counterError(epoch.value) ?? groups.firstError(\.validationError)
             ?? (names + groups.flatMap(\.needs)).firstError(\.validationError)
     }
 }
@@ -95,7 +74,7 @@ extension GroupName {
 }
 
 extension ConfiguredNode {
-    fileprivate var validationError: ValidationError? {
+    var validationError: ValidationError? {
         node.name.isSafeName ? addressError(address) : .invalidNodeName
     }
 }

@@ -79,7 +79,10 @@ public enum NodeNote: WireDocument, Hashable, Sendable {
     case abandoned(shard: String, command: String)
     case unreadableLogs(ShardID, error: String)
     case failingWebhook(name: String, error: String)
-    case skippedEntry(ValidationError)
+    /// The node stores these rows of the agreed state, but cannot use them. It names the first one.
+    case unusableRows(count: Int, key: String, ValidationError)
+    /// Its state differs from the leader's, and it has not got the leader's snapshot yet.
+    case differingState
 }
 
 /// Why the leader makes no plan.

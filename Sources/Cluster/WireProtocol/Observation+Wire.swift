@@ -12,6 +12,7 @@ public import Supervision
 
 extension RequestID: WireNumber {}
 extension GroupCondition: CBORWrapper {}
+extension Answer: CBORWrapper {}
 extension GateFinding.Effect: CBORWrapper {}
 extension OrderConsequence: WireDocument {}
 
@@ -98,13 +99,33 @@ extension ShardLogFindings: CBORRecord {
 
 extension LeaderView: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(groups, reports, voters, settings)
+        output.record(groups, reports, voters, settings, digest)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             groups: fields.next(), reports: fields.next(), voters: fields.next(),
             settings: fields.next())
+        digest = try fields.next()
+    }
+}
+
+extension StateDigest: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(Bits(value), index, term) }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(fields.bits(), at: fields.next(), of: fields.next())
+    }
+}
+
+extension StatePiece: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        output.record(digest, offset, ByteString(bytes), isLast)
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(
+            of: fields.next(), offset: fields.next(), bytes: fields.bytes(), isLast: fields.next())
     }
 }
 
@@ -119,7 +140,8 @@ extension FileSetting: CBORRecord {
 extension GroupSummary: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
-            group, condition, reason, gate, serves, launchAt, needsOperator, until, then, generation
+            group, condition, reason, gate, answers, launchAt, needsOperator, until, then,
+            generation
         )
     }
 
@@ -127,7 +149,7 @@ extension GroupSummary: CBORRecord {
         try self.init(
             group: fields.next(), condition: fields.next(), reason: fields.next(),
             gate: fields.nextShortened(),
-            serves: fields.next(), launchAt: fields.next())
+            answers: fields.next(), launchAt: fields.next())
         needsOperator = try fields.next()
         until = try fields.next()
         then = try fields.next()
@@ -160,12 +182,12 @@ extension SentInventory: CBORRecord {
 extension PeerRequest: CBORRecord {
     public func write(to output: inout CBORWriter) {
         switch self {
-        case .propose(let command): output.record(1, command)
+        case .propose(let order): output.record(1, order)
         case .log(let shard, let lastLines, let from):
             output.record(2, shard, lastLines, from.map(Bits.init))
         case .examine(let question, let index): output.record(3, question, index)
         case .inventory(let node): output.record(4, node)
-        case .members(let order): output.record(5, order)
+
         case .confirm: output.record(6)
         case .preview(let orders): output.record(7, orders)
         }
@@ -180,7 +202,7 @@ extension PeerRequest: CBORRecord {
                 from: (fields.next() as Bits?)?.value)
         case 3: self = try .examine(fields.next(), after: fields.next())
         case 4: self = try .inventory(fields.next())
-        case 5: self = try .members(fields.next())
+
         case 6: self = .confirm
         case 7: self = try .preview(fields.next())
         default: throw fields.invalid(Self.self)

@@ -19,7 +19,7 @@ public enum Refusal: WireDocument, Hashable, Sendable {
         case lost
     }
 
-    case state(CommandRefusal)
+    case state(OrderRefusal)
     case raft(RaftRefusal)
     case unknownName(Noun, String, known: [String])
 
@@ -46,6 +46,8 @@ public enum Refusal: WireDocument, Hashable, Sendable {
     case notAllowed(Objection)
     /// A group of the new deployment would have no nodes.
     case doesNotFit(GroupName, PlanFailure)
+    /// The decode groups would have more ranks than a prefill rank can meet.
+    case tooManyDecodeRanks(Int, limit: Int, memfabric: Version)
     /// No other node can take these ranks of a node that is to be drained.
     case noSpare(NodeID, [HeldRank], [RejectedSpare])
 
@@ -94,7 +96,7 @@ extension Refusal {
             .revokesLeader, .noInventory, .resultTooLarge:
             .unavailable
         case .state, .tooLarge, .notAllowed, .rosterFull, .holdsRank, .votesNeeded, .onlyVoter,
-            .enoughVoters, .notVoter, .cannotLead, .revokesItself:
+            .enoughVoters, .notVoter, .cannotLead, .revokesItself, .tooManyDecodeRanks:
             .unsafe
         }
     }

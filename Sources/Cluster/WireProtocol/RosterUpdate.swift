@@ -34,49 +34,6 @@ public struct RosterUpdate: Hashable, Sendable {
     }
 }
 
-/// An operator's order to change the nodes of the cluster.
-public enum MembersOrder: Hashable, Sendable {
-    case add(ConfiguredNode)
-    /// If forced, the node is removed even if it has a rank of a running group.
-    case remove(NodeID, isForced: Bool)
-    case promote(NodeID)
-    case demote(NodeID)
-    /// The node must become the leader.
-    case lead(NodeID)
-    case invite(ConfiguredNode, JoinToken)
-    case uninvite(NodeID)
-    case revoke(NodeID)
-}
-
-extension MembersOrder: CBORRecord {
-    public func write(to output: inout CBORWriter) {
-        switch self {
-        case .add(let node): output.record(1, node)
-        case .remove(let node, let isForced): output.record(2, node, isForced)
-        case .promote(let node): output.record(3, node)
-        case .demote(let node): output.record(4, node)
-        case .lead(let node): output.record(5, node)
-        case .invite(let node, let token): output.record(6, node, token)
-        case .revoke(let node): output.record(7, node)
-        case .uninvite(let node): output.record(8, node)
-        }
-    }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        switch try fields.choice() {
-        case 1: self = try .add(fields.next())
-        case 2: self = try .remove(fields.next(), isForced: fields.next())
-        case 3: self = try .promote(fields.next())
-        case 4: self = try .demote(fields.next())
-        case 5: self = try .lead(fields.next())
-        case 6: self = try .invite(fields.next(), fields.next())
-        case 7: self = try .revoke(fields.next())
-        case 8: self = try .uninvite(fields.next())
-        default: throw fields.invalid(Self.self)
-        }
-    }
-}
-
 extension RosterUpdate: CBORRecord {
     public func write(to output: inout CBORWriter) {
         let names = credentials.keys.sorted()

@@ -37,6 +37,32 @@ public enum WireMessage: Hashable, Sendable {
     case reports(ReportChanges)
     /// Asks the receiver to refuse that node. The node on which an operator revokes it sends this to all others.
     case revoke(NodeID)
+    /// A node whose state differs from the leader's asks for the leader's snapshot, from this byte on.
+    case snapshotWanted(offset: Int)
+    case snapshot(StatePiece)
+}
+
+/// What a node's store contains after an entry of the log.
+public struct StateDigest: Hashable, Sendable {
+    public let index: LogIndex
+    public let term: Term
+    public let value: UInt64
+
+    public init(_ value: UInt64, at index: LogIndex, of term: Term) {
+        (self.value, self.index, self.term) = (value, index, term)
+    }
+}
+
+/// A part of the leader's store, in the encoding of a snapshot.
+public struct StatePiece: Hashable, Sendable {
+    public let digest: StateDigest
+    public let offset: Int
+    public let bytes: [UInt8]
+    public let isLast: Bool
+
+    public init(of digest: StateDigest, offset: Int, bytes: [UInt8], isLast: Bool) {
+        (self.digest, self.offset, self.bytes, self.isLast) = (digest, offset, bytes, isLast)
+    }
 }
 
 /// The number of a request. Each node numbers its own requests.
@@ -133,6 +159,8 @@ public struct LeaderView: Hashable, Sendable {
     public var voters: Int
     /// The settings from the leader's configuration file, so that other nodes notice differences.
     public var settings: [FileSetting]
+    /// The digest of the leader's store, so that a node notices if its own differs.
+    public var digest: StateDigest?
 
     public init(
         groups: [GroupSummary], reports: [NodeReport], voters: Int, settings: [FileSetting] = []
@@ -167,8 +195,7 @@ public struct GroupSummary: Hashable, Sendable {
     public var reason: GroupReason?
     /// The latest findings of the launch gate. Those that block the launch come first.
     public let gate: [GateFinding]
-    /// Whether the engine answers requests; nil if the leader does not know.
-    public let serves: Bool?
+    public let answers: Answer
     /// The time of the next launch, by the leader's clock; nil if the group does not wait for a time.
     public let launchAt: WallTime?
     /// Whether the group waits for something that only an operator can change.
@@ -181,9 +208,9 @@ public struct GroupSummary: Hashable, Sendable {
     public init(
         group: GroupName, condition: GroupCondition, reason: GroupReason? = nil,
         gate: [GateFinding] = [],
-        serves: Bool? = nil, launchAt: WallTime? = nil
+        answers: Answer = .unknown, launchAt: WallTime? = nil
     ) {
-        self.serves = serves
+        self.answers = answers
         self.launchAt = launchAt
         self.group = group
         self.condition = condition
@@ -192,23 +219,22 @@ public struct GroupSummary: Hashable, Sendable {
     }
 
     /// Whether the engine answers although a part of the group is out of reach.
-    public var servesDegraded: Bool { condition == .degraded && serves == true }
+    public var servesDegraded: Bool { condition == .degraded && answers == .yes }
 }
 
 /// A request from one node to another.
 public enum PeerRequest: Hashable, Sendable {
-    /// Asks the leader to propose this command.
-    case propose(Command)
+    /// Asks the leader to carry out this order.
+    case propose(Order)
     /// Asks the leader what these orders would do together. The answer is a document with a `Preview`.
-    case preview([Command.Action])
+    case preview([Order])
     /// Asks for the log of a shard on that node: the last lines, or the text from an offset on.
     case log(shard: String, lastLines: Int, from: UInt64?)
     /// Asks a question of the doctor. The node begins when it has applied the log up to `after`.
     case examine(NodeQuestion, after: LogIndex = .zero)
     /// Asks the leader for the latest inventory of a node.
     case inventory(NodeID)
-    /// Asks the leader to change the nodes of the cluster, if that is safe.
-    case members(MembersOrder)
+
     /// Asks the leader for its commit index. A majority must first confirm that it still leads.
     case confirm
 }
@@ -270,8 +296,8 @@ public enum PeerAnswer: Hashable, Sendable {
 // MARK: - Frames
 
 extension WireMessage: CBORRecord {
-    /// Agents of different versions drop each other's frames. So this stays 1 in all releases 1.x: Protocols/README.md.
-    public static let version: UInt64 = 1
+    /// Agents of different versions drop each other's frames. So this stays 2 in all releases 2.x: Protocols/README.md.
+    public static let version: UInt64 = 2
 
     /// The frame with this message.
     public var frame: [UInt8] { encoded }
@@ -295,6 +321,8 @@ extension WireMessage: CBORRecord {
         case .reportsWanted(let mark): output.record(Self.version, 11, mark)
         case .reports(let changes): output.record(Self.version, 12, changes)
         case .revoke(let node): output.record(Self.version, 13, node)
+        case .snapshotWanted(let offset): output.record(Self.version, 14, offset)
+        case .snapshot(let piece): output.record(Self.version, 15, piece)
         }
     }
 
@@ -317,6 +345,8 @@ extension WireMessage: CBORRecord {
         case 11: self = try .reportsWanted(after: fields.next())
         case 12: self = try .reports(fields.next())
         case 13: self = try .revoke(fields.next())
+        case 14: self = try .snapshotWanted(offset: fields.next())
+        case 15: self = try .snapshot(fields.next())
         default: throw fields.invalid(Self.self)
         }
     }

@@ -1,7 +1,7 @@
 // The arguments of a command, and the flags of SGLang that define the topology of an engine.
 
 /// One argument: a flag and its values.
-public struct Argument: Hashable, Sendable {
+public struct Argument: Codable, Hashable, Sendable {
     public let flag: String
     /// Empty for a flag without values.
     public var values: [String]

@@ -5,7 +5,7 @@
 public import Base
 
 /// A complete deployment recipe. Inherited values are already merged.
-public struct Profile: Hashable, Sendable {
+public struct Profile: Codable, Hashable, Sendable {
     public var name: String
     /// One line that describes the profile to people.
     public var summary: String?
@@ -47,7 +47,7 @@ public struct Profile: Hashable, Sendable {
 }
 
 /// An entry of the published table.
-public struct Publication: Hashable, Sendable {
+public struct Publication: Codable, Hashable, Sendable {
     /// The heading of the entry. The name of the profile is derived from it.
     public let heading: String
     /// `Low Latency` or `High Throughput`.
@@ -75,7 +75,7 @@ public struct Publication: Hashable, Sendable {
 }
 
 /// The template of a role's groups, and their number.
-public struct RoleProfile: Hashable, Sendable {
+public struct RoleProfile: Codable, Hashable, Sendable {
     public let role: Role
     public var groups: Int
     /// The number of nodes in each group.
@@ -87,7 +87,7 @@ public struct RoleProfile: Hashable, Sendable {
 }
 
 /// The devices of a node that a group uses.
-public enum DeviceSelection: Hashable, Sendable {
+public enum DeviceSelection: Codable, Hashable, Sendable {
     /// The first devices, starting with 0.
     case count(Int)
     /// The same devices for every group.
@@ -105,7 +105,7 @@ public enum DeviceSelection: Hashable, Sendable {
 }
 
 /// The ports of a role's groups on their nodes.
-public struct RolePorts: Hashable, Sendable {
+public struct RolePorts: Codable, Hashable, Sendable {
     public var http: Int
     /// The port at which the ranks of a group connect. Nil if a group has only one node and needs none.
     public var distInit: Int?
@@ -120,9 +120,9 @@ public struct RolePorts: Hashable, Sendable {
 
 /// The transfer store, through which prefill and decode find each other's memory. It listens on the node of rank 0 of
 /// the first group.
-public struct StoreProfile: Hashable, Sendable {
+public struct StoreProfile: Codable, Hashable, Sendable {
     /// Which process runs the store.
-    public enum Process: String, Hashable, Sendable, CaseIterable {
+    public enum Process: String, Codable, Hashable, Sendable, CaseIterable {
         /// Rank 0 of the first prefill group, as published.
         case owner
         /// A separate process, so the store survives the end of an engine.
@@ -145,7 +145,7 @@ public struct StoreProfile: Hashable, Sendable {
 }
 
 /// The template of the routers, and their number. Each router runs on another node.
-public struct RouterProfile: Hashable, Sendable {
+public struct RouterProfile: Codable, Hashable, Sendable {
     public var groups = 1
     public var command: [String]
     /// The address that the router binds. `{address}` is the address of its node.
@@ -159,7 +159,7 @@ public struct RouterProfile: Hashable, Sendable {
     public internal(set) var translations: [Translation] = []
 }
 
-public struct BenchmarkProfile: Hashable, Sendable {
+public struct BenchmarkProfile: Codable, Hashable, Sendable {
     public var command: [String]
     public var arguments: [Argument] = []
 }
@@ -295,5 +295,34 @@ extension Profile {
         let arguments = self.role(role).map(arguments(of:)) ?? []
         return command + source + paths.map(\.value)
             + Self.sharedFlags.map { arguments.value([$0]) ?? "" }
+    }
+}
+
+extension Profile {
+    /// Whether the numbers are in the ranges on which the scheduler relies. The reader of profiles checks much more.
+    public var isWithinLimits: Bool {
+        let ports =
+            roles.flatMap { [$0.ports.http, $0.ports.distInit, $0.ports.bootstrap] }
+            + [store?.port, router?.port, router?.metricsPort]
+        return ports.allSatisfy { (0...65535).contains($0 ?? 0) }
+            && (1...65536).contains(cards) && (1...64).contains(devicesPerCard)
+            && (1...256).contains(router?.groups ?? 1)
+            && !roles.isEmpty && Set(roles.map(\.role)).count == roles.count
+            && roles.allSatisfy(\.isWithinLimits)
+    }
+}
+
+extension RoleProfile {
+    fileprivate var isWithinLimits: Bool {
+        let lists: [[Int]] =
+            switch devices {
+            case .count(let count): [count > 0 ? [count - 1] : []]
+            case .list(let devices): [devices]
+            case .perGroup(let lists): lists
+            }
+        return role.isEngine && (1...256).contains(groups) && (1...1024).contains(nodes)
+            && (0...10000).contains(ports.step) && (1...64).contains(ports.turns)
+            && !lists.isEmpty
+            && lists.allSatisfy { !$0.isEmpty && $0.allSatisfy((0...63).contains) }
     }
 }

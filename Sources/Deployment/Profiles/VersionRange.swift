@@ -2,6 +2,8 @@
 // Python packages. This includes SGLang's releases and the versions that setuptools_scm gives to development builds,
 // such as `0.5.23.dev12+g0123abc`. Epochs are not supported, because SGLang has none.
 
+public import Base
+
 /// A version: `0.5.12.post1`, `0.5.10rc1`, `0.5.23.dev1+gabc`, `0.5.13+cann9`.
 ///
 /// Comparisons ignore the local part after the `+`. It says who built the version, not which arguments it accepts.
@@ -132,4 +134,14 @@ public struct VersionRange: Hashable, Sendable, CustomStringConvertible {
     public var description: String {
         conditions.map { "\($0.comparison.rawValue)\($0.version)" }.joined(separator: " ")
     }
+}
+
+extension Version: JSONScalar {
+    public var scalar: String { description }
+    public init?(scalar: String) { self.init(scalar) }
+}
+
+extension VersionRange: JSONScalar {
+    public var scalar: String { description }
+    public init?(scalar: String) { self.init(scalar) }
 }

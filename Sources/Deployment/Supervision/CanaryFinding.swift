@@ -3,14 +3,14 @@
 public import Base
 
 /// A failed test request, and what follows from it.
-public struct CanaryFinding: Hashable, Sendable {
-    public enum Symptom: Hashable, Sendable {
+public struct CanaryFinding: Codable, Hashable, Sendable {
+    public enum Symptom: Codable, Hashable, Sendable {
         /// The text is the response of that group.
         case error(GroupName, String)
         case timeout(Duration)
     }
 
-    public enum Verdict: Hashable, Sendable {
+    public enum Verdict: Codable, Hashable, Sendable {
         /// The number of failures in a row. It is below the limit.
         case counted(Int)
         /// The failure does not count, because of this group.
@@ -21,12 +21,12 @@ public struct CanaryFinding: Hashable, Sendable {
     }
 
     /// Why a failed request proves nothing.
-    public enum Excuse: String, Hashable, Sendable, CaseIterable {
+    public enum Excuse: String, Codable, Hashable, Sendable, CaseIterable {
         case refused, loadUnknown, busy
     }
 
     /// Why one group of a route is to blame.
-    public enum Evidence: String, Hashable, Sendable, CaseIterable {
+    public enum Evidence: String, Codable, Hashable, Sendable, CaseIterable {
         case noOtherWork, otherServes, otherAnswered, namedInLogs, neverScheduled
     }
 

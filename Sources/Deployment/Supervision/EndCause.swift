@@ -2,11 +2,11 @@
 // all its ranks.
 
 public import Base
-public import Profiles
 public import Diagnosis
+public import Profiles
 
 /// What ended a generation.
-public indirect enum EndReason: Hashable, Sendable {
+public indirect enum EndReason: Codable, Hashable, Sendable {
     /// A rank ended, lost a scheduler, does not answer or is blocked. `silentRank`: the rank that does not answer
     /// because of it. `absent`: ranks whose agents are unreachable, but which are not the cause.
     case rankFailed(RankProblem, silentRank: RankProblem? = nil, absent: [AbsentRank] = [])
@@ -42,8 +42,8 @@ public indirect enum EndReason: Hashable, Sendable {
     case storeLost(owner: GroupName, ended: Generation?)
     /// That group takes the nodes, because its role has no other group.
     case preempted(by: GroupName)
-    /// That group cannot restart alone with this MemFabric. `failure`: the test request that has just shown it.
-    case jointRestart(with: GroupName, memfabric: Version, failure: CanaryFinding?)
+    /// Nothing serves, and lone restarts of that group did not help. The test request has just shown that again.
+    case jointRestart(with: GroupName, CanaryFinding)
     /// The prefill group would meet more decode ranks than this MemFabric can.
     case decodeRankLimit(Int, memfabric: Version)
 
@@ -56,6 +56,14 @@ public indirect enum EndReason: Hashable, Sendable {
             .planChanged
         case .stopped, .restarted, .forcedOut, .revoked: .byOperator
         case .storeLost, .jointRestart, .decodeRankLimit: .dependency
+        }
+    }
+
+    /// Whether all ranks were healthy when the generation ended. Then rank 0 can still finish its current requests.
+    public var leavesEngineSound: Bool {
+        switch kind {
+        case .failure, .nodeLost: false
+        case .planChanged, .byOperator, .dependency: true
         }
     }
 
@@ -76,7 +84,7 @@ public indirect enum EndReason: Hashable, Sendable {
 }
 
 /// A rank whose agent is unreachable.
-public struct AbsentRank: Hashable, Sendable {
+public struct AbsentRank: Codable, Hashable, Sendable {
     public let place: RankPlace
     public let duration: Duration
 
@@ -87,7 +95,7 @@ public struct AbsentRank: Hashable, Sendable {
 }
 
 /// Why a generation ended, with the evidence from its logs.
-public struct EndCause: Hashable, Sendable {
+public struct EndCause: Codable, Hashable, Sendable {
     public enum Kind: String, Codable, Hashable, Sendable, CaseIterable {
         /// A shard ended by itself or stopped answering.
         case failure
@@ -97,7 +105,7 @@ public struct EndCause: Hashable, Sendable {
         case planChanged
         /// The operator stopped or restarted the group.
         case byOperator
-        /// The restart of another group requires it, because of the installed MemFabric.
+        /// The restart of another group requires it.
         case dependency
     }
 
@@ -130,11 +138,4 @@ public struct EndCause: Hashable, Sendable {
     /// it. An intended end is not a failure.
     public var isFailure: Bool { kind == .failure }
 
-    /// Whether all ranks were healthy when the generation ended. Then rank 0 can still finish its current requests.
-    public var leavesEngineSound: Bool {
-        switch kind {
-        case .failure, .nodeLost: false
-        case .planChanged, .byOperator, .dependency: true
-        }
-    }
 }

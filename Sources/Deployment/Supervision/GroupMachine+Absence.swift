@@ -20,7 +20,7 @@ extension GroupMachine {
         let master = view.ranks.first
         let nodes = absent.map(\.node)
         var answers = GroupDecision(.degraded, .agentsAbsent(nodes))
-        answers.serves = true
+        answers.answers = .yes
         let silent = view.hasServed ? absent.first { $0.isHostSilent(at: now) } : nil
         doubtedSince = silent == nil ? nil : doubtedSince ?? now
         if let master, master.absentSince == nil, let report = master.report, report.state == .ready
@@ -95,8 +95,7 @@ extension GroupMachine {
         var decision = GroupDecision(
             view.hasServed && !mayServe ? .down : .degraded, .nodeAbsent(lost.node, kind),
             probesMaster: asks(at: now))
-        decision.then = view.takeover
-        decision.mayServe = mayServe
+        decision.answers = mayServe ? .unknown : .no
         return decision
     }
 

@@ -5,7 +5,7 @@ public import Diagnosis
 public import Profiles
 
 /// Why a group is in its condition, if the condition alone does not say it.
-public indirect enum GroupReason: Hashable, Sendable {
+public indirect enum GroupReason: Codable, Hashable, Sendable {
     case waits(GroupWait, lastEnd: EndReason? = nil)
     /// A launch obstacle has lasted so long that only an operator can remove it.
     case obstructed(GroupWait, longerThan: Duration)
@@ -29,7 +29,7 @@ public indirect enum GroupReason: Hashable, Sendable {
 }
 
 /// What the leader knows about an engine while it waits for an absent node.
-public enum AbsenceWait: String, Hashable, Sendable, CaseIterable {
+public enum AbsenceWait: String, Codable, Hashable, Sendable, CaseIterable {
     /// The engine has served. The leader's probe is running, or has failed.
     case probing, engineSilent
     /// The engine loads, and the host does not answer.
@@ -39,7 +39,7 @@ public enum AbsenceWait: String, Hashable, Sendable, CaseIterable {
 }
 
 /// What a group waits for, before a launch or before a change ends its generation.
-public enum GroupWait: Hashable, Sendable {
+public enum GroupWait: Codable, Hashable, Sendable {
     /// Shards of other generations that still run.
     case leftovers([Leftover])
     case absentRank(RankPlace, Takeover?)
@@ -80,7 +80,7 @@ public enum GroupWait: Hashable, Sendable {
 }
 
 /// A shard that still runs, and its node.
-public struct Leftover: Hashable, Sendable {
+public struct Leftover: Codable, Hashable, Sendable {
     public let shard: ShardID
     public let node: NodeID
 
@@ -91,7 +91,7 @@ public struct Leftover: Hashable, Sendable {
 }
 
 /// What the leader waits for before it takes over a generation that the agreed state does not know.
-public enum AdoptionWait: Hashable, Sendable {
+public enum AdoptionWait: Codable, Hashable, Sendable {
     case firstPlan
     /// No rank runs any more. Only the number of the generation must be agreed.
     case number
@@ -107,7 +107,7 @@ public enum AdoptionWait: Hashable, Sendable {
 }
 
 /// What becomes of the rank of an absent node.
-public enum Takeover: Hashable, Sendable {
+public enum Takeover: Codable, Hashable, Sendable {
     /// This node takes the rank. `at` is nil if it does so as soon as the generation has ended.
     case successor(RankPlace, at: WallTime?)
 

@@ -1,58 +1,19 @@
-// The leader's knowledge about one group: the replicated state and the reports.
+// What the leader knows about one running generation, and its judgement.
 
 public import Base
 
-/// A group as its leader sees it at one moment.
+/// A running generation as its leader sees it at one moment.
 public struct GroupView: Hashable, Sendable {
-    public enum Phase: Hashable, Sendable {
-        case idle, running
-        case ended(EndCause)
-        case failed(EndCause)
-    }
-
-    public var phase: Phase
-    public var generation: Generation
-    public var failures: Int
-    /// What follows from these failures.
-    public var restartRule = RestartRule.served
-    public var isWanted = true
-    /// Set if the plan requires another launch than the running one.
-    public var change: EndReason?
-    /// What the change of the running generation waits for. If it has a change and this is nil, it must end.
-    public var heldBack: GroupWait?
     /// Whether this generation has served, or would lose no loading progress if it ended.
     public var hasServed = false
-    /// Set if a node or a group that this generation needs is gone. Then this generation must end.
-    public var lostDependency: EndReason?
-    /// How long all ranks must have been gone before a launch, so that other groups notice it. Nil if no group must
-    /// notice.
-    public var silence: Duration?
     /// Whether no request is answered until this group serves.
     public var isAwaited = false
-    /// Why the group has no nodes. Nil if it has them.
-    public var unplaced: GroupWait?
-    /// Why a launch must wait. Nil if it need not.
-    public var prerequisite: GroupWait?
-    /// A launch obstacle, or a note that the launch gate is still running. It should disappear within moments.
-    public var obstacle: GroupWait?
-    /// What the leader waits for before it adopts a running generation that is not in the replicated state. Nil if
-    /// there is none.
-    public var orphan: GroupWait?
-    /// Which node will take the rank of a lost node, and when. Nil if unknown.
-    public var takeover: Takeover?
-    /// What the test requests say about the running generation. Nil if none has failed.
+    /// What the test requests say about it. Nil if none has failed.
     public var canary: CanaryFinding?
-    /// The ranks in order, as launched if the group runs, else as planned.
+    /// The ranks in order.
     public var ranks: [RankView]
-    /// Shards of any generation of the group that still run.
-    public var leftovers: [Leftover] = []
 
-    public init(phase: Phase, generation: Generation, failures: Int, ranks: [RankView]) {
-        self.phase = phase
-        self.generation = generation
-        self.failures = failures
-        self.ranks = ranks
-    }
+    public init(ranks: [RankView]) { self.ranks = ranks }
 }
 
 /// One rank of a group as its leader sees it.
@@ -138,49 +99,35 @@ public enum GroupCondition: String, Codable, Hashable, Sendable, CaseIterable {
     case stopping
     /// The group waits before the next launch after a failure.
     case backoff
-    /// Another start would fail too. The operator must act.
+    /// Its revision has never served, and another start would fail too. The operator must act.
     case failed
     /// The operator stopped the group.
     case stopped
 }
 
-/// The leader's decision about a group.
-public struct GroupDecision: Hashable, Sendable {
-    public enum Proposal: Hashable, Sendable {
-        case launch
-        case end(EndCause)
-        case giveUp
-        case settle
-    }
+/// Whether an engine or a router answers requests.
+public enum Answer: String, Hashable, Sendable {
+    case yes, no
+    /// It has served, and the leader cannot tell whether it still does.
+    case unknown
+}
 
+/// The leader's judgement of a running generation.
+public struct GroupDecision: Hashable, Sendable {
     public let condition: GroupCondition
     /// Nil if the condition says enough.
     public let reason: GroupReason?
-    public var proposal: Proposal?
-    /// Whether the engine is known to answer.
-    public var serves = false
-    /// Whether the engine may answer although this leader does not know it yet.
-    public var mayServe = false
-    /// When the next launch is due, if there is no other obstacle. Nil if the group does not wait for a time.
-    public var launchAt: Instant?
+    /// Set if the generation has failed.
+    public var end: EndCause?
+    public var answers = Answer.no
+    /// Since when rank 0 is ready. Nil unless it is healthy now.
+    public var healthySince: Instant?
     /// How long the group waits at most. Nil if there is no limit.
     public var until: Instant?
-    /// What happens after that time, if known.
-    public var then: Takeover?
     /// Whether the leader must probe the engine, because the agent of rank 0 cannot.
     public var probesMaster = false
-    /// Whether the group probably needs an operator.
-    public var needsOperator = false
-    /// Whether a launch may follow soon, so the launch gate should examine the nodes.
-    public var isLaunchNear = false
 
-    init(
-        _ condition: GroupCondition, _ reason: GroupReason? = nil, proposal: Proposal? = nil,
-        probesMaster: Bool = false
-    ) {
-        self.condition = condition
-        self.reason = reason
-        self.proposal = proposal
-        self.probesMaster = probesMaster
+    init(_ condition: GroupCondition, _ reason: GroupReason? = nil, probesMaster: Bool = false) {
+        (self.condition, self.reason, self.probesMaster) = (condition, reason, probesMaster)
     }
 }

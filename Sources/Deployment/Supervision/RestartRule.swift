@@ -1,13 +1,16 @@
-// Whether a group starts again after a failure, and where. A load takes minutes, so a start that is known to fail is not
-// made. A group that has served always restarts, because a request may have ended it.
+// Whether a group starts again after a failure, and where. A revision that has served is never given up: its group restarts,
+// and then tries other nodes. With a revision that has never served, a start that is known to fail is not made, because
+// a load takes minutes.
 
 public import Base
 import Diagnosis
 
 /// The rule that applies after the last failure of a group.
-public enum RestartRule: Hashable, Sendable {
+public enum RestartRule: Codable, Hashable, Sendable {
     /// The group had served. It restarts without a limit.
     case served
+    /// The start has failed, but the revision has served before. The group starts again without a limit.
+    case again(failedStarts: Int)
     /// The failure may heal.
     case retry(failedStarts: Int, budget: Int)
     /// The fault is probably in this node, and its rank has left it. `isRepeated`: a second failure has shown that.
@@ -22,53 +25,111 @@ public enum RestartRule: Hashable, Sendable {
     /// Whether the group waits for an operator.
     public var givesUp: Bool {
         switch self {
-        case .served, .retry, .otherNode: false
+        case .served, .again, .retry, .otherNode: false
         case .noOtherNode, .cannotHeal, .repeated, .budgetUsed: true
         }
     }
 }
 
-/// The generations in a row that have failed before they got requests.
-public struct FailedStarts: Hashable, Sendable {
-    public private(set) var count: Int
-    /// The causes of the newest ones, oldest first, without their logs. Routers and stores have none: their starts cost
-    /// no load, so only the budget limits them.
-    public private(set) var causes: [EndCause]
+/// The recent failures of a group under one revision.
+public struct FailureSeries: Codable, Hashable, Sendable {
+    /// What the rules need to know of one failure. It has no text, so the row of a group stays small.
+    public struct Failure: Codable, Hashable, Sendable {
+        /// The nodes of the generation, by rank.
+        let nodes: [NodeID]
+        /// Whether the generation has failed before it got requests.
+        let isStart: Bool
+        public let time: WallTime
+        /// Whether test requests have ended it.
+        let isTest: Bool
+        let outlook: FailureKind.Outlook
+        /// The node that was first, and the same node if the logs show that the others only followed.
+        let firstNode: NodeID?
+        let faultyNode: NodeID?
+        /// Equal for two reports of the same failure. Nil for an accident, which says nothing about the next start.
+        let signature: String?
 
-    /// The number of causes that are kept.
-    public static let causeLimit = 4
+        public init(_ cause: EndCause, on nodes: [NodeID], isStart: Bool, at time: WallTime) {
+            (self.nodes, self.isStart, self.time) = (nodes, isStart, time)
+            isTest = if case .canaryFailed = cause.reason { true } else { false }
+            outlook = cause.diagnosis?.outlook ?? .mayHeal
+            (firstNode, faultyNode) = (cause.diagnosis?.node ?? cause.node, cause.faultyNode)
+            // Two loads that stall without a log line count as the same failure.
+            signature = cause.diagnosis.map { $0.isAccident ? nil : $0.signature } ?? String()
+        }
 
-    public init(count: Int = 0, causes: [EndCause] = []) {
-        self.count = count
-        self.causes = causes.suffix(Self.causeLimit)
+        fileprivate func with(_ cause: EndCause) -> Failure {
+            Failure(cause, on: nodes, isStart: isStart, at: time)
+        }
+
+        fileprivate func isSame(as other: Failure) -> Bool {
+            signature != nil && signature == other.signature
+        }
     }
 
-    public mutating func add(_ cause: EndCause, isEngine: Bool) {
-        self = FailedStarts(count: count + 1, causes: isEngine ? causes + [cause.withoutLog] : [])
+    /// The failures since the group last served steadily, and the failed starts since it last got requests.
+    public private(set) var count = 0
+    public private(set) var failedStarts = 0
+    /// The newest ones, oldest first. Routers and stores have none: their starts cost no load.
+    public private(set) var failures: [Failure] = []
+
+    /// The number of failures that are kept.
+    public static let limit = 8
+    /// How long a failure counts against a node. A node that crashes its engine less often is not worth a move.
+    public static let memory = Duration.seconds(6 * 3600)
+
+    public init() {}
+
+    public mutating func add(_ failure: Failure, isEngine: Bool) {
+        count += 1
+        failedStarts = failure.isStart ? failedStarts + 1 : 0
+        guard isEngine else { return }
+        failures.removeAll { failure.time - $0.time > Self.memory }
+        failures = (failures + [failure]).suffix(Self.limit)
     }
+
+    /// A generation has got requests.
+    public mutating func noteService() { failedStarts = 0 }
+
+    /// A generation has served steadily. The failures stay, because a node may crash its engine only now and then.
+    public mutating func settle() { (count, failedStarts) = (0, 0) }
 
     /// Corrects the newest failure, if it is `old`.
     public mutating func replace(_ old: EndCause, by new: EndCause) {
-        if causes.last == old.withoutLog { causes[causes.count - 1] = new.withoutLog }
+        guard let last = failures.last, last == last.with(old) else { return }
+        failures[failures.count - 1] = last.with(new)
     }
 
-    /// Takes back the newest failure.
-    public mutating func removeLast() {
-        self = FailedStarts(count: max(count - 1, 0), causes: causes.dropLast())
+    /// Takes back the newest failure, if it is `old`.
+    public mutating func remove(_ old: EndCause) {
+        if let last = failures.last, last == last.with(old) { failures.removeLast() }
+        (count, failedStarts) = (max(count - 1, 0), max(failedStarts - 1, 0))
     }
 
-    /// The nodes that are probably at fault.
-    public var suspects: [NodeID] { causes.compactMap(suspect) }
+    /// Whether the last two generations have both failed their test requests, without steady service between them.
+    public var hasFailedTestsTwice: Bool {
+        count >= 2 && failures.suffix(2).count(where: \.isTest) == 2
+    }
+
+    // MARK: - The next start
 
     /// The rule for the next start, which is planned on `nodes`.
-    public func rule(on nodes: [NodeID], budget: Int) -> RestartRule {
-        guard count > 0 else { return .served }
+    public func rule(on nodes: [NodeID], budget: Int, mayGiveUp: Bool) -> RestartRule {
+        guard mayGiveUp else {
+            let suspect = failures.last?.nodes.first(where: suspects(mayGiveUp: false).contains)
+            if let suspect, !nodes.contains(suspect) {
+                return .otherNode(than: suspect, isRepeated: failures.count > 1)
+            }
+            return failedStarts == 0 ? .served : .again(failedStarts: failedStarts)
+        }
+        guard failedStarts > 0 else { return .served }
         let byBudget: RestartRule =
-            count < budget
-            ? .retry(failedStarts: count, budget: budget) : .budgetUsed(failedStarts: count)
-        guard let last = causes.last else { return byBudget }
-        let isRepeated = repetitions(of: last).count > 1
-        guard let node = suspect(last) else {
+            failedStarts < budget
+            ? .retry(failedStarts: failedStarts, budget: budget)
+            : .budgetUsed(failedStarts: failedStarts)
+        guard let last = starts.last else { return byBudget }
+        let isRepeated = starts.count(where: last.isSame) > 1
+        guard let node = provenSuspect(last) else {
             return isRepeated ? .repeated : last.outlook == .mayHeal ? byBudget : .cannotHeal
         }
         if byBudget.givesUp { return byBudget }
@@ -77,13 +138,53 @@ public struct FailedStarts: Hashable, Sendable {
             : .otherNode(than: node, isRepeated: isRepeated)
     }
 
-    private func repetitions(of cause: EndCause) -> [EndCause] {
-        causes.filter(cause.isSameFailure)
+    private var starts: [Failure] { failures.suffix(failedStarts) }
+
+    // MARK: - Suspects
+
+    /// The nodes that the group should leave. A group that may be given up moves only on the evidence of its logs.
+    public func suspects(mayGiveUp: Bool) -> [NodeID] {
+        guard !mayGiveUp else { return starts.compactMap(provenSuspect).uniqued }
+        var (blamed, guessed): ([NodeID], [NodeID]) = ([], [])
+        for (index, failure) in failures.enumerated() {
+            let stuck = (blamed + guessed).filter(failure.nodes.contains)
+            if !stuck.isEmpty, (blamed + guessed).contains(where: { !stuck.contains($0) }) {
+                // No other node was left. So the earlier suspects get another chance.
+                (blamed, guessed) = (blamed.filter(stuck.contains), guessed.filter(stuck.contains))
+            } else if let node = blamedNode(at: index) {
+                (blamed, guessed) = ((blamed + [node]).uniqued, [])
+            } else if index > 0, failure.isStart, failures[index - 1].isStart {
+                guessed = steadiestNode(at: index).map { [$0] } ?? []
+            }
+        }
+        return (blamed + guessed).uniqued
+    }
+
+    /// The node to which the newest failure points, together with the one before it. Nil if they do not agree.
+    public var blamedNode: NodeID? { failures.indices.last.flatMap(blamedNode(at:)) }
+
+    /// After two crashes, the node that was first in both, whatever the logs say. A failed start must also show in the
+    /// logs that the other nodes only followed.
+    private func blamedNode(at index: Int) -> NodeID? {
+        let (failure, node) = (failures[index], failures[index].firstNode)
+        let isRepeated = index > 0 && failures[index - 1].firstNode == node
+        guard failure.isStart else { return isRepeated ? node : nil }
+        return isRepeated || failure.outlook == .needsOtherNode
+            ? failure.faultyNode : nil
+    }
+
+    /// The node that has taken part in the most failures in a row. Without evidence, each node gets its turn in this way.
+    private func steadiestNode(at index: Int) -> NodeID? {
+        func weight(_ node: NodeID) -> (Int, Int) {
+            let run = failures[...index].reversed().prefix { $0.nodes.contains(node) }
+            return (run.count, failures[index].firstNode == node ? 1 : 0)
+        }
+        return failures[index].nodes.max { weight($0) < weight($1) }
     }
 
     /// A node is no suspect if the same failure has also happened elsewhere.
-    private func suspect(_ cause: EndCause) -> NodeID? {
-        let same = repetitions(of: cause)
+    private func provenSuspect(_ cause: Failure) -> NodeID? {
+        let same = starts.filter(cause.isSame)
         let showsNode =
             switch cause.outlook {
             case .mayHeal: same.count > 1
@@ -96,25 +197,6 @@ public struct FailedStarts: Hashable, Sendable {
 }
 
 extension EndCause {
-    /// The node at fault, if this failure of a serving group repeats the one before it, and cannot heal there.
-    public func faultyNode(after previous: EndCause) -> NodeID? {
-        guard let known = diagnosis?.known, known.outlook == .needsOtherNode, !known.isGuess,
-            isSameFailure(as: previous), faultyNode == previous.faultyNode
-        else { return nil }
-        return faultyNode
-    }
-
-    fileprivate var withoutLog: EndCause { EndCause(reason, diagnosis: diagnosis) }
-    fileprivate var outlook: FailureKind.Outlook { diagnosis?.outlook ?? .mayHeal }
-
-    /// Two loads that stall without a log line count as the same failure.
-    fileprivate func isSameFailure(as other: EndCause) -> Bool {
-        guard let diagnosis, let second = other.diagnosis else {
-            return diagnosis == other.diagnosis
-        }
-        return !diagnosis.isAccident && !second.isAccident && diagnosis.isSameFailure(as: second)
-    }
-
     /// The node that the failure belongs to. Nil if other nodes show it too, or if the rank only waited for another one.
     fileprivate var faultyNode: NodeID? {
         guard let diagnosis else { return node }

@@ -2,6 +2,7 @@
 // returns 200. SGLang's own watchdog checks only direct children of rank 0. It misses schedulers behind a DP controller
 // and all schedulers of rank 1 and above. So the agent checks them itself.
 
+import Base
 public import Diagnosis
 
 /// The schedulers of one shard, as the agent on its node observes them.
@@ -28,7 +29,7 @@ public struct SchedulerReport: Hashable, Sendable {
 }
 
 /// One scheduler of a shard.
-public struct SchedulerID: Hashable, Sendable {
+public struct SchedulerID: Codable, Hashable, Sendable {
     /// The ranks in the title of its process, such as `PP1 TP3`. Its process ID if the title has none.
     public let name: String
     public let die: Int?
@@ -41,8 +42,8 @@ public struct SchedulerID: Hashable, Sendable {
 
 /// Processes of a shard that exist but have been blocked for some seconds. This is harmless while no other process
 /// waits for them. If rank 0 does not answer, they are the reason.
-public struct BlockedProcesses: Hashable, Sendable {
-    public struct Process: Hashable, Sendable {
+public struct BlockedProcesses: Codable, Hashable, Sendable {
+    public struct Process: Codable, Hashable, Sendable {
         public let processID: Int32
         /// Nil for the main process.
         public let scheduler: SchedulerID?
@@ -63,6 +64,13 @@ public struct BlockedProcesses: Hashable, Sendable {
         areStopped = !stopped.isEmpty
         processes = areStopped ? stopped : inKernel
         if processes.isEmpty { return nil }
+    }
+
+    public init(from decoder: any Decoder) throws {
+        let fields = try decoder.container(keyedBy: CodingKeys.self)
+        processes = try fields.decode([Process].self, forKey: .processes)
+        areStopped = try fields.decode(Bool.self, forKey: .areStopped)
+        if processes.isEmpty { throw JSONMismatch("at_least_one_process") }
     }
 
     public var failureKind: FailureKind { areStopped ? .stopped : .inKernel }

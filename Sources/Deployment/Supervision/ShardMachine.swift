@@ -36,7 +36,7 @@ public enum ShardInput: Hashable, Sendable {
 }
 
 /// The result of probing the engine of rank 0. A text is the HTTP response, or the error of the connection.
-public enum ProbeResult: Hashable, Sendable {
+public enum ProbeResult: Codable, Hashable, Sendable {
     case answers
     /// The engine reports that it cannot serve yet.
     case starting(String)

@@ -6,7 +6,7 @@ public import Profiles
 
 /// Why a shard is in its state, if the state alone does not say it. Durations are whole seconds, so that a repeated
 /// report does not change with every step.
-public enum ShardReason: Hashable, Sendable {
+public enum ShardReason: Codable, Hashable, Sendable {
     /// The first port that is not free. The text is the system's: who holds the port, or why it cannot be bound.
     case portInUse(Endpoint, String)
     /// The node cannot use the file of `api_key_file`. The text says why.
@@ -51,14 +51,14 @@ public enum ShardReason: Hashable, Sendable {
 }
 
 /// A permanent fault of a shard that still has processes.
-public enum ShardDamage: Hashable, Sendable {
+public enum ShardDamage: Codable, Hashable, Sendable {
     case schedulersLost([SchedulerID], running: Int, expected: Int)
     /// The shim is gone, and SIGKILL does not end these processes.
     case unkillable(processIDs: [Int32])
 }
 
 /// A rank of a group, and the node that holds it.
-public struct RankPlace: Hashable, Sendable {
+public struct RankPlace: Codable, Hashable, Sendable {
     public let rank: NodeRank
     public let node: NodeID
 
@@ -69,7 +69,7 @@ public struct RankPlace: Hashable, Sendable {
 }
 
 /// What a rank reports about its shard.
-public struct RankProblem: Hashable, Sendable {
+public struct RankProblem: Codable, Hashable, Sendable {
     public let place: RankPlace
     public let state: ShardState
     public let reason: ShardReason?

@@ -4,7 +4,7 @@ public import Base
 public import Diagnosis
 
 /// The state of a shard.
-public enum ShardState: String, Hashable, Sendable, CaseIterable {
+public enum ShardState: String, Codable, Hashable, Sendable, CaseIterable {
     /// The shard has not started. An older generation is still ending, its ports are in use, or its start is due.
     case waiting
     /// The shim is starting the process.
@@ -151,8 +151,7 @@ extension ShardReport {
     /// The most lines that `logTail` has.
     public static let logTailLines = 40
 
-    /// The last lines, each shortened. They become part of a command in the agreed log, and Raft refuses a large
-    /// command.
+    /// The last lines, each shortened. They become part of the agreed state, and Raft refuses a large entry.
     public static func logTail(of lines: [String]) -> [String] {
         lines.suffix(logTailLines).map { $0.shortened(to: 2000) }
     }

@@ -15,8 +15,6 @@
     public var doubtLimit: Duration = .seconds(2)
     /// How often to check again whether ports are free.
     public var portRetry: Duration = .seconds(1)
-    /// How long before a delayed launch the launch gate starts to examine the nodes.
-    public var gateLead: Duration = .seconds(10)
     /// How long to wait for other ends after the first end of a generation, to find the rank that ended first.
     public var collectWindow: Duration = .milliseconds(300)
 

@@ -33,7 +33,7 @@ public struct Timing: Hashable, Sendable {
     public var returnHold: Duration = .seconds(60)
     /// How often to send a test request through groups that serve no user. Nil turns this off.
     public var canaryInterval: Duration? = .seconds(60)
-    /// The number of failures in a row after which the group is not launched again.
+    /// After this number of failures in a row, the fallback runs. A revision that has never served is given up then.
     public var restartBudget = 5
 
     public init() {}

@@ -12,23 +12,19 @@ extension ClusterSimulation {
     /// The leader sends its view every two seconds.
     private static let oldestViewSeconds = 2.5
 
-    /// After all repairs, the cluster must converge in time and then stay stable.
+    /// After all repairs, the cluster must converge in time and then stay stable. Nobody helps it.
     mutating func awaitConvergence() {
         // Random launch obstacles continue after the repairs, and each delays a launch by up to ten seconds.
         let limit = configuration.convergenceLimit * (configuration.obstacleChance > 0 ? 2 : 1)
-        let end = now + limit
-        var converged = false
-        while !converged, now < end, invariants.violation == nil {
-            converged = advance(upTo: .seconds(3)) {
-                $0.hasConverged && $0.newestMachine?.state.isFallback == false
-            }
-            if !converged { reportRepairs() }
+        let isSettled = { (cluster: ClusterSimulation) in
+            cluster.hasConverged || cluster.restsAsOrdered
         }
-
-        if !converged {
-            invariants.broken(
-                "not converged \(limit) after the last fault: \(missing)")
+        // A node that has flapped gets a rank only after its hold.
+        guard advance(upTo: limit, until: isSettled) || advance(upTo: longestHold, until: isSettled)
+        else {
+            return invariants.broken("not converged \(limit) after the last fault: \(missing)")
         }
+        guard hasConverged else { return invariants.checkEnd(self) }
         let launches = counters["launches"]
         advance(to: now + configuration.calmEnd)
         // The leader may begin to replace a voter just before it learns of that voter's return. The voter is then on
@@ -42,24 +38,29 @@ extension ClusterSimulation {
         }
     }
 
-    /// An operator ends a fallback, accepts an interruption, and tells the cluster that the nodes with a long hold are repaired.
-    private mutating func reportRepairs() {
-        guard let state = newestMachine?.state else { return }
-        for lost in state.lostNodes where lost.losses > 1 {
-            askAnyMember(.propose(.uncordon(lost.node)))
+    /// The rest of the longest hold of a node, and then the time for the groups that wait for it. Zero without a hold.
+    private var longestHold: Duration {
+        let losses = (newestMachine?.state.taints ?? []).compactMap { taint -> Int? in
+            if case .losses(let count) = taint.cause, count > 1 { count } else { nil }
         }
-        for node in state.avoidedNodes { askAnyMember(.propose(.uncordon(node))) }
-        // Two faults of the same kind may hit two starts of one group.
-        for record in state.groups {
-            guard case .failed = record.phase else { continue }
-            askAnyMember(.propose(.start(record.name)))
-        }
-        if state.isFallback, let wanted = state.wantedRevision {
-            askAnyMember(.propose(.apply(wanted.deployment)))
-        } else if !state.strategy.mayInterrupt, let deployment = state.deployment {
-            let restarted = state.groups.first { $0.isRestartOrdered && $0.phase == .running }
-            askAnyMember(.propose(restarted.map { .restart($0.name) } ?? .apply(deployment)))
-        }
+        let timing = configuration.deployment.policy.timing
+        return losses.max().map {
+            timing.returnHold(afterLosses: $0) + configuration.convergenceLimit
+        } ?? .zero
+    }
+
+    /// Whether the cluster may rest although it does not run as wanted, when all faults and orders are over. It may if a launch
+    /// that has never served was given up, and if it serves and an operator has refused the interruption that a change needs.
+    var restsAsOrdered: Bool {
+        guard now > faultsBegin + configuration.faultPeriod + .seconds(60),
+            let machine = newestMachine,
+            let index = indexOfNode[machine.configuration.local]
+        else { return false }
+        let state = machine.state
+        let givenUp = state.groups.filter { $0.isGivenUp && state.isWanted($0.name) }
+        guard givenUp.isEmpty else { return !invariants.hasServed(state.deployment) }
+        return invariants.isInterruptionRefused && serves
+            && machine.status(at: now, wall: wall(of: index)).rollout?.isHalted ?? false
     }
 
     /// Whether all nodes know the same leader and report that everything wanted serves, and whether that is true.
@@ -90,11 +91,10 @@ extension ClusterSimulation {
         guard let newest = newestMachine, let plan = newest.state.plan else { return false }
         var running = 0
         for group in plan.groups {
-            let record = newest.state.record(of: group.name)
-            guard record.phase == .running, record.launched == group else { return false }
+            guard let current = newest.state.current(of: group.name), current.assignment == group
+            else { return false }
             for (rank, planned) in group.ranks.enumerated() {
-                let shard = ShardID(
-                    group: group.name, generation: record.generation, rank: NodeRank(rank))
+                let shard = current.shard(NodeRank(rank))
                 guard let index = indexOfNode[planned.node],
                     let engine = hosts[index].engines[shard], !engine.isWedged,
                     Set(engine.workers) == Set(group.role == .router ? plan.workers.map(\.url) : [])

@@ -33,7 +33,7 @@ struct DiskLossWatch {
         init(_ state: ReplicatedState) {
             isWanted = state.isWanted
             stopped = state.groups.filter(\.isStoppedByOperator).map(\.name)
-            cordoned = state.cordons.map(\.node)
+            cordoned = state.taints.filter { $0.effect != .preferNoSchedule }.map(\.node)
             deployment = state.deployment
         }
     }
@@ -45,7 +45,7 @@ extension ClusterSimulation {
 
     /// Some nodes lose their disks, then all agents start again. Checks until the cluster has converged again.
     mutating func loseManyDisks() {
-        guard invariants.violation == nil, areFilesComplete else { return }
+        guard invariants.violation == nil, areFilesComplete, hasConverged else { return }
         areRepairsDone = true
         var chance = SeededGenerator(seed: configuration.seed ^ 0xF0_26E7)
         giveOrder(using: &chance)
@@ -104,16 +104,16 @@ extension ClusterSimulation {
     /// and its node is absent. A group that a file lacks is excluded too, because that file may seed a new cluster.
     private func servingEngines(_ state: ReplicatedState) -> [ShardID: Int] {
         let owner = state.plan?.storeOwner
-        let isStoreThere = owner.map { state.record(of: $0).phase == .running } ?? true
+        let isStoreThere = owner.map { state.record(of: $0).hasCurrent } ?? true
         // The version of MemFabric is lost with the log, so a new cluster must assume that the store is shared.
         let idle =
             isStoreThere ? [] : state.plan?.groups.filter { !$0.needs.isEmpty }.map(\.name) ?? []
         let mayRouterMove =
-            configuration.obstacleChance > 0 || state.groups.contains { $0.phase != .running }
+            configuration.obstacleChance > 0 || state.groups.contains { !$0.hasCurrent }
         var engines: [ShardID: Int] = [:]
         for index in hosts.indices {
             for shard in hosts[index].engines.keys where !idle.contains(shard.group) {
-                guard let group = state.record(of: shard.group).launched,
+                guard let group = state.latest(of: shard.group)?.assignment,
                     hosts.allSatisfy({ $0.file.profile.hasCommand(for: group) })
                 else { continue }
                 if group.role != .router || !mayRouterMove { engines[shard] = index }
@@ -187,9 +187,8 @@ extension ClusterSimulation {
                 && machine.appliedIndex == newest.appliedIndex
         }
             && watch.serving.keys.allSatisfy { shard in
-                let record = newest.state.record(of: shard.group)
-                return record.generation == shard.generation && record.phase == .running
-                    && record.servesSince != nil
+                newest.state.current(of: shard.group).map { $0.id == shard.id && $0.hasServed }
+                    ?? false
             } && (!watch.hasFormedNewCluster || newest.status(at: now, wall: wall(of: 0)).ready)
     }
 

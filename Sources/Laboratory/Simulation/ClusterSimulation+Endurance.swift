@@ -87,13 +87,23 @@ extension ClusterSimulation {
 
     /// Collections that have their own size limit.
     private var bounds: [String: Int] {
-        [
-            "agreed.state.ledger": ReplicatedState.ledgerLimit,
-            "agreed.state.restartLedger.records": RestartLedger.limit,
-            "agreed.state.service.downtimes": ServiceRecord.limit,
-            "agreed.state.roster.departures": Roster.departureLimit,
+        // A node has one taint for an order, one for its losses, and two for each group.
+        let groups = newestMachine?.state.groups.count ?? 0
+        let tables = [
+            "ledger": ReplicatedState.ledgerLimit,
+            "restartLedger.records": RestartLedger.limit,
+            "service.downtimes": ServiceRecord.limit,
+            "roster.departures": Roster.departureLimit,
             // Older revisions stay while a group runs them, or while they are proven or wanted.
-            "agreed.state.revisions": ReplicatedState.historyLimit + nodes.count + 2,
+            "revisions": ReplicatedState.historyLimit + nodes.count + 2,
+            "taints": nodes.count * (2 + 2 * groups),
+        ]
+        var bounds = [
+            "agreed.replica.keys[]": tables.values.max() ?? 0,
+            // The members, a few rows for each group, and the single values come in addition.
+            "agreed.replica.store.rows": tables.values.reduce(nodes.count + 4 * groups + 16, +),
+            // The longest row has all downtimes.
+            "agreed.replica.store.rows[].value": ServiceRecord.limit * 64 + (16 << 10),
             // The content of the snapshot is also counted separately.
             "consensus.log.snapshot.state":
                 (ReplicatedState.ledgerLimit + RestartLedger.limit) * 1024,
@@ -101,5 +111,11 @@ extension ClusterSimulation {
             "consensus.log.entries":
                 configuration.tailEntriesLimit + Int(configuration.logLimit) + 64,
         ]
+        for (table, limit) in tables {
+            for state in ["agreed.state", "agreed.replica.state"] {
+                bounds["\(state).\(table)"] = limit
+            }
+        }
+        return bounds
     }
 }

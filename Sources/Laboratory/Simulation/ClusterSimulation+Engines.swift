@@ -21,12 +21,12 @@ extension ClusterSimulation {
             shard, spec, on: node, beside: hosts[index].oldestShard(of: shard.group))
         invariants[Invariants.Launch(shard)].starts.append(now)
         invariants.acts(node, on: shard, isLaunch: true, disk: hosts[index].disk)
-        let group = machines[index]?.state.record(of: shard.id)?.launched
+        let group = machines[index]?.state.instance(shard.id)?.assignment
         nextProcessID += 1
         hosts[index].engines[shard] = SimulatedHost.Engine(
             processID: nextProcessID, group: group,
             cluster: machines[index]?.consensus.participants.cluster, loadedAt: now + loads,
-            workers: machines[index]?.state.record(of: shard.group).workers.map(\.url) ?? [])
+            workers: machines[index]?.state.instance(shard.id)?.workers.map(\.url) ?? [])
         hosts[index].engines[shard]?.isDisaggregated =
             spec?.argv.contains("--pd-disaggregation") == true
         after(delay) { $0.engineStarted(index, shard) }
@@ -75,10 +75,9 @@ extension ClusterSimulation {
     /// If the engine has not been seen running yet, the order does not matter.
     private mutating func checkStopOrder(_ shard: ShardID, on index: Int) {
         guard shard.rank != .master, hosts[index].engines[shard]?.isStarted == true,
-            let record = machines[index]?.state.record(of: shard.id),
-            case .ended(let cause) = record.phase,
-            cause.leavesEngineSound,
-            let master = record.launched?.ranks.first.flatMap({ indexOfNode[$0.node] }),
+            let instance = machines[index]?.state.instance(shard.id),
+            instance.endReason?.leavesEngineSound ?? false,
+            let master = indexOfNode[instance.nodes[0]],
             machines[index]?.credentials[nodes[master].node]?.isRevoked != true
         else { return }
         let rankZero = ShardID(group: shard.group, generation: shard.generation, rank: .master)
@@ -149,7 +148,7 @@ extension ClusterSimulation {
     }
 
     /// Probes the engine of a group from another node.
-    mutating func probeMaster(_ group: GenerationID, from index: Int) {
+    mutating func probeMaster(_ group: InstanceID, from index: Int) {
         let masters = hosts.indices.filter { isReachable(index, $0) }
             .flatMap { hosts[$0].engines.keys.sorted() }
             .filter { $0.id == group && $0.rank == .master }

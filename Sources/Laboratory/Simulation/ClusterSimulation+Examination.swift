@@ -53,7 +53,7 @@ extension ClusterSimulation {
             ? .known(.sound(at: plan.modelPath)) : .unknown(Gap(.notInstalled, plan.modelPath, ""))
         hosts[index].defect?(&inventory)
         if !isLate, hasWeights, let group, let record = machines[index]?.state.record(of: group),
-            record.phase != .running
+            !record.hasCurrent
         {
             invariants.examined(nodes[index].node, for: group, after: record.lastGeneration)
         }

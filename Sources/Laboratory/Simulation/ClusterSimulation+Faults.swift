@@ -166,7 +166,7 @@ extension ClusterSimulation {
     }
 
     /// An operator cordons a node through any agent and removes the cordon later.
-    private mutating func cordon(_ node: NodeID, _ kind: Cordon.Kind, _ fault: Fault) {
+    private mutating func cordon(_ node: NodeID, _ kind: Cordon, _ fault: Fault) {
         if kind != .cordon { invariants.drains(node) }
         let asked = Int(fault.choice % UInt64(nodes.count))
         ask(asked, .propose(.cordon(node, kind, fault.strategy)))
@@ -232,7 +232,7 @@ extension ClusterSimulation {
     }
 
     /// After the delay, an operator gives the order to any running agent.
-    private mutating func order(_ action: Command.Action, after delay: Duration) {
+    private mutating func order(_ action: Order, after delay: Duration) {
         repair(after: delay) { if !$0.areRepairsDone { $0.askAnyMember(.propose(action)) } }
     }
 

@@ -16,11 +16,14 @@ extension ClusterSimulation {
         advance(to: faultsBegin + configuration.faultPeriod + FaultMix.longestFault)
         areRepairsDone = true
         (configuration.obstacleChance, configuration.slowExaminationChance) = (0, 0)
-        for lost in newestMachine?.state.lostNodes ?? [] {
-            askAnyMember(.propose(.uncordon(lost.node)))
+        // The waits and the failures that follow must not come from earlier faults. So an operator clears all taints.
+        for node in (newestMachine?.state.taints ?? []).map(\.node).uniqued {
+            askAnyMember(.propose(.uncordon(node)))
         }
         awaitConvergence()
-        guard let state = newestMachine?.state, state.cordons.isEmpty, let wanted = state.deployment
+        guard hasConverged, let state = newestMachine?.state, !state.isFallback,
+            state.taints.isEmpty,
+            let wanted = state.deployment
         else { return }
         invariants.excusesNothingMore()
         var chance = SeededGenerator(seed: configuration.seed ^ 0x0A7A6E)
@@ -76,7 +79,7 @@ extension ClusterSimulation {
     }
 
     private mutating func lose(_ index: Int, of wanted: Deployment) {
-        let before = engineRecords
+        let before = newestMachine?.state ?? ReplicatedState()
         // The store ends only some time after another rank of its owner.
         let holdsStore =
             fabric.sharesStore
@@ -108,40 +111,40 @@ extension ClusterSimulation {
     }
 
     /// A group loads once at most. A group that did not run on the lost node loads only if MemFabric requires it.
-    private mutating func checkLoads(since before: [GroupRecord], afterLossOf node: NodeID) {
-        // Only a test request can tell that a lone restart was in vain.
-        let allowed: UInt64 = fabric.breaksLoneRestarts ? 2 : 1
-        for record in engineRecords {
-            let old = before.first { $0.name == record.name } ?? GroupRecord(name: record.name)
+    private mutating func checkLoads(since before: ReplicatedState, afterLossOf node: NodeID) {
+        guard let state = newestMachine?.state else { return }
+        // Only a test request can tell that a lone restart was in vain. Two of them come before the joint restart.
+        let allowed: UInt64 = fabric.breaksLoneRestarts ? 3 : 1
+        let engines = state.instances.filter {
+            $0.role.isEngine && $0.id == state.record(of: $0.name).id
+        }
+        for new in engines {
             // A successor that was given up earlier has used a number.
-            let loads = record.nextGeneration.value - old.nextGeneration.value
+            let loads =
+                state.record(of: new.name).lastGeneration.value
+                - before.record(of: new.name).lastGeneration.value
             if loads > allowed {
-                invariants.broken("\(record.name) loads \(loads) times after the loss of \(node)")
+                invariants.broken("\(new.name) loads \(loads) times after the loss of \(node)")
             }
-            guard old.phase == .running, old.runningRank(on: node) == nil,
+            guard let old = before.current(of: new.name), !old.has(node),
                 let reason = invariants.endReason(of: old)
             else { continue }
             if case .preempted = reason { count("preemptions") }
             // A shared store that moves changes the launch of every group.
-            let isForStore = fabric.sharesStore && record.launched?.store != old.launched?.store
+            let isForStore = fabric.sharesStore && new.assignment.store != old.assignment.store
             // A group that MemFabric ends may leave its nodes to one that has lost its own.
-            let isForPeer = before.contains {
-                $0.name.role == record.name.role && $0.phase == .running
-                    && invariants.endReason(of: $0)?.kind == .dependency
-                    && newestMachine?.state.plan?.unplaced($0.name) != nil
+            let isForPeer = before.current.contains {
+                $0.role == new.role && invariants.endReason(of: $0)?.kind == .dependency
+                    && state.plan?.unplaced($0.name) != nil
             }
             // Invariants+Ends.swift checks these ends: a transfer has really failed, or another role needs the nodes.
             if case .canaryFailed = reason { continue }
             let yields =
                 reason == .planChanged
-                && engineRecords.contains {
-                    $0.name.role != record.name.role
-                        && $0.launched?.ranks.contains { old.runningRank(on: $0.node) != nil }
-                            == true
-                }
+                && engines.contains { $0.role != new.role && $0.nodes.contains(where: old.has) }
             if loads > 0, reason.kind != .dependency, !isForStore, !isForPeer, !yields {
                 invariants.broken(
-                    "\(record.name) loads again, although it did not need \(node): \(reason.text)")
+                    "\(new.name) loads again, although it did not need \(node): \(reason.text)")
             }
         }
     }
@@ -164,8 +167,7 @@ extension ClusterSimulation {
         if generations != before { invariants.broken("a group loads \(cause)") }
     }
 
-    /// The missing groups must start again after the hold, without an interruption. A fallback must stay until the
-    /// operator ends it.
+    /// The missing groups must start again after the hold, without an interruption. A fallback must stay.
     private mutating func bringBack(_ lost: [Int], areHeld: Bool) {
         let before = generations
         let mustServe = serves ? "when lost nodes return" : nil
@@ -179,7 +181,7 @@ extension ClusterSimulation {
     }
 
     private var engineRecords: [GroupRecord] {
-        newestMachine?.state.groups.filter { $0.launched?.role.isEngine == true } ?? []
+        newestMachine?.state.groups.filter { $0.name.role?.isEngine ?? false } ?? []
     }
 
     private var generations: [Generation] { engineRecords.map(\.generation) }

@@ -132,7 +132,7 @@ extension ClusterSimulation {
             SimulatedFabric.ranks(of: decode.group)
         let met = hosts[prefill.host].engines[prefill.shard]?.partners.values.reduce(0, +) ?? 0
         if [prefill, decode].contains(where: {
-            newestMachine?.state.record(of: $0.shard.id)?.servesSince == nil
+            newestMachine?.state.instance($0.shard.id)?.servesSince == nil
         }) {
             hosts[prefill.host].engines[prefill.shard]?.hasUncountedPartner = true
         }

@@ -32,7 +32,7 @@ public struct Coverage: Sendable {
         states += [MemberState.alive, .suspect, .dead, .left].map { "member \($0.rawValue)" }
         // In a simulation, operators never recover a cluster or use the control API. Nodes have no keys and never lie.
         let unreached: [LedgerEvent.Kind] = [
-            .recovered, .ordered, .invited, .uninvited, .identified, .revoked, .skipped,
+            .recovered, .ordered, .invited, .uninvited, .identified, .revoked,
         ]
         states += LedgerEvent.Kind.allCases.filter { !unreached.contains($0) }.map {
             "ledger \($0.rawValue)"
@@ -86,12 +86,9 @@ extension ClusterSimulation {
             for rank in group.ranks { coverage.add("shard \(group.role) \(rank.state)") }
         }
         for word in status.members.compactMap(\.cordon) { coverage.add("member \(word)") }
-        for record in machine.state.groups {
-            let role = record.launched?.role.rawValue ?? ""
-            switch record.phase {
-            case .ended(let cause), .failed(let cause):
-                coverage.add("ended \(role) \(cause.kind.rawValue)")
-            case .idle, .running: break
+        for instance in machine.state.instances {
+            if let reason = instance.endReason {
+                coverage.add("ended \(instance.role.rawValue) \(reason.kind.rawValue)")
             }
         }
         for kind in Set(machine.state.ledger.map(\.kind)) {

@@ -39,6 +39,15 @@ extension Invariants {
     ) {
         questions[id] = Question(
             node: node, askedAt: now, request: request, after: highestAgreed)
+        switch request {
+        case .propose(.apply(_, let strategy)), .propose(.scale(_, let strategy)),
+            .propose(.restart(_, let strategy)),
+            .propose(.cordon(_, .drain, let strategy)), .propose(.cordon(_, .force, let strategy)):
+            isInterruptionAccepted =
+                isInterruptionAccepted || strategy.mayInterrupt || strategy.isAtOnce
+            isInterruptionRefused = isInterruptionRefused || !strategy.mayInterrupt
+        default: break
+        }
         if case .propose(.scale) = request { (isScaleOrdered, isApplyOrdered) = (true, true) }
         guard case .propose(.apply(let deployment, _)) = request else { return }
         orderedDeployments.append(deployment)
@@ -71,8 +80,8 @@ extension Invariants {
                 broken("request \(id.value) to restart \(group) is answered as accepted")
             }
             checkCommitted(action, id, question)
-        case (.members(let order), .accepted):
-            if let action = order.action { checkCommitted(action, id, question) }
+        case (.members(.lead), .accepted): break
+        case (.members(let order), .accepted): checkCommitted(.members(order), id, question)
         case (.examine, .document), (.inventory, .document),
             (.preview, .document), (.compare, .document), (.refresh, .accepted):
             break
@@ -87,32 +96,44 @@ extension Invariants {
         }
     }
 
+    mutating func noteFulfilledOrders(_ state: ReplicatedState) {
+        for (id, question) in questions where !question.isFulfilled {
+            questions[id]?.isFulfilled =
+                switch question.request {
+                case .propose(.apply(let new, _)): state.deployment == new
+                case .propose(.cordon(let node, let kind, _)):
+                    state.cordon(of: node).map { $0 >= kind } ?? !state.roster.contains(node)
+                case .propose(.uncordon(let node)): state.cordon(of: node) == nil
+                case .members(.add(let node)): state.roster.nodes.contains(node)
+                case .members(.remove(let node, _)): !state.roster.contains(node)
+                default: true
+                }
+        }
+    }
+
     /// An accepted order must have been committed after it was given.
     private mutating func checkCommitted(
-        _ action: Command.Action, _ id: RequestID, _ question: Question
+        _ action: Order, _ id: RequestID, _ question: Question
     ) {
-        if !committed.values.contains(where: { $0.index > question.after && $0.action == action }) {
+        // These orders always leave an event. The others may change nothing, but are committed all the same.
+        let event: LedgerEvent.Content? =
+            switch action {
+            case .restart(let group, _): .restarted(group)
+            case .stop(let group, _): .wanted(group, false)
+            case .start(let group): .wanted(group, true)
+            default: nil
+            }
+        let isCommitted = committed.values.contains { entry in
+            guard entry.index > question.after, entry.transaction != nil else { return false }
+            return event == nil
+                || (entry.rows(of: "event") as [LedgerEvent]).contains { $0.content == event }
+        }
+        if !isCommitted || !question.isFulfilled {
             broken("request \(id.value) is answered as accepted, but is not committed")
         }
     }
 
     mutating func runEnded(_ node: NodeID) {
         questions = questions.filter { $0.value.node != node }
-    }
-}
-
-extension MembersOrder {
-    /// The action that an accepted order commits. Nil for a transfer of leadership, which has no log entry.
-    fileprivate var action: Command.Action? {
-        switch self {
-        case .add(let node): .admit(node)
-        case .remove(let node, _): .removeNode(node)
-        case .promote(let node): .setVoter(node, mayVote: true)
-        case .demote(let node): .setVoter(node, mayVote: false)
-        case .invite(let node, let token): .invite(node, token)
-        case .uninvite(let node): .uninvite(node)
-        case .revoke(let node): .revoke(node)
-        case .lead: nil
-        }
     }
 }

@@ -1,8 +1,8 @@
 // Invariants of rollouts: no serving group ends early, and revisions never mix.
 
-import Node
 import Base
 import ClusterState
+import Node
 import Planning
 import Profiles
 import Supervision
@@ -10,23 +10,20 @@ import Supervision
 extension Invariants {
     /// Compares the states before and after one step of a rollout.
     mutating func checkStep(from old: ReplicatedState, to new: ReplicatedState) {
-        func roles(_ state: ReplicatedState) -> Set<Role> {
-            Set(
-                state.runningGenerations.filter(\.takesTraffic).compactMap(\.name.role).filter(
-                    \.isEngine))
+        guard old.isServing, !new.isServing else { return }
+        let step = new.retired.filter {
+            $0.stage == .withdrawn && old.instance($0.id)?.takesTraffic ?? false
         }
-        func serves(_ state: ReplicatedState) -> Bool {
-            roles(state) == [.mixed] || roles(state) == [.prefill, .decode]
-        }
-        guard serves(old), !serves(new), !old.strategy.mayInterrupt, !old.strategy.isAtOnce else {
+        // An operator must have accepted it, and with an order that concerns one of these instances.
+        let strategies = step.compactMap(\.retirement?.strategy)
+        if isInterruptionAccepted, strategies.contains(where: { $0.mayInterrupt || $0.isAtOnce }) {
             return
         }
-        for record in new.predecessors
-        where !record.takesTraffic && old.record(of: record.id)?.takesTraffic == true {
-            switch record.retirement {
+        for withdrawn in step {
+            switch withdrawn.retirement?.reason {
             case .deploymentChanged, .restarted, .drained:
-                if new.isWanted(record.name) {
-                    broken("\(record.name) loses its traffic before a successor serves")
+                if new.isWanted(withdrawn.name) {
+                    broken("\(withdrawn.name) loses its traffic before a successor serves")
                 }
             default: break
             }
@@ -56,7 +53,7 @@ extension ClusterSimulation {
             && !invariants.hasEnded(router.shard)
             && invariants.disturbances.isSteady(router.host, for: .seconds(15), at: now)
             && router.engine.loadedAt + Self.probeLimit * 2 < now
-            && machines[index]?.state.record(of: router.shard.id)?.takesTraffic == true
+            && machines[index]?.state.instance(router.shard.id)?.takesTraffic == true
         {
             invariants.broken(
                 "\(shard) is stopped while \(router.shard) still sends requests to it")

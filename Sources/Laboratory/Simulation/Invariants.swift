@@ -2,7 +2,6 @@
 // Tests/Support/simulation.md lists all conditions. They are checked after every step and every action, against everything
 // that was observed in the run.
 
-import Profiles
 import Base
 import CBOR
 import ClusterState
@@ -10,6 +9,8 @@ import Consensus
 import Membership
 import Node
 import Planning
+import Profiles
+import StateStore
 import Supervision
 import WireProtocol
 
@@ -27,6 +28,9 @@ struct Invariants {
     var alone: Disturbances
     var isApplyOrdered = false
     var isScaleOrdered = false
+    /// Whether an operator has given an order that may interrupt the service, or one that must not.
+    var isInterruptionAccepted = false
+    var isInterruptionRefused = false
     let fabric: SimulatedFabric
     let indexOfNode: [NodeID: Int]
 
@@ -46,9 +50,12 @@ struct Invariants {
     private var endedUpTo: [GroupName: Generation] = [:]
     /// The state at `highestAgreed`.
     private var newestState = ReplicatedState()
+    private var newestVersion: UInt64 = 0
     private(set) var histories: [Launch: History] = [:]
     private var revision: UInt64 = 0
     private(set) var rosters = RosterWatch()
+    /// The deployments that have served with all their roles.
+    private var servedDeployments: [Deployment] = []
     /// The deployments that operators have applied.
     var orderedDeployments: [Deployment] = []
     /// The log index up to which the proposals of each leader have been checked.
@@ -110,6 +117,8 @@ struct Invariants {
         let request: OperatorRequest
         /// The highest committed log index at the time of the request.
         let after: LogIndex
+        /// Whether a state since then has been as its order asks.
+        var isFulfilled = false
     }
 
     init(nodes: [NodeID], fabric: SimulatedFabric) {
@@ -165,14 +174,36 @@ struct Invariants {
         checked[index] = applied
         checkEntries(from, applied, machine.configuration.local, log: hosts[index])
         if applied > highestAgreed {
-            if applied == highestAgreed.next, case .rollOut = committed[applied]?.action {
+            // A leader has one transaction under way at a time, so these two states are mostly neighbours.
+            if machine.version == newestVersion + 1 {
                 checkStep(from: newestState, to: machine.state)
+                broken(maintenance.violation(from: newestState, to: machine.state))
+                broken(rosters.violation(from: newestState, to: machine.state))
             }
+            maintenance.note(machine.state)
+            noteService(machine.state)
+            noteFulfilledOrders(machine.state)
+            newestVersion = machine.version
             (agreedIn[term], highestAgreed, newestState) = (applied, applied, machine.state)
         }
         rosters.note(machine.state.roster, at: now)
         checkState(machine.state, hosts: hosts, at: now)
         checkDeployment(machine.state, at: now)
+    }
+
+    private mutating func noteService(_ state: ReplicatedState) {
+        guard let deployment = state.deployment, !hasServed(deployment),
+            state.running.allSatisfy({ $0.revision == state.revision && !$0.isPending }),
+            deployment.profile.counts.allSatisfy({ count in
+                count.groups == 0
+                    || state.instances.contains { $0.takesTraffic && $0.role == count.role }
+            })
+        else { return }
+        servedDeployments.append(deployment)
+    }
+
+    func hasServed(_ deployment: Deployment?) -> Bool {
+        servedDeployments.contains { $0 == deployment }
     }
 
     /// A leader without contact to a majority must step down.
@@ -193,28 +224,36 @@ struct Invariants {
         var next = read[index].next
         while next <= machine.consensus.lastIndex {
             defer { next = next.next }
-            guard let entry = hosts[index].entry(at: next) else { continue }
-            guard case .launch(let group, let generation, _, _, _)? = entry.action else { continue }
-            checkStore(group, machine.state)
-            let held = machine.state.record(of: group.name).launched?.ranks.map(\.node) ?? []
-            let present = machine.membership.members.filter {
-                $0.state == .alive && held.contains($0.node)
-            }
-            let launch = Launch(group: group.name, generation: generation)
-            self[launch].waitedFor.formUnion(present.map(\.node))
-            for member in present {
-                let host = indexOfNode[member.node] ?? 0
-                if let older = hosts[host].oldestShard(of: group.name),
-                    older.generation < generation, !self[Launch(older)].hasRetired,
-                    !machine.state.isPredecessor(older)
-                {
-                    broken(
-                        "generation \(generation) of \(group.name) is proposed while \(older) runs "
-                            + "on \(member.node), which is there")
-                }
+            for new in hosts[index].entry(at: next)?.rows(of: "instance") as [Instance]? ?? []
+            where new.launchedAt != nil
+                && new.generation > machine.state.record(of: new.name).lastGeneration
+            {
+                checkProposal(of: new, machine, hosts: hosts)
             }
         }
         read[index] = machine.consensus.lastIndex
+    }
+
+    private mutating func checkProposal(
+        of new: Instance, _ machine: NodeMachine, hosts: [SimulatedHost]
+    ) {
+        checkStore(new.assignment, machine.state)
+        let held = machine.state.latest(of: new.name)?.nodes ?? []
+        let present = machine.membership.members.filter {
+            $0.state == .alive && held.contains($0.node)
+        }
+        self[Launch(new)].waitedFor.formUnion(present.map(\.node))
+        for member in present {
+            let host = indexOfNode[member.node] ?? 0
+            if let older = hosts[host].oldestShard(of: new.name), older.generation < new.generation,
+                !self[Launch(older)].hasRetired,
+                !(machine.state.instance(older.id)?.isRetired ?? false)
+            {
+                broken(
+                    "generation \(new.generation) of \(new.name) is proposed while \(older) runs "
+                        + "on \(member.node), which is there")
+            }
+        }
     }
 
     /// After the first one, a deployment may be committed only if an operator orders it, or as the fallback of one that
@@ -229,6 +268,10 @@ struct Invariants {
             if record.lastFailure == nil, failed.generation != record.nextGeneration {
                 broken("a revision is undone, although \(failed.group) has not failed")
             }
+        } else if case .retry = state.revisions.last?.author {
+            if !hasFailedRepeatedly {
+                broken("a fallback ends without an order, although it has not failed")
+            }
         } else if state.isFallback, let wanted = state.wantedRevision?.deployment {
             isApplyOrdered = true
             let closed = maintenance.everClosed.compactMap { indexOfNode[$0] }
@@ -236,11 +279,22 @@ struct Invariants {
                 !closed.contains($0)
                     && !disturbances.lasted(.zero, of: $0, within: Self.lateAgreement, at: now)
             }
-            if usable >= wanted.profile.leastNodeCount {
+            if usable >= wanted.profile.leastNodeCount, !hasFailedRepeatedly {
                 broken("a fallback begins, although \(usable) nodes are usable")
             }
         } else if revision > 1, !isScaleOrdered, !orderedDeployments.contains(deployment) {
             broken("revision \(revision) is agreed on, and no operator has ordered it")
+        }
+    }
+
+    /// Whether three generations among the last five of one engine group have failed.
+    private var hasFailedRepeatedly: Bool {
+        generations.contains { group, newest in
+            let failed = histories.filter {
+                $0.key.group == group && $0.value.endReason?.kind == .failure
+                    && $0.key.generation.value + 5 > newest.value
+            }
+            return group.role?.isEngine ?? false && failed.count >= 3
         }
     }
 
@@ -277,25 +331,20 @@ struct Invariants {
                 if let known = committed[index], known != entry {
                     broken("\(node) applies another entry \(index) than others did")
                 }
-                if committed[index] == nil {
-                    noteCommand(of: entry)
-                    maintenance.agreed(entry.action, rosters)
-                }
+                if committed[index] == nil { noteInstances(of: entry) }
                 committed[index] = entry
             }
             index = index.next
         }
     }
 
-    private mutating func noteCommand(of entry: LogEntry) {
-        switch entry.action {
-        case .launch(let group, let generation, _, _, _):
-            let launch = Launch(group: group.name, generation: generation)
-            if self[launch].launchedAt == nil { self[launch].launchedAt = entry.index }
-        case .end(let group, let generation, _, _):
-            let launch = Launch(group: group, generation: generation)
-            if self[launch].endedAt == nil { self[launch].endedAt = entry.index }
-        default: rosters.agreed(entry.action, at: entry.index)
+    private mutating func noteInstances(of entry: LogEntry) {
+        for row in entry.rows(of: "instance") as [Instance] {
+            let launch = Launch(row)
+            if row.launchedAt != nil, self[launch].launchedAt == nil {
+                self[launch].launchedAt = entry.index
+            }
+            if !row.isRunning, self[launch].endedAt == nil { self[launch].endedAt = entry.index }
         }
     }
 
@@ -308,7 +357,7 @@ struct Invariants {
                 if known != plan { broken("epoch \(plan.epoch) has two plans") }
             } else {
                 plans[plan.epoch] = plan
-                broken(maintenance.violation(of: plan))
+
                 broken(planning.violation(of: plan, at: now))
                 for group in plan.groups
                 where Set(group.ranks.map(\.node)).count != group.ranks.count {
@@ -316,19 +365,21 @@ struct Invariants {
                 }
             }
         }
-        for record in state.predecessors where !self[Launch(record)].hasRetired {
-            self[Launch(record)].hasRetired = true
-            // A retirement needs the same reasons as an end.
-            if let reason = record.retirement {
-                checkEnd(record, EndCause(reason), state, hosts: hosts, at: now)
+        for old in state.retired where !self[Launch(old)].hasRetired {
+            self[Launch(old)].hasRetired = true
+            // A retirement needs the same reasons as an end. A successor that is given up needs no other reason.
+            if let reason = old.retirement?.reason,
+                old.generation <= state.record(of: old.name).generation
+            {
+                checkEnd(old, reason, state, hosts: hosts, at: now)
             }
         }
         for record in state.groups {
             if record.generation > generations[record.name] ?? .none {
                 generations[record.name] = record.generation
-                self[Launch(record)].model =
-                    state.deployment(ofRevision: record.revision)?.modelPath
-                checkLaunch(record, state, hosts: hosts, at: now)
+                if let new = state.instance(record.id) {
+                    checkLaunch(new, state, hosts: hosts, at: now)
+                }
             }
             checkEnds(of: record, state, hosts: hosts, at: now)
         }
@@ -340,46 +391,37 @@ struct Invariants {
         var generation = endedUpTo[group.name] ?? .none
         while generation < group.lastGeneration {
             generation = generation.next
-            let (launch, record) = (
-                Launch(group: group.name, generation: generation),
-                state.record(of: GenerationID(group.name, generation))
-            )
-            guard record?.phase != .running else { continue }
+            let launch = Launch(group: group.name, generation: generation)
+            let instance = state.instance(InstanceID(group.name, generation))
+            guard !(instance?.isRunning ?? false) else { continue }
             if endedUpTo[group.name, default: .none].next == generation {
                 endedUpTo[group.name] = generation
             }
             guard !self[launch].isOver else { continue }
             self[launch].isOver = true
-            // A successor that is given up for its predecessor needs no other reason.
-            guard let record, generation <= group.generation else { continue }
-            switch record.phase {
-            case .ended(let cause), .failed(let cause):
-                if cause.reason != self[launch].endReason {
-                    checkEnd(record, cause, state, hosts: hosts, at: now)
-                }
-            case .idle, .running: break
+            if let instance, generation <= group.generation, let reason = instance.endReason,
+                reason != self[launch].endReason
+            {
+                checkEnd(instance, reason, state, hosts: hosts, at: now)
             }
         }
     }
 
     /// A generation must not be launched while an older one runs on a node that the leader can reach.
     private mutating func checkLaunch(
-        _ record: GroupRecord, _ state: ReplicatedState, hosts: [SimulatedHost], at now: Instant
+        _ new: Instance, _ state: ReplicatedState, hosts: [SimulatedHost], at now: Instant
     ) {
-        self[Launch(record)].group = record.launched
-        let place = self[Launch(record)].launchedAt
-        if let nonMember = rosters.nonMember(in: record.launched, launchedAt: place) {
-            broken(
-                "\(record.name) is launched with \(nonMember), which is not a node of the cluster")
-        }
+        self[Launch(new)].group = new.assignment
+        self[Launch(new)].model = state.deployment(ofRevision: new.revision)?.modelPath
         let isHeard = { [disturbances] in disturbances.isSteady($0, for: .seconds(5), at: now) }
-        guard let leader = leaders[newestTerm].flatMap({ indexOfNode[$0] }), isHeard(leader)
-        else { return }
+        guard let leader = leaders[newestTerm].flatMap({ indexOfNode[$0] }), isHeard(leader) else {
+            return
+        }
         for index in members(of: state) where isHeard(index) {
-            let older = hosts[index].oldestShard(of: record.name)
-            if let older, older.generation < record.generation, !self[Launch(older)].hasRetired {
+            let older = hosts[index].oldestShard(of: new.name)
+            if let older, older.generation < new.generation, !self[Launch(older)].hasRetired {
                 broken(
-                    "generation \(record.generation) of \(record.name) is launched while \(older) "
+                    "generation \(new.generation) of \(new.name) is launched while \(older) "
                         + "runs on a node that the leader hears")
             }
         }
@@ -392,13 +434,13 @@ struct Invariants {
             return
         }
         guard owner == group.name else {
-            if state.record(of: owner).phase != .running {
+            if state.current(of: owner) == nil {
                 broken("\(group.name) is proposed without \(owner), whose store it shares")
             }
             return
         }
         for sharer in state.sharers(ofStoreIn: owner)
-        where state.record(of: sharer).phase == .running {
+        where state.current(of: sharer) != nil {
             broken("\(owner) is proposed while \(sharer) runs, which used its previous store")
         }
     }
@@ -465,7 +507,7 @@ struct Invariants {
         }
         guard let machine, !machine.isFenced(shard) else { return }
         let record = machine.state.record(of: shard.group)
-        if machine.state.record(of: shard.id)?.phase == .running {
+        if machine.state.instance(shard.id)?.isRunning ?? false {
             broken("\(shard) is stopped by an agent that knows that it is wanted")
         }
         if record.lastGeneration < shard.generation {
@@ -504,8 +546,8 @@ struct Invariants {
         for shard in shards { self[Launch(shard)].hasFailedTransfer = true }
     }
 
-    /// Why the generation of this record has ended. Nil if it has not.
-    func endReason(of record: GroupRecord) -> EndReason? { self[Launch(record)].endReason }
+    /// Why this instance has ended. Nil if it has not.
+    func endReason(of instance: Instance) -> EndReason? { self[Launch(instance)].endReason }
 
     /// Whether the end of this generation is committed.
     func hasEnded(_ shard: ShardID) -> Bool { self[Launch(shard)].isOver }
@@ -530,14 +572,16 @@ struct Invariants {
 }
 
 extension Invariants.Launch {
-    init(_ record: GroupRecord) { self.init(group: record.name, generation: record.generation) }
+    init(_ instance: Instance) { self.init(group: instance.name, generation: instance.generation) }
     init(_ shard: ShardID) { self.init(group: shard.group, generation: shard.generation) }
 }
 
 extension LogEntry {
-    /// The action of the command in this entry. Nil for a leader's first entry.
-    var action: Command.Action? {
-        guard case .command(let bytes) = payload else { return nil }
-        return try? Command(decoding: bytes).action
+    /// The rows of one table that this entry writes.
+    func rows<Row: CBORCodable>(of table: String) -> [Row] {
+        (transaction?.writes ?? []).filter { $0.key.hasPrefix("\(table)/") }.compactMap(\.value)
+            .compactMap {
+                try? Row(decoding: $0)
+            }
     }
 }

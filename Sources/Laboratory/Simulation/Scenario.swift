@@ -46,7 +46,7 @@ extension SimulationConfiguration {
         if chance.chance(0.2) {
             configuration.deployment.profile = configuration.profile.scaled(to: [.router: 2])
         }
-        // A group with too many failures starts again when an operator orders it.
+
         if generator.chance(0.1) {
             configuration.restartBudget = Int.random(in: 1...3, using: &generator)
         }
@@ -58,7 +58,8 @@ extension SimulationConfiguration {
     private mutating func drawAvailability() {
         var generator = SeededGenerator(seed: seed ^ 0xFAB_41C)
         memfabric = generator.pick(SimulatedFabric.versions)
-        breaksLoneRestarts = generator.chance(0.1)
+        // A joint restart comes only when nothing serves. With several prefill groups, the others would go on without one.
+        breaksLoneRestarts = generator.chance(0.1) && profile.groups(of: .prefill) == 1
         // The leader knows nothing of a generation that served only for a moment. Then a regular test request must find
         // the broken pair.
         if generator.chance(0.3) || breaksLoneRestarts {

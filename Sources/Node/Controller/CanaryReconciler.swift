@@ -1,17 +1,20 @@
 // The leader's test requests. `Canary` decides. This file collects its input. It needs no deadline of its own, because
 // the controller decides at least once in each report interval.
 
-import Profiles
 import Base
 import ClusterState
 import Diagnosis
 import Planning
+import Profiles
 import Supervision
 import WireProtocol
 
 /// Sends test requests to the ready engines.
 struct CanaryReconciler: Sendable {
     private var canary = Canary()
+
+    /// The results for the instances whose pairs are not checked yet in the agreed state.
+    private(set) var tests: [InstanceID: InstanceFacts.Test] = [:]
 
     var findings: [CanaryEngine: CanaryFinding] { canary.findings }
 
@@ -20,16 +23,11 @@ struct CanaryReconciler: Sendable {
     ) {
         guard let interval = cluster.timing.canaryInterval else { return }
         let engines = engines(cluster, conditions)
-        let unchecked = engines.filter {
-            let record = cluster.state.record(of: $0.group)
-            return record.generation == $0.generation && record.pairing.isUnchecked
-                && record.pairing.dueEnd == nil
-        }
+        let unchecked = engines.filter { cluster.state.instance($0.id).map(\.awaitsTest) ?? false }
+        tests = tests.filter { cluster.state.instance($0.key).map(\.awaitsTest) ?? false }
         func canPair(_ prefill: CanaryEngine, _ decode: CanaryEngine) -> Bool {
-            let records = [prefill, decode].compactMap {
-                cluster.state.record(of: GenerationID($0.group, $0.generation))
-            }
-            return records.count == 2 && cluster.state.canPair(records[0], records[1])
+            let pair = [prefill.id, decode.id].compactMap(cluster.state.instance)
+            return pair.count == 2 && cluster.state.canPair(pair[0], pair[1])
         }
         if let call = canary.tick(
             engines, unchecked: unchecked, canPair: canPair, every: interval, at: cluster.now)
@@ -45,29 +43,28 @@ struct CanaryReconciler: Sendable {
         let suspects = suspectsInLogs(among: engines(cluster, conditions), cluster)
         if let call = canary.answered(answer, suspects: suspects) { steps.act(.callCanary(call)) }
         for check in canary.checks {
-            let engine = check.engine
-            steps.propose(
-                .pairsChecked(engine.group, engine.generation, failure: check.failure),
-                about: .group(engine.group))
+            tests[check.engine.id] = check.failure.map { .failed($0) } ?? .passed
         }
     }
 
-    func finding(of record: GroupRecord) -> CanaryFinding? {
-        CanaryEngine(record).flatMap { canary.findings[$0] }
+    func finding(of instance: Instance) -> CanaryFinding? {
+        CanaryEngine(instance).flatMap { canary.findings[$0] }
     }
 
     /// The engines that answer. There are none while an engine has stopped answering, because its requests may block the others.
     private func engines(_ cluster: ClusterKnowledge, _ conditions: Conditions)
         -> [CanaryEngine]
     {
-        let records = cluster.state.runningGenerations.filter {
-            $0.name.role?.isEngine == true && $0.traffic != .withdrawn
+        let instances = cluster.state.running.filter {
+            $0.role.isEngine && $0.stage != .withdrawn
         }
-        let isDisturbed = records.contains {
-            [.degraded, .down].contains(conditions[$0]?.condition) && conditions[$0]?.serves != true
+        let isDisturbed = instances.contains {
+            [.degraded, .down].contains(conditions[$0]?.condition)
+                && conditions[$0]?.answers != .yes
         }
         return isDisturbed
-            ? [] : records.filter { conditions[$0]?.serves == true }.compactMap { CanaryEngine($0) }
+            ? []
+            : instances.filter { conditions[$0]?.answers == .yes }.compactMap { CanaryEngine($0) }
     }
 
     /// The groups that the log lines of the last five minutes blame for failed requests.
@@ -78,7 +75,7 @@ struct CanaryReconciler: Sendable {
         let diagnoses = Diagnoses(cluster: cluster)
         var suspects: Set<GroupName> = []
         for engine in engines {
-            for seen in diagnoses.rankFindings(cluster.state.record(of: engine.group))
+            for seen in cluster.state.latest(of: engine.group).map(diagnoses.rankFindings) ?? []
             where seen.time.latest > limit {
                 let kind = FailureKind.named(seen.finding.kind)
                 if kind.isSeenAlive, kind.role == .cause { suspects.insert(engine.group) }
@@ -92,13 +89,18 @@ struct CanaryReconciler: Sendable {
 }
 
 extension CanaryEngine {
-    /// Nil unless the group is an engine that runs.
-    fileprivate init?(_ record: GroupRecord) {
-        guard record.phase == .running, let group = record.launched, group.role.isEngine else {
-            return nil
-        }
+    /// Nil unless it is an engine.
+    fileprivate init?(_ instance: Instance) {
+        let group = instance.assignment
+        guard group.role.isEngine else { return nil }
         self.init(
-            group.name, record.generation, role: group.role, http: group.http,
+            group.name, instance.generation, role: group.role, http: group.http,
             bootstrap: group.bootstrap)
     }
+
+    fileprivate var id: InstanceID { InstanceID(group, generation) }
+}
+
+extension Instance {
+    fileprivate var awaitsTest: Bool { isCurrent && pairing.isUnchecked && !pairing.isAtRankLimit }
 }

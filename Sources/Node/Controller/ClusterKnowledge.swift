@@ -89,16 +89,13 @@ struct ClusterKnowledge: NodePart, Sendable {
     /// Whether each of these members has contacted this leader.
     var hasHeardLiveMembers: Bool { liveMembers.allSatisfy { findings[$0] != nil } }
 
-    /// The shards of a group that still exist on nodes, except those of the running generation and of predecessors.
-    func leftovers(of name: GroupName, _ record: GroupRecord) -> [Leftover] {
+    /// The shards of a group that still exist on nodes, except those of its current instance and of retired ones.
+    func leftovers(of record: GroupRecord) -> [Leftover] {
         view.contacts.everyone.flatMap { node in
-            (reports[node.node]?.shards ?? [])
-                .filter {
-                    $0.shard.group == name && !$0.state.isOver
-                        && $0.formerCluster == nil && !state.isPredecessor($0.shard)
-                        && !(record.phase == .running && $0.shard.generation == record.generation)
-                }
-                .map { Leftover($0.shard, on: node.node) }
+            (reports[node.node]?.shards ?? []).filter {
+                $0.shard.group == record.name && !$0.state.isOver && $0.formerCluster == nil
+                    && !(state.instance($0.shard.id).map { $0.isRetired || $0.isRunning } ?? false)
+            }.map { Leftover($0.shard, on: node.node) }
         }
     }
 

@@ -1,25 +1,106 @@
-// The leader's last judgement of each group, and of each predecessor that still runs.
+// The condition of each group, for people and for the routers: the judgement of its current instance, or else what its
+// launch waits for.
 
 import Base
 import ClusterState
+import Planning
+import Supervision
 import WireProtocol
 
 /// The summaries that the leader sends to all nodes.
 struct Conditions: Sendable {
-    var current: [GroupName: GroupSummary] = [:]
-    var predecessors: [GroupSummary] = []
+    private var current: [GroupName: GroupSummary] = [:]
+    private var retired: [GroupSummary] = []
+    /// Why instances that must be replaced keep running, according to the last decision that tells it.
+    private var held: [GroupName: GroupWait] = [:]
+    /// Since when the launch gate keeps a group from starting.
+    private var obstructedSince: [GroupName: Instant] = [:]
 
     subscript(group: GroupName) -> GroupSummary? { current[group] }
 
-    /// The summary of exactly this generation. Nil if it was not judged yet.
-    subscript(record: GroupRecord) -> GroupSummary? {
-        predecessors.first {
-            $0.group == record.name && $0.generation == record.generation
-                && record.phase == .running
-        }
-            ?? current[record.name].flatMap { $0.generation == record.generation ? $0 : nil }
+    /// The summary of exactly this instance. Nil if it was not judged yet.
+    subscript(instance: Instance) -> GroupSummary? {
+        retired.first { $0.group == instance.name && $0.generation == instance.generation }
+            ?? current[instance.name].flatMap { $0.generation == instance.generation ? $0 : nil }
     }
 
-    /// The predecessors come last.
-    var all: [GroupSummary] { current.keys.sorted().compactMap { current[$0] } + predecessors }
+    /// Those of retired instances come last.
+    var all: [GroupSummary] { current.keys.sorted().compactMap { current[$0] } + retired }
+
+    mutating func update(
+        _ cluster: ClusterKnowledge, _ decision: Decision, _ observer: Observer,
+        _ gates: GateReconciler,
+        steps: inout StepQueue
+    ) {
+        let (state, before) = (cluster.state, (current: current, obstructedSince: obstructedSince))
+        (current, retired, obstructedSince) = ([:], [], [:])
+        held = decision.held ?? held
+        for instance in state.instances {
+            guard let judgement = observer.judgements[instance.id] else { continue }
+            var summary = summary(of: instance, judgement, gates, cluster)
+            if case .nodeAbsent = judgement.reason {
+                summary.then = decision.takeovers[instance.name]
+            }
+            if instance.isRetired {
+                retired.append(summary)
+            } else {
+                current[instance.name] = summary
+            }
+        }
+        for name in state.plan?.names ?? [] {
+            guard let wait = decision.waits[name] else { continue }
+            var summary = GroupSummary(
+                group: name, condition: wait.condition, reason: wait.reason,
+                gate: gates[name]?.findings ?? [],
+                answers: .no, launchAt: wait.launchIn.map { (cluster.wall + $0).second })
+            summary.generation = state.record(of: name).generation
+            if case .waits(let obstacle, _) = wait.reason, obstacle.isOfGate {
+                let (since, limit) = (
+                    before.obstructedSince[name] ?? cluster.now, cluster.timing.obstacleLimit
+                )
+                obstructedSince[name] = since
+                if cluster.now - since >= limit {
+                    (summary.reason, summary.needsOperator) = (
+                        .obstructed(obstacle, longerThan: limit), true
+                    )
+                }
+            }
+            if summary.needsOperator, !(before.current[name]?.needsOperator ?? false),
+                let reason = summary.reason
+            {
+                steps.log(.error, "\(name) cannot be launched: it waits \(reason.text)")
+            }
+            current[name] = summary
+        }
+    }
+
+    private func summary(
+        of instance: Instance, _ judgement: GroupDecision, _ gates: GateReconciler,
+        _ cluster: ClusterKnowledge
+    ) -> GroupSummary {
+        var reason = judgement.reason
+        if judgement.condition == .ready, instance.isCurrent,
+            let wait = held[instance.name] ?? (instance.isPending ? .admission : nil)
+        {
+            let canary: CanaryFinding? =
+                if case .serving(_, let finding) = reason { finding } else { nil }
+            reason = .serving(heldBack: wait, canary: canary)
+        }
+        var summary = GroupSummary(
+            group: instance.name, condition: judgement.condition, reason: reason,
+            gate: instance.isCurrent ? gates[instance.name]?.findings ?? [] : [],
+            answers: judgement.answers(of: instance))
+        summary.until = judgement.until.map { cluster.wall.second(of: $0, at: cluster.now) }
+        summary.generation = instance.generation
+        return summary
+    }
+}
+
+extension GroupWait {
+    fileprivate var isOfGate: Bool {
+        switch self {
+        case .examination, .gateFinding: true
+        default: false
+        }
+    }
 }

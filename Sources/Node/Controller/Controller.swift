@@ -1,5 +1,5 @@
-// The controller runs on the leader and decides the next step. One loop compares the wanted and the agreed state with
-// the reports of all nodes, and proposes a change. Nothing here acts on the world. Nodes act once the change is
+// The controller runs on the leader and decides the next step. It observes, calls `reconcile`, and commits the
+// result, one transaction at a time. Nothing here acts on the world. Nodes act once the change is
 // committed.
 //
 // A controller lives as long as its node leads in one term. The next leader learns everything from reports. Data that
@@ -19,14 +19,23 @@ struct Controller: Sendable {
     private var steps = StepQueue()
     private var handover: HandoverReconciler
     var roster = RosterReconciler()
-    private(set) var plan = PlanReconciler()
+    var orders = OrderQueue()
     private var gates = GateReconciler()
-    private var groups = GroupReconciler()
+    private var observer = Observer()
+    private var reconciler = Reconciler()
+    private var conditions = Conditions()
     private var canary = CanaryReconciler()
     private var service = ServiceReconciler()
     private(set) var publisher: ViewPublisher
     private var generator: SeededGenerator
     private var basis: Basis?
+    /// The last observations of the instances, for the preview of an order.
+    private var instanceFacts: [InstanceID: InstanceFacts] = [:]
+    /// Why there is no plan, or no new plan.
+    private(set) var planWait: PlanWait?
+    private var decisionDue: Instant?
+    /// Orders and repairs take turns, so that neither can keep the other waiting.
+    private var isOrdersTurn = true
 
     init(_ view: NodeView, term: Term, handedOverAt: Instant? = nil, seed: UInt64) {
         cluster = ClusterKnowledge(view, term: term)
@@ -40,9 +49,9 @@ struct Controller: Sendable {
         cluster.update(to: view)
         switch input {
         case .masterProbed(let group, let result):
-            groups.masterProbed(of: group, result, at: view.now)
+            observer.masterProbed(of: group, result, at: view.now)
         case .canaryAnswered(let answer):
-            canary.answered(answer, cluster, conditions: groups.conditions, steps: &steps)
+            canary.answered(answer, cluster, conditions: conditions, steps: &steps)
         case .streamOpened(let node): gates.reconnected(to: node)
         default: break
         }
@@ -54,15 +63,68 @@ struct Controller: Sendable {
         let unreachable = cluster.unreachable
         for node in unreachable { cluster.forgetReports(of: node) }
         handover.reconcile(cluster, unreachable: unreachable, steps: &steps)
-        roster.reconcile(cluster, steps: &steps)
-        plan.reconcile(gates.schedulerInput(cluster), steps: &steps)
+        roster.reconcileParticipants(cluster, steps: &steps)
         gates.reconcile(cluster, steps: &steps, using: &generator)
-        groups.reconcile(
-            cluster, plan: &plan, gates: &gates, canary: canary, steps: &steps, using: &generator)
-        canary.reconcile(cluster, conditions: groups.conditions, steps: &steps)
-        service.reconcile(cluster, conditions: groups.conditions, steps: &steps)
-        publisher.reconcile(cluster, conditions: groups.conditions, steps: &steps)
+        let seen = observer.observe(cluster, gates: gates, canary: canary, steps: &steps)
+        let decision = reconciler.reconcile(cluster.state, seen, at: cluster.wall)
+        (instanceFacts, planWait) = (seen.instances, planWait(decision, seen))
+        decisionDue = decision.dueIn.map { cluster.now + $0 }
+        gates.examine(
+            for: decision, cluster, conditions: conditions, steps: &steps, using: &generator)
+        conditions.update(cluster, decision, observer, gates, steps: &steps)
+        canary.reconcile(cluster, conditions: conditions, steps: &steps)
+        let record = service.reconcile(cluster, conditions: conditions)
+        if !steps.inFlight.contains(.state), !handover.awaitsNewerLeader(cluster) {
+            commit(decision.next, record)
+        }
+        publisher.reconcile(cluster, conditions: conditions, steps: &steps)
         basis = Basis(self)
+    }
+
+    /// Who leads and who is present comes first, because decisions read it.
+    private mutating func commit(_ decided: ReplicatedState?, _ record: ServiceReconciler.Record?) {
+        let stamp = Stamp(cluster.wall)
+        var next = cluster.state
+        roster.recordMembers(cluster, in: &next)
+        // The leader's file seeds the first deployment. After that, only an operator changes it.
+        next.seed(cluster.configuration.deployment, from: cluster.local, stamp)
+        guard next == cluster.state else { return steps.commit(next) }
+        next = decided ?? next
+        if let record {
+            next.recordService(record.service, record.capacity, since: record.since, stamp)
+        }
+        let hasChange = decided != nil || record != nil
+        if isOrdersTurn || !hasChange, orders.commitNext(cluster, steps: &steps) {
+            isOrdersTurn = false
+        } else if hasChange {
+            isOrdersTurn = true
+            steps.commit(next)
+            logNewSuspects(in: next)
+        }
+    }
+
+    private mutating func logNewSuspects(in next: ReplicatedState) {
+        for taint in next.taints
+        where taint.isSuspicion
+            && !cluster.state.taints.contains(where: { $0.node == taint.node && $0.isSuspicion })
+        {
+            steps.log(
+                .warning,
+                "\(taint.node) is passed over where another node can run a rank: \(taint.cause.text)"
+            )
+        }
+    }
+
+    private func planWait(_ decision: Decision, _ seen: Observations) -> PlanWait? {
+        switch decision.planWait {
+        case .invalid(let error): return .invalid(error)
+        case .absentNodes:
+            let end = cluster.reportTimes.since + cluster.timing.planGrace
+            return .absentNodes(
+                seen.members.map(\.node).filter { seen.absences[$0] != nil },
+                until: cluster.wall.second(of: end, at: cluster.now))
+        case nil: return OrphanGenerations(cluster: cluster).waitBeforeFirstPlan
+        }
     }
 
     /// Whether nothing is due, and nothing has changed since the last decision.
@@ -73,9 +135,9 @@ struct Controller: Sendable {
     /// When to decide again even if nothing happened.
     var nextDeadline: Instant? {
         guard cluster.knowsWhatIsAgreed else { return nil }
-        let next = earlier(publisher.nextDeadline, earlier(plan.nextDeadline, roster.nextDeadline))
+        let next = earlier(publisher.nextDeadline, earlier(decisionDue, roster.nextDeadline))
         return earlier(
-            next, earlier(service.nextDeadline, earlier(groups.nextDeadline, gates.nextDeadline)))
+            next, earlier(service.nextDeadline, earlier(observer.nextDeadline, gates.nextDeadline)))
     }
 
     /// Everything that the next step depends on, except the time. Most inputs change none of it.
@@ -87,8 +149,9 @@ struct Controller: Sendable {
         let keys: [NodeID: NodeKey]
         let relevantReports: [NodeID: NodeReport]
         let findings: [NodeID: NodeLogFindings]
-        let machines: [GroupName: GroupMachine]
-        let predecessors: [GenerationID: GroupMachine]
+        let machines: [InstanceID: GroupMachine]
+        let askers: [Recipient]
+        let tests: [InstanceID: InstanceFacts.Test]
         let gates: [GroupName: LaunchGate]
         let canaryFindings: [CanaryEngine: CanaryFinding]
         let inFlight: Set<ProposalSubject>
@@ -102,8 +165,9 @@ struct Controller: Sendable {
             keys = view.nodes.keys
             relevantReports = controller.cluster.relevantReports
             findings = controller.cluster.findings
-            machines = controller.groups.machines
-            predecessors = controller.groups.predecessors
+            machines = controller.observer.machines
+            askers = controller.orders.askers
+            tests = controller.canary.tests
             gates = controller.gates.gates
             canaryFindings = controller.canary.findings
             inFlight = controller.steps.inFlight
@@ -114,7 +178,7 @@ struct Controller: Sendable {
     var notes: [NodeNote] {
         let unreachable = cluster.unreachable
         return [
-            plan.wait.map { .planWaits($0) },
+            planWait.map { .planWaits($0) },
             unreachable.isEmpty ? nil : .unreachable(unreachable),
         ].compactMap { $0 }
     }
@@ -130,7 +194,7 @@ struct Controller: Sendable {
     /// This node was suspended and received no messages. This time does not count against other nodes.
     mutating func slept(for pause: Duration, until now: Instant) {
         cluster.slept(until: now)
-        groups.slept(for: pause)
+        observer.slept(for: pause)
     }
 
     /// Handles the answer of a node to a question of the gate.
@@ -142,17 +206,9 @@ struct Controller: Sendable {
     func admission(seeing view: NodeView) -> OrderAdmission {
         var current = cluster
         current.view = view
+        var seen = ReportReading(cluster: current).nodes
+        seen.instances = instanceFacts
         return OrderAdmission(
-            nodes: gates.schedulerInput(current),
-            facts: RolloutObserver(cluster: current, gates: gates, conditions: groups.conditions)
-                .facts)
-    }
-
-    /// An operator stops a group, or all groups. Ends their orphan generations too.
-    mutating func endOrphans(_ group: GroupName?, seeing view: NodeView) -> [StepQueue.Step] {
-        cluster.view = view
-        guard cluster.hasHeardLiveMembers else { return [] }
-        OrphanGenerations(cluster: cluster).end(group, steps: &steps)
-        return steps.take()
+            cluster: current, nodes: SchedulerInput(view.agreed.state, seen, at: view.wall))
     }
 }

@@ -48,8 +48,7 @@ struct DeploymentPreview: ClusterReader {
     }
 
     private func difference(to new: Deployment) -> DeploymentDifference {
-        let nodes = admission.nodes
-        let next = Scheduler.schedule(new, on: nodes.candidates(), keeping: nodes.holdings)
+        let next = admission.nodes.plan(for: new)
         let groups = next.groups.map { difference(of: $0, to: new) }
         let ended = (state.plan?.names ?? []).filter { !next.contains($0) }
         return DeploymentDifference(
@@ -62,11 +61,12 @@ struct DeploymentPreview: ClusterReader {
         of group: Assignment, to new: Deployment
     ) -> DeploymentDifference.Group {
         let record = state.record(of: group.name)
-        let running = record.phase == .running ? record.launched : nil
+        let current = state.current(of: group.name)
+        let running = current?.assignment
         guard running != group else { return .init(group: group.name, change: .none) }
         // Both launches use the same generation, so that its dist-init port does not count as a difference.
         let generation = running == nil ? record.nextGeneration : record.generation
-        let old = state.deployment(ofRevision: record.revision)
+        let old = current.flatMap { state.deployment(ofRevision: $0.revision) }
         let before =
             running.flatMap { old?.specs(of: $0, generation, interface: configuration.interface) }
             ?? []

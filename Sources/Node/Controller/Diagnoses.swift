@@ -11,11 +11,10 @@ import WireProtocol
 struct Diagnoses: ClusterReader {
     let cluster: ClusterKnowledge
 
-    /// The log findings of all ranks of a group's newest generation. Their times are converted to this node's clock.
-    func rankFindings(_ record: GroupRecord) -> [RankFinding] {
-        guard let group = record.launched else { return [] }
-        return group.ranks.enumerated().flatMap { index, planned -> [RankFinding] in
-            let shard = record.shard(NodeRank(index))
+    /// The log findings of all ranks of an instance. Their times are converted to this node's clock.
+    func rankFindings(_ instance: Instance) -> [RankFinding] {
+        instance.assignment.ranks.enumerated().flatMap { index, planned -> [RankFinding] in
+            let shard = instance.shard(NodeRank(index))
             let ahead = view.clockAhead(of: planned.node)
             let back = TimeSpan(earliest: -ahead.latest, latest: -ahead.earliest)
             return (cluster.findings[planned.node]?[shard] ?? []).map {
@@ -26,24 +25,24 @@ struct Diagnoses: ClusterReader {
         }
     }
 
-    private func diagnosis(of record: GroupRecord) -> FailureDiagnosis? {
-        let ranks = record.launched?.ranks ?? []
+    private func diagnosis(of instance: Instance) -> FailureDiagnosis? {
+        let ranks = instance.assignment.ranks
         let addresses = ranks.enumerated().map { ($1.address, NodeRank($0)) }
         return Diagnoser.diagnose(
-            rankFindings(record), nodes: ranks.map(\.node),
+            rankFindings(instance), nodes: ranks.map(\.node),
             addresses: Dictionary(addresses, uniquingKeysWith: { first, _ in first }),
-            hasServed: record.servesSince != nil)
+            hasServed: instance.servesSince != nil)
     }
 
     /// The cause with its diagnosis. The logs decide, unless test requests have ended the generation.
-    func diagnosed(_ cause: EndCause, _ record: GroupRecord) -> EndCause {
+    func diagnosed(_ cause: EndCause, _ instance: Instance) -> EndCause {
         var cause = cause
         if case .canaryFailed(let place, _) = cause.reason {
             cause.diagnosis = FailureDiagnosis(.notServing, of: place, at: wall)
         } else {
-            cause.diagnosis = diagnosis(of: record) ?? lossDiagnosis(cause)
+            cause.diagnosis = diagnosis(of: instance) ?? lossDiagnosis(cause)
         }
-        return blamed(cause, record)
+        return blamed(cause, instance)
     }
 
     /// The diagnosis if a node is lost, or if only its agent is gone. In both cases nobody can read the logs there.
@@ -57,13 +56,12 @@ struct Diagnoses: ClusterReader {
 
     /// Corrects the cause if the blamed rank only reports that another rank failed before it, and one node is absent.
     /// The rank on the absent node then counts as the first failure. Its log gives the reason once its agent is back.
-    private func blamed(_ cause: EndCause, _ record: GroupRecord) -> EndCause {
+    private func blamed(_ cause: EndCause, _ instance: Instance) -> EndCause {
         guard cause.kind == .failure, let failed = cause.rank, let found = cause.diagnosis,
             found.rank == failed, FailureKind.named(found.kind).role == .consequence,
-            let ranks = record.launched?.ranks,
-            let lost = ranks.firstIndex(where: { absentSince($0.node) != nil })
+            let lost = instance.nodes.firstIndex(where: { absentSince($0) != nil })
         else { return cause }
-        let place = RankPlace(NodeRank(lost), on: ranks[lost].node)
+        let place = RankPlace(NodeRank(lost), on: instance.nodes[lost])
         var blamed = EndCause(.accused(place, seen: cause.reason), logTail: cause.logTail)
         blamed.diagnosis = lossDiagnosis(blamed)
         return blamed
@@ -72,11 +70,11 @@ struct Diagnoses: ClusterReader {
     /// The diagnosis of the newest generation, if it says more than the agreed one. This needs the findings of all
     /// members, because a missing node may be the cause.
     func betterDiagnosis(of record: GroupRecord) -> FailureDiagnosis? {
-        guard record.phase != .running, let failure = record.lastFailure,
-            failure.generation == record.generation,
+        guard let failure = record.failureOfLatest,
             failure.cause.diagnosis?.kind != FailureKind.notServing.id,
             members.allSatisfy({ cluster.findings[$0.node] != nil }),
-            let found = diagnosis(of: record), found.says(moreThan: failure.cause.diagnosis)
+            let found = state.instance(record.id).flatMap(diagnosis(of:)),
+            found.says(moreThan: failure.cause.diagnosis)
         else { return nil }
         return found
     }
@@ -85,44 +83,31 @@ struct Diagnoses: ClusterReader {
 
     /// When the failure that ends a generation happened, by the leader's clock. Nil if no node saw it, or if an order
     /// ended the generation.
-    func failedAt(_ cause: EndCause, _ record: GroupRecord) -> WallTime? {
+    func failedAt(_ cause: EndCause, _ instance: Instance) -> WallTime? {
         switch cause.kind {
         case .nodeLost:
             // The time since which the agent does not answer. The node may have failed somewhat earlier.
             return cause.node.flatMap { absentSince($0) }.flatMap { view.wall(at: $0) }
-                ?? failedAt(cause.rank, on: cause.node, record)
-        case .failure: return failedAt(cause.rank, on: cause.node, record)
+                ?? failedAt(cause.rank, on: cause.node, instance)
+        case .failure: return failedAt(cause.rank, on: cause.node, instance)
         case .planChanged, .byOperator, .dependency: return nil
         }
     }
 
-    private func failedAt(_ rank: NodeRank?, on node: NodeID?, _ record: GroupRecord) -> WallTime? {
-        guard let node, let rank, let report = reports[node]?[record.shard(rank)] else {
+    private func failedAt(_ rank: NodeRank?, on node: NodeID?, _ instance: Instance) -> WallTime? {
+        guard let node, let rank, let report = reports[node]?[instance.shard(rank)] else {
             return nil
         }
         // Only rank 0 is probed. If another rank is blamed for a hang, use the time of rank 0.
-        if report.endedAt == nil, report.state == .loading, rank != .master,
-            let master = record.launched?.ranks.first?.node
-        {
-            return failedAt(.master, on: master, record)
+        if report.endedAt == nil, report.state == .loading, rank != .master {
+            return failedAt(.master, on: instance.nodes[0], instance)
         }
         let behind = Duration.zero - .microseconds(view.clockAhead(of: node).middle)
         if let ended = report.endedAt {
             return WallTime(millisecondsSinceEpoch: ended.microsecondsSinceEpoch / 1000) + behind
         }
-        guard report.state == .unresponsive, record.servesSince != nil else { return nil }
+        guard report.state == .unresponsive, instance.servesSince != nil else { return nil }
         // A shard is reported as unresponsive only after this time without an answer.
         return report.since + (behind - timing.unresponsiveAfter)
-    }
-}
-
-extension FailureDiagnosis {
-    /// A diagnosis that the leader makes without a log, so it has no line.
-    fileprivate init(_ kind: FailureKind, of place: RankPlace, at time: WallTime) {
-        let time = EndTime(time).microsecondsSinceEpoch
-        self.init(
-            kind: kind.id, rank: place.rank, node: place.node, worldRank: nil, die: nil, line: "",
-            time: TimeSpan(earliest: time, latest: time), accuser: nil, tiedRanks: [],
-            otherFindings: [])
     }
 }

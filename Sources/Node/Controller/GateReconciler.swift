@@ -17,56 +17,60 @@ struct GateReconciler: Sendable {
 
     /// The results of the examinations before the next launch of each group.
     private(set) var gates: [GroupName: LaunchGate] = [:]
-    /// The nodes that cannot run a rank, according to their last examinations.
-    private var unfit: [Unfitness.Key: Unfitness] = [:]
+    private var blockages: [Blockage.Key: Blockage] = [:]
 
     var nextDeadline: Instant? { gates.values.reduce(nil) { earlier($0, $1.due) } }
 
     subscript(group: GroupName) -> LaunchGate? { gates[group] }
 
-    func schedulerInput(_ cluster: ClusterKnowledge) -> SchedulerInput {
-        SchedulerInput(cluster: cluster, unfit: unfit)
-    }
-
-    /// Why a group cannot be launched, according to the examination of its nodes.
-    func obstacle(
-        to group: Assignment?, _ cluster: ClusterKnowledge, expires: Bool = true,
-        counting counts: (GateFinding) -> Bool = { _ in true }
-    ) -> GroupWait? {
+    /// The result for a group as it is planned.
+    func gate(of group: Assignment, _ cluster: ClusterKnowledge) -> Gate {
         let rules = GateRules(cluster: cluster)
-        guard let group, rules.scope(of: group) != nil else { return nil }
+        guard rules.scope(of: group) != nil else { return .unneeded }
         guard let gate = gates[group.name], gate.subject == rules.subject(of: group),
-            let obstacles = gate.obstacles?.filter(counts)
-        else { return .examination(isRepeated: false) }
-        guard let first = obstacles.first else {
-            let isFresh = !expires || cluster.now < gate.foundAt + cluster.configuration.gateAge
-            return isFresh ? nil : .examination(isRepeated: true)
+            let obstacles = gate.obstacles
+        else { return .pending }
+        var found = Gate.Examination(obstacles: obstacles)
+        found.isFresh = cluster.now < gate.foundAt + cluster.configuration.gateAge
+        (found.sglang, found.transfer) = (gate.sglang, gate.transfer)
+        for (key, blockage) in blockages
+        where key.group == group.name && group.rank(of: key.node) != nil {
+            let lasted = blockage.seenAt - blockage.since
+            if key.blamesNode {
+                found.blamedFor[key.node] = lasted
+            } else {
+                found.blockedFor[key.node] = lasted
+            }
         }
-        return .gateFinding(
-            check: first.check.number, node: first.node, evidence: first.text,
-            more: obstacles.count - 1)
-    }
-
-    /// Discards the results of all other groups.
-    mutating func keep(only groups: [GroupName]) {
-        gates = gates.filter { groups.contains($0.key) }
+        return .examined(found)
     }
 
     // MARK: - Examinations
 
-    /// Starts an examination of a group's nodes if its result is needed and the last one is old.
+    /// Starts the examinations that the decision needs, and discards the results of groups that are no longer planned.
     mutating func examine(
-        _ name: GroupName, isLaunchNear: Bool, _ cluster: ClusterKnowledge,
+        for decision: Decision, _ cluster: ClusterKnowledge, conditions: Conditions,
+        steps: inout StepQueue,
+        using generator: inout SeededGenerator
+    ) {
+        let planned = cluster.state.plan?.groups ?? []
+        gates = gates.filter { name, _ in planned.contains { $0.name == name } }
+        for group in planned {
+            examine(
+                group, isLaunchNear: decision.waits[group.name]?.isLaunchNear ?? false, cluster,
+                conditions: conditions, steps: &steps, using: &generator)
+        }
+    }
+
+    /// Starts an examination of a group's nodes if its result is needed and the last one is old.
+    private mutating func examine(
+        _ group: Assignment, isLaunchNear: Bool, _ cluster: ClusterKnowledge,
         conditions: Conditions, steps: inout StepQueue,
         using generator: inout SeededGenerator
     ) {
-        guard let group = cluster.state.plan?.group(name) else {
-            gates[name] = nil
-            return
-        }
         let rules = GateRules(cluster: cluster)
-        let expires = isLaunchNear || !rules.newcomers(to: group).isEmpty
-        guard expires || rules.isSuccessor(group), var scope = rules.scope(of: group) else {
+        let expires = isLaunchNear || !cluster.state.newcomers(to: group).isEmpty
+        guard expires || cluster.state.isSuccessor(group), var scope = rules.scope(of: group) else {
             // The findings about a change that was taken back mean nothing.
             if gates[group.name]?.subject.isRunning == true { gates[group.name] = nil }
             gates[group.name]?.round = nil
@@ -121,7 +125,7 @@ struct GateReconciler: Sendable {
             let request = RequestID(generator.next() / 2)
             let questions = round.advance(as: request, cluster.view)
             guard !questions.isEmpty else {
-                return conclude(&gate, round.round.examination, cluster, steps: &steps)
+                return conclude(&gate, round.round.examination, cluster)
             }
             gate.round = round
             for (node, question) in questions where cluster.absentSince(node) == nil {
@@ -144,15 +148,14 @@ struct GateReconciler: Sendable {
     }
 
     private mutating func conclude(
-        _ gate: inout LaunchGate, _ examination: ClusterExamination, _ cluster: ClusterKnowledge,
-        steps: inout StepQueue
+        _ gate: inout LaunchGate, _ examination: ClusterExamination, _ cluster: ClusterKnowledge
     ) {
         let rules = GateRules(cluster: cluster)
         let group = gate.subject.group
         var accepted: [AcceptedFinding] = []
         if case .check(let accepting, _) = cluster.view.policy.launchGate { accepted = accepting }
         var findings = examination.gate(accepting: accepted)
-        if gate.subject.isRunning { findings.removeAll(where: rules.isOfRunningEngine) }
+        if gate.subject.isRunning { findings.removeAll(where: cluster.state.isOfRunningEngine) }
         gate.sglang = group.nodes.first.flatMap { examination.software[$0]?.version }
         // If the nodes differ, the version with the strictest rule counts.
         let found = group.nodes.compactMap { examination.software[$0]?.memfabricVersion }.sorted()
@@ -166,43 +169,32 @@ struct GateReconciler: Sendable {
         gate.findings = Array(findings.prefix(Self.findingsLimit))
         gate.foundAt = cluster.now
         gate.examinations += 1
-        noteUnfitness(
-            of: group, group.nodes.filter { !rules.runsEngine($0) }, findings, cluster,
-            steps: &steps)
+        noteBlockages(of: group, findings, cluster)
     }
 
-    /// Only findings about a single node count. A finding between nodes does not show that another node would do
-    /// better.
-    private mutating func noteUnfitness(
-        of group: Assignment, _ nodes: [NodeID], _ findings: [GateFinding],
-        _ cluster: ClusterKnowledge, steps: inout StepQueue
+    /// The gate repeats an examination with errors in each interval. So a longer pause ends a series, and so does a new revision.
+    private mutating func noteBlockages(
+        of group: Assignment, _ findings: [GateFinding], _ cluster: ClusterKnowledge
     ) {
-        for node in nodes {
-            let key = Unfitness.Key(group: group.name, node: node)
-            guard let finding = findings.obstacle(of: node, among: group.nodes) else {
-                unfit[key] = nil
-                if group.role.isEngine { forgetFormerGroups(of: node, cluster) }
-                continue
-            }
-            let wasUnfit = schedulerInput(cluster).isUnfit(node)
-            var unfitness = unfit[key] ?? Unfitness(since: cluster.now, seenAt: cluster.now)
-            if !unfitness.isCurrent(cluster) { unfitness.since = cluster.now }
-            (unfitness.seenAt, unfitness.revision) = (cluster.now, cluster.state.revision)
-            unfit[key] = unfitness
-            let input = schedulerInput(cluster)
-            if !wasUnfit, input.isUnfit(node), input.eligibility(of: node) == .avoided {
-                steps.log(
-                    .warning,
-                    "\(node) cannot run a rank of \(group.name), and is passed over where another "
-                        + "can: \(finding.text)")
+        let (now, isBlocked) = (cluster.now, findings.contains { $0.effect == .blocks })
+        blockages = blockages.filter {
+            now - $0.value.seenAt <= Self.longestPause(cluster)
+                && $0.value.revision == cluster.state.revision
+        }
+        for node in group.nodes {
+            let isBlamed = findings.obstacle(of: node, among: group.nodes) != nil
+            for (blamesNode, holds) in [(true, isBlamed), (false, isBlocked)] {
+                let key = Blockage.Key(group: group.name, node: node, blamesNode: blamesNode)
+                blockages[key] =
+                    holds
+                    ? Blockage(
+                        revision: cluster.state.revision, since: blockages[key]?.since ?? now,
+                        seenAt: now) : nil
             }
         }
     }
 
-    /// A group that has left a node does not examine it again, so its findings would remain after a repair.
-    private mutating func forgetFormerGroups(of node: NodeID, _ cluster: ClusterKnowledge) {
-        unfit = unfit.filter { key, _ in
-            key.node != node || cluster.state.plan?.group(key.group)?.rank(of: node) != nil
-        }
+    private static func longestPause(_ cluster: ClusterKnowledge) -> Duration {
+        cluster.configuration.gateInterval * 3 + cluster.configuration.examinationTimeout
     }
 }

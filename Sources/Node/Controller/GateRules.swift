@@ -32,41 +32,7 @@ struct GateRules: ClusterReader {
         let record = state.record(of: group.name)
         return LaunchGate.Subject(
             group: group, generation: record.generation, deployment: state.revision,
-            isRunning: record.phase == .running || !state.occupants(of: group).isEmpty)
-    }
-
-    /// The nodes that the plan adds to a running group that has served.
-    func newcomers(to group: Assignment) -> [NodeID] {
-        let record = state.record(of: group.name)
-        guard record.hasServed, let launched = record.launched else { return [] }
-        return group.nodes.filter { launched.rank(of: $0) == nil }
-    }
-
-    /// Whether a group serves, and the agreed deployment launches it differently or not at all.
-    func isOutdated(_ record: GroupRecord) -> Bool {
-        record.hasServed && record.revision != state.plan?.revision
-    }
-
-    /// Whether a planned group replaces an outdated one: under the same name, or on its nodes.
-    func isSuccessor(_ group: Assignment) -> Bool {
-        state.groups.contains { record in
-            guard isOutdated(record), state.isWanted(group.name) else { return false }
-            return record.name == group.name
-                || group.role.isEngine && state.record(of: group.name).phase != .running
-                    && group.nodes.contains { record.runsEngine(on: $0) }
-        }
-    }
-
-    /// Whether a finding may be caused by an engine of this cluster, and then disappears with it.
-    func isOfRunningEngine(_ finding: GateFinding) -> Bool {
-        [.holders, .ports].contains(finding.check) && finding.node.map(runsEngine) == true
-    }
-
-    func runsEngine(_ node: NodeID) -> Bool {
-        state.groups.contains { $0.runsEngine(on: node) }
-            || state.predecessors.contains {
-                $0.name.role?.isEngine == true && $0.launched?.rank(of: node) != nil
-            }
+            isRunning: record.hasCurrent || !state.occupants(of: group).isEmpty)
     }
 
     /// The first examinations follow quickly, because a driver frees memory within seconds.
@@ -86,7 +52,7 @@ struct GateRules: ClusterReader {
         (state.plan?.groups ?? []).flatMap { planned -> [DialTarget] in
             guard planned.name != group.name,
                 conditions[planned.name]?.condition == .ready,
-                let other = state.record(of: planned.name).launched,
+                let other = state.latest(of: planned.name)?.assignment,
                 let node = other.ranks.first?.node
             else { return [] }
             // A store that will move does not listen at its new address yet.
@@ -120,11 +86,5 @@ struct GateRules: ClusterReader {
                 GateFinding(.blocks, .versions, node: nil, evidence: "\(error)", remedy: remedy)
             ]
         }
-    }
-}
-
-extension GroupRecord {
-    fileprivate func runsEngine(on node: NodeID) -> Bool {
-        launched?.role.isEngine == true && runningRank(on: node) != nil
     }
 }

@@ -8,7 +8,7 @@ import ClusterState
 import Consensus
 import Membership
 
-/// Asks another node to lead while some nodes are unreachable.
+/// Asks another node to lead while some nodes are unreachable, or some rows are unreadable.
 struct HandoverReconciler: Sendable {
     /// The minimum time between two handovers. The new leader may not reach more nodes than the old one.
     private static let handoverInterval = Duration.seconds(600)
@@ -27,18 +27,26 @@ struct HandoverReconciler: Sendable {
     mutating func reconcile(
         _ cluster: ClusterKnowledge, unreachable: [NodeID], steps: inout StepQueue
     ) {
-        guard !unreachable.isEmpty else { return }
+        guard !unreachable.isEmpty || awaitsNewerLeader(cluster) else { return }
         let mayHandOver = handedOverAt.map { cluster.now - $0 >= Self.handoverInterval } ?? true
         let isDue = handoverDue.map { $0 <= cluster.now } ?? true
         guard mayHandOver, isDue, let successor = successor(cluster) else { return }
         let limit = cluster.configuration.reportInterval * NodeView.missedReports
-        steps.log(
-            .warning,
-            "no report of \(unreachable.names) for \(limit.wholeSeconds), while other nodes hear it: "
-                + "\(successor) is to lead instead")
+        let why =
+            unreachable.isEmpty
+            ? "this agent cannot read all agreed rows"
+            : "no report of \(unreachable.names) for \(limit.wholeSeconds), while other nodes hear it"
+        steps.log(.warning, "\(why): \(successor) is to lead instead")
         handsOverTo = successor
         handoverDue = cluster.now + limit
         steps.handOver(to: successor)
+    }
+
+    /// A leader that cannot read all rows changes nothing for a while, because another voter may have a newer program. If none
+    /// takes over, it goes on without these rows.
+    func awaitsNewerLeader(_ cluster: ClusterKnowledge) -> Bool {
+        !cluster.view.agreed.replica.gaps.isEmpty
+            && cluster.now - cluster.reportTimes.since < .seconds(30)
     }
 
     /// The voter that should lead next: the one after the last attempt, in the order of the names. The last one may

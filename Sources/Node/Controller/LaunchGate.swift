@@ -11,7 +11,6 @@
 
 import Base
 import ClusterState
-import ClusterState
 import Doctor
 import Planning
 import Profiles
@@ -48,22 +47,17 @@ struct LaunchGate: Equatable, Sendable {
     var obstacles: [GateFinding]? { findings?.filter { $0.effect == .blocks } }
 }
 
-/// Examinations for a group found that a node cannot run a rank.
-struct Unfitness: Sendable {
+/// A series of examinations that have kept a group from starting while it had one node.
+struct Blockage: Sendable {
     struct Key: Hashable, Sendable {
         let group: GroupName
         let node: NodeID
+        /// Whether the findings were about this node alone.
+        let blamesNode: Bool
     }
 
-    /// When the current series of such findings began.
-    var since: Instant
-    /// When the last such finding was made.
-    var seenAt: Instant
-    /// The revision in force at that time.
-    var revision: UInt64 = 0
-
-    /// Whether the series goes on. The gate repeats an examination with errors in each interval.
-    func isCurrent(_ cluster: ClusterKnowledge) -> Bool {
-        cluster.now - seenAt <= cluster.configuration.gateInterval * 3
-    }
+    let revision: UInt64
+    let since: Instant
+    /// When the last such examination ended.
+    let seenAt: Instant
 }

@@ -23,7 +23,7 @@ struct MemberAdmission: ClusterReader {
             .invite(let node, _) where hasNoRoom(for: node):
             return .rosterFull(limit: Self.rosterLimit)
         case .add(let node):
-            if state.holds(.admit(node)) != nil { return nil }
+            if state.holds(.members(order)) != nil { return nil }
             return state.reasonNotToAdmit(node).map { .state($0) }
         case .invite(let node, _):
             return state.reasonNotToAdmit(node, hasToken: true).map { .state($0) }
@@ -31,7 +31,7 @@ struct MemberAdmission: ClusterReader {
             guard state.roster.knownNode(node) == nil else { return nil }
             return Refusal(unknown: node, among: known)
         case .remove(let node, let isForced):
-            if state.holds(.removeNode(node)) != nil { return nil }
+            if state.holds(.members(order)) != nil { return nil }
             if let refusal = Refusal(unknown: node, among: known) { return refusal }
             guard known.count > 1 else { return .state(.lastNode(node)) }
             return objection(toVotesWithout: node, consensus)

@@ -3,6 +3,7 @@
 import Base
 import CBOR
 import ClusterState
+import Consensus
 import Membership
 import Planning
 import Profiles
@@ -11,46 +12,49 @@ import WireProtocol
 
 /// Checks an order before it is proposed.
 struct OrderAdmission: ClusterReader {
+    let cluster: ClusterKnowledge
     let nodes: SchedulerInput
-    let facts: RolloutFacts
-
-    var cluster: ClusterKnowledge { nodes.cluster }
 
     /// Why this leader cannot propose an order. Nil if it can.
-    func refusal(of action: Command.Action) -> Refusal? {
-        if let refusal = flaw(of: action) { return refusal }
-        guard case .cordon(let node, .drain, _) = action else { return nil }
-        return noSpare(for: action, stuck: preview(of: [.cordon(node, .drain)]).stuck)
+    func refusal(of order: Order, _ consensus: Raft) -> Refusal? {
+        if case .members(let change) = order,
+            let refusal = MemberAdmission(cluster: cluster).refusal(of: change, consensus)
+        {
+            return refusal
+        }
+        if let refusal = flaw(of: order) { return refusal }
+        guard case .cordon(let node, .drain, _) = order else { return nil }
+        return noSpare(for: order, stuck: preview(of: [.cordon(node, .drain)]).stuck)
     }
 
     /// The preview of orders that are given together, or why one of them would be refused.
-    func answer(previewing orders: [Command.Action]) -> PeerAnswer {
+    func answer(previewing orders: [Order]) -> PeerAnswer {
         if let refusal = orders.lazy.compactMap(flaw).first { return .refused(refusal) }
         let preview = preview(of: orders)
         let refusal = orders.lazy.compactMap { noSpare(for: $0, stuck: preview.stuck) }.first
         return refusal.map { .refused($0) } ?? .document(Document(preview))
     }
 
-    private func flaw(of action: Command.Action) -> Refusal? {
+    private func flaw(of order: Order) -> Refusal? {
 
-        if let error = action.validationError { return .state(.invalid(error)) }
-        return switch action {
+        if let error = order.validationError { return .state(.invalid(error)) }
+        return switch order {
         case .cordon(let node, _, _), .uncordon(let node): Refusal(unknown: node, among: members)
         case .scale(let counts, _):
-            tooLarge(action, limitBytes: 2000) ?? state.refusal(toScale: counts).map { .state($0) }
+            tooLarge(order, limitBytes: 2000) ?? state.refusal(toScale: counts).map { .state($0) }
                 ?? state.deployment(scaledTo: counts).flatMap { notAllowed($0) ?? mismatch(of: $0) }
         case .apply(let deployment, _):
-            tooLarge(action, limitBytes: 256 << 10) ?? notAllowed(deployment)
+            tooLarge(order, limitBytes: 256 << 10) ?? notAllowed(deployment)
                 ?? mismatch(of: deployment)
-        case .record, .admit, .invite: tooLarge(action, limitBytes: 2000)
+        case .record, .members: tooLarge(order, limitBytes: 2000)
         case .restart(let group, _), .stop(let group?, _), .start(let group?): unknown(group)
         default: nil
         }
     }
 
-    /// Limits the size of an order, because every node keeps the last orders in its memory and in its snapshot.
-    private func tooLarge(_ action: Command.Action, limitBytes: Int) -> Refusal? {
-        let bytes = action.encoded.count
+    /// Limits the size of an order, because every node keeps the last deployments and events in its memory and in its snapshot.
+    private func tooLarge(_ order: Order, limitBytes: Int) -> Refusal? {
+        let bytes = order.encoded.count
         return bytes > limitBytes ? .tooLarge(bytes: bytes, limit: limitBytes) : nil
     }
 
@@ -58,11 +62,12 @@ struct OrderAdmission: ClusterReader {
         configuration.allowance.objection(to: deployment, on: local).map { .notAllowed($0) }
     }
 
-    /// Refuses a deployment whose plan is invalid, or in which a group does not fit that is new or fits now.
+    /// Refuses a deployment with too many decode ranks or an invalid plan, or in which a group does not fit that is new or fits now.
     func mismatch(of deployment: Deployment) -> Refusal? {
         guard let plan = state.plan else { return nil }
-        let next = Scheduler.schedule(deployment, on: nodes.candidates(), keeping: nodes.holdings)
-        if let error = Command.Action.plan(next).validationError { return .state(.invalid(error)) }
+        if let refusal = Refusal(decodeRanksOf: deployment.profile, in: state) { return refusal }
+        let next = nodes.plan(for: deployment)
+        if let error = next.validationError { return .state(.invalid(error)) }
         // A fallback may end for any deployment that can serve.
         let missing = nodes.holdings.missingRoles(in: next, of: deployment.profile)
         return next.unplaced.first {
@@ -78,22 +83,12 @@ struct OrderAdmission: ClusterReader {
         return .unknownName(.group, group.name, known: known)
     }
 
-    /// What orders would do. The preview assumes that the launch gate finds nothing, and that the routers follow.
-    func preview(of orders: [Command.Action]) -> Preview {
-        var ideal = RolloutFacts()
-        ideal.addressHolder = facts.addressHolder
-        ideal.hasFixedWorkers = { [facts, state] router in
-            state.groups.contains { $0.name.role == .router && facts.hasFixedWorkers($0) }
-        }
-        ideal.answers = { [facts, state] in
-            state.record(of: $0.id)?.hasServed != true || facts.answers($0) != false
-        }
-        return Preview(of: orders, in: state, ideal, candidates: nodes.candidates(in:))
-    }
+    /// What orders would do.
+    private func preview(of orders: [Order]) -> Preview { Preview(of: orders, in: nodes) }
 
     /// Refuses a drain before anything moves if no other node can take a rank.
-    private func noSpare(for action: Command.Action, stuck: [GroupName]) -> Refusal? {
-        guard case .cordon(let node, .drain, _) = action else { return nil }
+    private func noSpare(for order: Order, stuck: [GroupName]) -> Refusal? {
+        guard case .cordon(let node, .drain, _) = order else { return nil }
 
         let left = state.ranks(of: node).filter { stuck.contains($0.group) }
         guard let plan = state.plan, !left.isEmpty else { return nil }
@@ -107,5 +102,25 @@ extension Refusal {
         let known = nodes.map(\.node.name)
         guard !known.contains(node.name) else { return nil }
         self = .unknownName(.node, node.name, known: known)
+    }
+
+    /// Nil if the running MemFabric can connect the decode ranks of the profile, or if as many are ordered already.
+    init?(decodeRanksOf profile: Profile, in state: ReplicatedState) {
+        let ranks = profile.decodeRanks
+        guard ranks > state.deployment?.profile.decodeRanks ?? 0,
+            let rule = state.running.compactMap(\.pairing.rule).first(where: {
+                ranks > $0.decodeRankLimit ?? Int.max
+            }), let limit = rule.decodeRankLimit
+        else { return nil }
+        self = .tooManyDecodeRanks(ranks, limit: limit, memfabric: rule.version)
+    }
+}
+
+extension Profile {
+    /// MemFabric counts one rank for each device.
+    fileprivate var decodeRanks: Int {
+        guard let decode = role(.decode) else { return 0 }
+        let devices = (0..<decode.groups).map { decode.devices.devices(ofGroup: $0).count }
+        return decode.nodes * devices.reduce(0, +)
     }
 }

@@ -18,72 +18,46 @@ struct RosterReconciler: Sendable {
     /// When to compare the participants with the roster again even if nothing happened.
     private(set) var nextDeadline: Instant?
 
-    mutating func reconcile(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
-        noteMembers(cluster, steps: &steps)
-        reconcileParticipants(cluster, steps: &steps)
-        reconcileKeys(cluster, steps: &steps)
-    }
-
     /// Raft refused a change. A node whose log is behind needs time to catch up.
     mutating func changeRefused(at now: Instant) { nextDeadline = now + .seconds(1) }
 
-    /// Proposes to record that this node leads, and which nodes joined or were lost. Each fact is proposed only if the
-    /// agreed state lacks it, so the next leader does not record it again.
-    private func noteMembers(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
-        if cluster.state.electedTerm < cluster.term.value {
-            steps.propose(
-                .elected(cluster.local, term: cluster.term.value, unasked: unasked),
-                about: .election)
+    /// Records that this node leads, which nodes are there, and their keys.
+    func recordMembers(_ cluster: ClusterKnowledge, in next: inout ReplicatedState) {
+        let (stamp, known) = (Stamp(cluster.wall), Set(next.present))
+        next.elected(cluster.local, term: cluster.term.value, unasked: unasked, stamp)
+        next.notePresence(
+            joined: cluster.view.contacts.names.filter {
+                !known.contains($0) && cluster.absentSince($0) == nil
+            },
+            lost: next.present.filter { cluster.absentSince($0) != nil }, stamp)
+        // The first roster comes from the configuration file. The wait for absent nodes is limited.
+        if !next.roster.isAgreed,
+            cluster.configuration.nodes.allSatisfy({ cluster.absentSince($0.node) == nil })
+                || cluster.now >= cluster.reportTimes.since + cluster.timing.planGrace
+        {
+            next.initializeRoster(cluster.configuration.nodes)
         }
-        let known = Set(cluster.state.present)
-        let joined = cluster.view.contacts.names.filter {
-            !known.contains($0) && cluster.absentSince($0) == nil
+        guard !cluster.view.nodes.keys.isEmpty else { return }
+        let keyed = next.roster.entries.compactMap { entry -> KeyedNode? in
+            guard let key = cluster.view.nodes.keys[entry.node.node], entry.credential.awaits(key)
+            else { return nil }
+            return KeyedNode(entry.node.node, key: key)
         }
-        let lost = cluster.state.present.filter { cluster.absentSince($0) != nil }
-        if !lost.isEmpty {
-            steps.propose(.lost(lost), about: .members)
-        } else if !joined.isEmpty {
-            steps.propose(.joined(joined.sorted()), about: .members)
-        }
+        if !keyed.isEmpty { next.identify(keyed, stamp) }
     }
 
-    private mutating func reconcileParticipants(_ cluster: ClusterKnowledge, steps: inout StepQueue)
-    {
+    mutating func reconcileParticipants(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
         guard !steps.inFlight.contains(.participants) else { return }
         if let due = nextDeadline {
             guard due <= cluster.now else { return }
             nextDeadline = nil
         }
-        guard cluster.state.roster.isAgreed else { return initializeRoster(cluster, steps: &steps) }
+        guard cluster.state.roster.isAgreed else { return }
         guard cluster.view.hasRecordedParticipants else { return steps.change(.record) }
         guard cluster.view.participants == cluster.view.agreedParticipants else { return }
         if let step = VoterChanges(cluster: cluster).next { steps.change(step) }
     }
 
-    /// Proposes the first roster from the configuration files. The wait for absent nodes is limited.
-    private mutating func initializeRoster(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
-        let others = cluster.configuration.nodes.map(\.node).filter { $0 != cluster.local }
-        let isComplete = others.allSatisfy { cluster.absentSince($0) == nil }
-        guard isComplete || cluster.now >= cluster.reportTimes.since + cluster.timing.planGrace
-        else {
-            nextDeadline = cluster.now + cluster.configuration.reportInterval
-            return
-        }
-        steps.propose(.initializeRoster(cluster.configuration.nodes), about: .roster)
-    }
-
-    /// Records the keys of the nodes that have joined.
-    private func reconcileKeys(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
-        guard !cluster.view.nodes.keys.isEmpty else { return }
-        let joined = cluster.state.roster.entries.compactMap { entry -> KeyedNode? in
-            guard let key = cluster.view.nodes.keys[entry.node.node], entry.credential.awaits(key)
-            else {
-                return nil
-            }
-            return KeyedNode(entry.node.node, key: key)
-        }
-        if !joined.isEmpty { steps.propose(.identify(joined), about: .keys) }
-    }
 }
 
 /// Compares the participants with the roster.
@@ -139,8 +113,8 @@ private struct VoterChanges: ClusterReader {
 extension ReplicatedState {
     /// The running group in which the node holds a rank.
     func runningGroup(on node: NodeID) -> (group: GroupName, rank: NodeRank)? {
-        for record in runningGenerations {
-            if let rank = record.launched?.rank(of: node) { return (record.name, rank) }
+        for instance in running {
+            if let rank = instance.rank(on: node) { return (instance.name, rank) }
         }
         return nil
     }

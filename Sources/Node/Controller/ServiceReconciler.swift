@@ -16,20 +16,21 @@ struct ServiceReconciler: Sendable {
     /// When this leader last saw the recorded level.
     private var confirmedAt: Instant?
 
-    mutating func reconcile(
-        _ cluster: ClusterKnowledge, conditions: Conditions, steps: inout StepQueue
-    ) {
+    typealias Record = (service: Service, capacity: [RoleCapacity], since: WallTime)
+
+    /// What must be recorded now.
+    mutating func reconcile(_ cluster: ClusterKnowledge, conditions: Conditions) -> Record? {
         nextDeadline = nil
         let (now, recorded) = (cluster.now, cluster.state.service.current)
         let judge = ServiceJudge(cluster.view) {
-            cluster.state.serves($0) { conditions[$0]?.serves }
+            cluster.state.serves($0) { conditions[$0]?.answers ?? .unknown }
         }
-        guard let service = judge.service, !steps.inFlight.contains(.service) else { return }
+        guard let service = judge.service else { return nil }
         let level = recorded?.level ?? .notServing
         if service.level == level { confirmedAt = now }
         guard service != recorded else {
             pending = nil
-            return
+            return nil
         }
         let continues =
             service.level == level
@@ -39,7 +40,7 @@ struct ServiceReconciler: Sendable {
         let due = recorded == nil || level.isWorse(than: service.level) ? seen : seen + Self.delay
         guard due <= now else {
             nextDeadline = due
-            return
+            return nil
         }
         var since = cluster.wall + (seen - now)
         if service.level.isWorse(than: level), let failedAt = judge.failedAt {
@@ -47,6 +48,6 @@ struct ServiceReconciler: Sendable {
             let earliest = confirmedAt.map { cluster.wall + ($0 - now - cluster.timing.stableView) }
             since = min(since, max(failedAt, earliest ?? failedAt))
         }
-        steps.propose(.service(service, judge.capacity, since: since), about: .service)
+        return (service, judge.capacity, since)
     }
 }

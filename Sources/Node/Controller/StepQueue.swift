@@ -3,12 +3,14 @@
 import Base
 import ClusterState
 import Consensus
+import WireProtocol
 
 /// The steps that the node has not taken yet, and the proposals that are not settled yet.
 struct StepQueue: Sendable {
     /// An action that the controller asks its node to take.
     enum Step: Sendable {
-        case propose(Command.Action, about: ProposalSubject)
+        /// Commits the next state. The answer is for the operator whose order it carries out.
+        case commit(ReplicatedState, answering: (Recipient, PeerAnswer)?)
         case change(ParticipantsChange)
         case handOver(to: NodeID)
         case act(NodeAction)
@@ -18,10 +20,9 @@ struct StepQueue: Sendable {
     /// The subjects of the proposals under way. They prevent a second proposal about the same subject.
     private(set) var inFlight: Set<ProposalSubject> = []
 
-    mutating func propose(_ action: Command.Action, about subject: ProposalSubject) {
-        guard !inFlight.contains(subject), action.validationError == nil else { return }
-        inFlight.insert(subject)
-        steps.append(.propose(action, about: subject))
+    mutating func commit(_ next: ReplicatedState, answering order: (Recipient, PeerAnswer)? = nil) {
+        inFlight.insert(.state)
+        steps.append(.commit(next, answering: order))
     }
 
     mutating func change(_ change: ParticipantsChange) {

@@ -28,10 +28,11 @@ struct ViewPublisher: Sendable {
         _ cluster: ClusterKnowledge, conditions: Conditions, steps: inout StepQueue
     ) {
         let (now, configuration) = (cluster.now, cluster.configuration)
-        let view = LeaderView(
+        var view = LeaderView(
             groups: conditions.all,
             reports: awaitedReports(cluster), voters: cluster.view.votersHere.count,
             settings: configuration.settings)
+        view.digest = cluster.view.agreed.digest
         shownView = view
         if view != lastView { nextDeadline = min(nextDeadline, max(now, nextViewAt)) }
         guard nextDeadline <= now else { return }
@@ -46,11 +47,8 @@ struct ViewPublisher: Sendable {
 
     /// The reports of the nodes with rank 0 of an ending group. Other ranks wait for them (Worker/StopOrder.swift).
     private func awaitedReports(_ cluster: ClusterKnowledge) -> [NodeReport] {
-        let masters = (cluster.state.groups + cluster.state.predecessors).compactMap {
-            record -> NodeID? in
-            guard case .ended(let cause) = record.phase, cause.leavesEngineSound else { return nil }
-            return record.launched?.ranks.first?.node
-        }
+        let masters = cluster.state.instances.filter { $0.endReason?.leavesEngineSound ?? false }
+            .map { $0.nodes[0] }
         return masters.uniqued.compactMap { cluster.reports[$0].map(cluster.view.relevantPart) }
     }
 }

@@ -4,8 +4,8 @@
 
 import Base
 import CBOR
-public import ClusterState
-public import Consensus
+import ClusterState
+import Consensus
 import WireProtocol
 
 /// The nodes that a node communicates with.
@@ -64,24 +64,4 @@ struct Contacts: Equatable, Sendable {
 
     /// The names of the members.
     var names: [NodeID] { members.map(\.node) }
-}
-
-extension Roster {
-    /// The roster on a disk, as if every entry there were committed.
-    public init(on disk: DurableState) {
-        let restored = disk.snapshot.flatMap { try? ReplicatedState(decoding: $0.state) }
-        var state = restored ?? ReplicatedState()
-        for entry in disk.entries {
-            guard case .command(let bytes) = entry.payload,
-                let command = try? Command(decoding: bytes)
-            else { continue }
-            switch command.action {
-            case .initializeRoster, .admit, .removeNode, .setVoter, .recoverAlone, .identify,
-                .invite, .uninvite, .revoke:
-                state.apply(command)
-            default: break
-            }
-        }
-        self = state.roster
-    }
 }

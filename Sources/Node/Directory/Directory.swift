@@ -118,7 +118,9 @@ struct Directory: NodePart, Sendable {
         }
         compareLogs()
         refreshContacts()
-        if compared != (state.revision, state.revisions.last?.time) { compareDeployments() }
+        if compared != (state.revision, state.revisions.last?.time) {
+            compareDeployment(with: state)
+        }
         defer { changes.removeAll(keepingCapacity: true) }
         actions += self.actions
         self.actions.removeAll(keepingCapacity: true)

@@ -16,7 +16,7 @@ extension Directory {
     }
 
     /// Compares the deployment in the file with the agreed one. This takes milliseconds.
-    mutating func compareDeployments() {
+    mutating func compareDeployment(with state: ReplicatedState) {
         let changes =
             state.wantedRevision.map { configuration.deployment.changes(from: $0.deployment) } ?? []
         let named = changes.prefix(4).map(\.setting)

@@ -141,7 +141,7 @@ extension Directory {
         var fences: [RosterUpdate.Fence] = []
         if !isForMembers {
             fences = state.groups.map { record in
-                let running = state.runningGenerations.filter { $0.name == record.name }.map(
+                let running = state.running.filter { $0.name == record.name }.map(
                     \.generation
                 ).min()
                 return RosterUpdate.Fence(

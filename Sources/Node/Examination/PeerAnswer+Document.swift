@@ -1,6 +1,7 @@
 // The results of questions travel as documents.
 
 public import Base
+import ClusterState
 public import WireProtocol
 
 extension PeerAnswer {

@@ -13,13 +13,13 @@ extension Requests {
     ) -> [Output] {
         let forLeader: PeerRequest
         switch request {
-        case .propose(let action): forLeader = .propose(Command(action, at: view.wall))
+        case .propose(let order): forLeader = .propose(order)
         case .members(.revoke(let node)):
             if let refusal = view.refusal(toRevoke: node) {
                 return [.act(.answer(id, .refused(refusal)))]
             }
-            forLeader = .members(.revoke(node))
-        case .members(let order): forLeader = .members(order)
+            forLeader = .propose(.members(.revoke(node)))
+        case .members(let order): forLeader = .propose(.members(order))
         case .preview(let orders): forLeader = .preview(orders)
         case .confirm: forLeader = .confirm
         case .inventory(let node): forLeader = .inventory(node)
@@ -107,7 +107,7 @@ extension PeerRequest {
     /// Whether the request may change something even if no answer arrives.
     var isOrder: Bool {
         switch self {
-        case .propose, .members, .examine(.inject, _): true
+        case .propose, .examine(.inject, _): true
         case .log, .examine, .inventory, .confirm, .preview: false
         }
     }

@@ -31,6 +31,8 @@ struct Requests: Sendable {
     private struct Proposal: Sendable {
         let id: ProposalID
         let origin: Origin
+        /// The operator whose order it carries out, and the answer for the case that it is committed.
+        let order: (asker: Recipient, answer: PeerAnswer)?
         var index: LogIndex?
         var term: Term?
     }
@@ -154,9 +156,11 @@ struct Requests: Sendable {
 
     // MARK: - Proposals and reads
 
-    mutating func newProposal(for origin: Origin) -> ProposalID {
+    mutating func newProposal(for origin: Origin, answering order: (Recipient, PeerAnswer)? = nil)
+        -> ProposalID
+    {
         lastNumber += 1
-        proposals.append(Proposal(id: ProposalID(lastNumber), origin: origin))
+        proposals.append(Proposal(id: ProposalID(lastNumber), origin: origin, order: order))
         return ProposalID(lastNumber)
     }
 
@@ -185,17 +189,15 @@ struct Requests: Sendable {
         }
     }
 
-    /// Whether an operator waits for the result of this entry.
-    func isAwaited(_ entry: LogEntry) -> Bool {
-        proposals.contains { if case .asker = $0.origin { $0.index == entry.index } else { false } }
-    }
-
-    /// The entry is committed with this result. A proposal with its index and another term is lost.
-    mutating func committed(_ entry: LogEntry, _ result: PeerAnswer) -> [Output] {
+    /// The entry is committed. A proposal with its index and another term is lost.
+    mutating func committed(_ entry: LogEntry, hasEffect: Bool) -> [Output] {
         settle { proposal in
             guard proposal.index == entry.index else { return nil }
-            guard proposal.term != entry.term else { return result }
-            return .refused(.deposed(mayBeAgreed: false))
+            guard proposal.term == entry.term, hasEffect || proposal.origin != .controller(.state)
+            else {
+                return .refused(.deposed(mayBeAgreed: false))
+            }
+            return proposal.order?.answer ?? .accepted(.done)
         }
     }
 
@@ -218,6 +220,7 @@ struct Requests: Sendable {
         for proposal in proposals {
             guard let result = result(proposal) else { continue }
             proposals.removeAll { $0.id == proposal.id }
+            if let asker = proposal.order?.asker { outputs += answer(asker, result) }
             switch proposal.origin {
             case .asker(let recipient): outputs += answer(recipient, result)
             case .controller(let subject):

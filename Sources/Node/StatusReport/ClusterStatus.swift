@@ -125,10 +125,24 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var fileDifferences: String?
         /// Nil if no operator has cordoned the node.
         public var cordon: Cordon?
+        /// Whether it is present, has no cordon and has no rank of an engine.
+        public var isSpare = false
+        public var taints: [Taint] = []
         /// The last inventory digest of the node. It arrives by gossip, without a leader. Nil if none has arrived yet.
         public var inventory: InventoryDigest?
         /// Nil unless the node is a spare that keeps the weights in its page cache.
         public var cachedWeights: CachedWeights?
+    }
+
+    /// A reason to keep ranks away from a node.
+    public struct Taint: Codable, Hashable, Sendable {
+        public enum Cause: String, Codable, Sendable { case order, losses, failures, gate }
+
+        public var cause: Cause
+        public var effect: ClusterState.Taint.Effect
+        public var why: String
+        /// Nil if it lasts until an operator removes it, or while its node is away.
+        public var until: WallTime?
     }
 
     public struct Group: Codable, Hashable, Sendable {
@@ -293,5 +307,18 @@ extension ClusterStatus.Rank.State {
             case .failed: .exited
             case .stopped: .stopped
             }
+    }
+}
+
+extension ClusterStatus.Taint {
+    init(_ taint: ClusterState.Taint) {
+        let cause: Cause =
+            switch taint.cause {
+            case .order: .order
+            case .losses: .losses
+            case .failures: .failures
+            case .gate: .gate
+            }
+        self.init(cause: cause, effect: taint.effect, why: taint.cause.text, until: taint.until)
     }
 }

@@ -29,13 +29,21 @@ extension StatusReport {
         let record = state.record(of: name)
         var judgement = judgement(of: record)
         let condition = judgement.condition
-        if condition == .ready, record.traffic == .pending {
+        let latest = state.instance(record.id)
+        if condition == .ready, latest?.isPending ?? false {
             judgement.condition = .starting
             judgement.why = "it has loaded, and waits \(GroupWait.admission.text)"
         }
-        let answers = judgement.availability.serving
-        judgement.availability.serving = state.serves(name) {
-            $0.retirement == nil ? answers : consensus.hasQuorum ? summary(of: $0)?.serves : nil
+        let answers = Answer(published: judgement.availability.serving)
+        judgement.availability.serving =
+            state.serves(name) {
+                !$0.isRetired
+                    ? answers
+                    : consensus.hasQuorum ? summary(of: $0)?.answers ?? .unknown : .unknown
+            }.published
+        // A node that is behind may not know the instance that serves.
+        if !view.agreed.isCaughtUp, judgement.availability.serving == false {
+            judgement.availability.serving = answers.published
         }
         let shown = state.shownGroup(name)
         let ledger = state.restartLedger
@@ -50,7 +58,7 @@ extension StatusReport {
             lastFailure: record.lastFailure.map { failure in
                 var shown = ClusterStatus.Failure(failure)
                 if record.failures > 0, failure.cause.isFailure {
-                    shown.restartRule = state.restartRule(of: record).sentence
+                    shown.restartRule = state.restartRule(of: name).sentence
                 }
                 return shown
             },
@@ -75,13 +83,15 @@ extension StatusReport {
     private func rankStatus(
         of group: Assignment, _ record: GroupRecord, _ condition: GroupCondition
     ) -> [ClusterStatus.Rank] {
-        group.ranks.enumerated().map { index, planned in
-            let shard = record.shard(NodeRank(index))
+        let servesSince = state.instance(record.id)?.servesSince
+        return group.ranks.enumerated().map { index, planned in
+            let shard = ShardID(
+                group: record.name, generation: record.generation, rank: NodeRank(index))
             let reported = self.report(of: planned.node)?[shard]
             let isKnown = hasCurrentReport(of: planned.node)
             // The rank may still run, because no report says that it has ended.
             let hasEnded = reported?.state.isOver == true
-            let isUnwatched = !isKnown && record.phase == .running && !hasEnded
+            let isUnwatched = !isKnown && record.hasCurrent && !hasEnded
             guard let report = reported, !isUnwatched else {
                 return ClusterStatus.Rank(
                     rank: index, node: planned.node.name,
@@ -93,16 +103,17 @@ extension StatusReport {
             let takesPart =
                 report.state == .loading
                 && (condition == .ready
-                    || [.degraded, .down].contains(condition) && record.hasServed)
+                    || [.degraded, .down].contains(condition) && record.hasCurrent
+                        && servesSince != nil)
             // A restarted agent only knows when it found the engine again. The ledger knows since when the group
             // serves.
             let isReady = takesPart || report.state == .ready
-            let served = isReady ? record.servesSince : nil
+            let served = isReady ? servesSince : nil
             let since = served.map { takesPart ? $0 : min($0, report.since) } ?? report.since
             // If rank 0 does not answer, this rank has the reason.
             let hinders =
                 takesPart && condition != .ready && report.reason != nil
-                && leaderView[record.name]?.serves != true
+                && leaderView[record.name]?.answers != .yes
             let state = hinders ? .unresponsive : takesPart ? .ready : report.state
             let progress = takesPart ? nil : report.progress
             let failing =
@@ -134,7 +145,8 @@ extension StatusReport {
     private func judgement(of record: GroupRecord) -> GroupJudgement {
         guard let summary = summary(of: record) else { return unseen(record) }
         let availability = ClusterStatus.Availability(
-            serving: summary.serves, ageSeconds: view.leaderViewAt.map { (now - $0).inSeconds },
+            serving: summary.answers.published,
+            ageSeconds: view.leaderViewAt.map { (now - $0).inSeconds },
             isStale: !consensus.hasQuorum, nextLaunch: summary.launchAt,
             needsOperator: summary.needsOperator,
             unplaced: state.plan?.unplaced(record.name) != nil
@@ -150,13 +162,13 @@ extension StatusReport {
 
     private func unseen(_ record: GroupRecord) -> GroupJudgement {
         let (condition, why): (GroupCondition, String) =
-            switch record.phase {
-            case .idle: (.waiting, "for the leader")
-            case .running: (.starting, "not seen by a leader yet")
-            case .ended(let cause): (.stopping, cause.reason.text)
-            case .failed(let cause): (.failed, cause.reason.text)
+            switch record.lastEnd {
+            case nil:
+                record.hasCurrent
+                    ? (.starting, "not seen by a leader yet") : (.waiting, "for the leader")
+            case let reason?: (record.isGivenUp ? .failed : .stopping, reason.text)
             }
-        let isDown = view.agreed.isCaughtUp && record.phase != .running
+        let isDown = view.agreed.isCaughtUp && !record.hasCurrent
         return GroupJudgement(
             condition: condition, why: why,
             availability: .init(serving: isDown ? false : nil, isStale: !consensus.hasQuorum))
@@ -167,17 +179,17 @@ extension StatusReport {
         _ judgement: inout GroupJudgement, _ record: GroupRecord, _ summary: GroupSummary
     ) {
         judgement.availability.nextLaunch = nil
-        guard record.phase == .running else { return }
+        guard let current = state.current(of: record.name) else { return }
         let age = view.leaderViewAt.map { (now - $0).wholeSeconds } ?? "some time"
         judgement.availability.serving = nil
-        if let own = ownReport[record.shard(.master)],
+        if let own = ownReport[current.shard(.master)],
             own.state == .ready || own.state == .unresponsive
         {
             judgement.availability.serving = own.isHealthy
             judgement.why =
                 own.reason.map { "rank 0 \($0.text)" }
                 ?? "rank 0 is here and answers; no leader checks the group"
-        } else if summary.serves == true {
+        } else if summary.answers == .yes {
             let why = summary.servesDegraded ? "\(summary.text); " : ""
             judgement.why = "\(why)it answered \(age) ago, not checked now"
         } else {

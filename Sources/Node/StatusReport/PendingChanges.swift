@@ -35,14 +35,13 @@ extension StatusReport {
     /// The rollout under way. Every node can compute it. Nil if everything runs as ordered.
     var rollout: RolloutProgress? {
         guard let deployment = state.deployment, let plan = state.plan else { return nil }
-        let names = plan.names + (state.groups + state.predecessors).map(\.name)
-        let pending = names.uniqued.filter { name in
-            let record = state.record(of: name)
-            return record.phase == .running
-                && (record.revision != state.revision || record.traffic == .pending
-                    || state.change(of: record) != nil)
-                || state.predecessors.contains { $0.name == name }
-        }
+        let changing = state.instances.filter {
+            $0.isRetired
+                || $0.isRunning
+                    && ($0.revision != state.revision || $0.isPending
+                        || state.change(of: $0) != nil)
+        }.map(\.name)
+        let pending = (plan.names + changing).uniqued.filter(changing.contains)
         guard !pending.isEmpty else { return nil }
         let held = pending.compactMap { name -> (group: GroupName, wait: GroupWait)? in
             guard case .serving(let wait?, _) = summary(of: state.record(of: name))?.reason else {
@@ -52,15 +51,15 @@ extension StatusReport {
         }
         // Other groups may be down for their own reasons.
         let down = plan.groups.map(\.name).filter { name in
-            state.isWanted(name) && !state.record(of: name).takesTraffic
+            state.isWanted(name) && !(state.current(of: name)?.takesTraffic ?? false)
                 && (pending.contains(name) || held.contains { $0.wait == .service(of: name) })
         }.map(wait(for:))
         let blocked = held.first { [.interruption, .spare].contains($0.wait) }
         return RolloutProgress(
             profile: deployment.profile.name, pending: pending,
             wait: gateWait(among: pending) ?? down.first(where: \.needsOperator) ?? down.first
-                ?? (state.predecessors.isEmpty ? blocked.map { .nodes($0.group, $0.wait) } : nil),
-            predecessors: state.predecessors.map { ClusterStatus.Predecessor($0) })
+                ?? (state.retired.isEmpty ? blocked.map { .nodes($0.group, $0.wait) } : nil),
+            predecessors: state.retired.map { ClusterStatus.Predecessor($0) })
     }
 
     /// Nil unless the revision in force has undone a change.
@@ -82,10 +81,11 @@ extension StatusReport {
     }
 
     private func wait(for group: GroupName) -> RolloutProgress.Wait {
-        guard case .failed(let cause) = state.record(of: group).phase else {
+        let record = state.record(of: group)
+        guard record.isGivenUp, let reason = record.lastEnd else {
             return .service(of: group)
         }
-        return .failure(group, cause.reason)
+        return .failure(group, reason)
     }
 
     // MARK: - Drained nodes
@@ -96,10 +96,10 @@ extension StatusReport {
         guard cordon.isDraining else { return .cordoned }
         let left = state.ranks(of: node).filter {
             // A forced drain ends a rank even if no other node can take it.
-            cordon.kind != .force || state.record(of: $0.group).phase == .running
+            cordon != .force || state.record(of: $0.group).hasCurrent
         }
         let runsNothing = report(of: node)?.shards.allSatisfy(\.state.isOver) == true
-        let hasPredecessor = state.predecessors.contains { $0.launched?.rank(of: node) != nil }
+        let hasPredecessor = state.retired.contains { $0.has(node) }
         return left.isEmpty && runsNothing && !hasPredecessor ? .drained : .draining
     }
 }
@@ -114,11 +114,15 @@ extension RolloutProgress.Wait {
 }
 
 extension ClusterStatus.Predecessor {
-    fileprivate init(_ record: GroupRecord) {
+    fileprivate init(_ old: Instance) {
+        let state: State =
+            switch old.stage {
+            case .serving: .serving
+            case .withdrawn, .draining: .finishing
+            case .loading, .testing, .ended: .stopping
+            }
         self.init(
-            group: record.name.name, generation: record.generation.value,
-            nodes: record.launched?.nodes.map(\.name) ?? [],
-            state: record.takesTraffic
-                ? .serving : record.retirement == nil ? .stopping : .finishing)
+            group: old.name.name, generation: old.generation.value, nodes: old.nodes.map(\.name),
+            state: state)
     }
 }

@@ -44,7 +44,7 @@ extension StatusReport {
     /// Whether requests are answered. A restarted agent does not know the groups until a leader has contacted it.
     func serving(_ judge: ServiceJudge) -> Bool? {
         guard view.agreed.isCaughtUp else { return nil }
-        guard judge.capacity.isEmpty else { return judge.answers }
+        guard judge.capacity.isEmpty else { return judge.answers.published }
         // After the loss of all disks, engines may serve that no plan contains yet.
         return view.knownReports.flatMap(\.shards).contains { !$0.state.isOver } ? nil : false
     }
@@ -72,10 +72,10 @@ extension StatusReport {
     }
 
     private var failedRequests: UInt64? {
-        let counts = state.groups.filter { $0.phase == .running }.compactMap { record -> UInt64? in
-            guard let node = record.launched?.nodes.first, hasCurrentReport(of: node),
+        let counts = state.current.compactMap { instance -> UInt64? in
+            guard let node = instance.nodes.first, hasCurrentReport(of: node),
                 let own = report(of: node)?.metrics.first(where: {
-                    $0.shard == record.shard(.master)
+                    $0.shard == instance.shard(.master)
                 }),
                 case .failedRequests(let count) = own.reading
             else { return nil }
@@ -102,20 +102,22 @@ extension StatusReport {
         guard let planned = state.plan?.group(record.name) else {
             return .waits(state.borrower(from: record.name) == nil ? .nodes : .change)
         }
-        if record.phase == .running {
+        if let current = state.current(of: record.name) {
             // The generation ends at `until` if its node or its progress does not return.
             if case .noSpare = summary?.then { return .waits(.decision) }
             // The limit of a silent host moves with each probe. Such a generation mostly ends after `stable_view`.
-            let silent = (record.launched?.nodes ?? []).filter { !view.hostAnswers($0) }.compactMap(
+            let silent = current.nodes.filter { !view.hostAnswers($0) }.compactMap(
                 absentSince
             ).min()
-            if record.hasServed, let since = silent.flatMap(view.wall(at:)) {
+            if current.hasServed, let since = silent.flatMap(view.wall(at:)) {
                 return .at(max(wall, since + timing.stableView))
             }
-            let launch = summary?.until ?? (record.hasServed ? nil : record.launchedAt)
+            let launch = summary?.until ?? (current.hasServed ? nil : current.launchedAt)
             return launch.map(Forecast.at) ?? .waits(.decision)
         }
-        if state.occupants(of: planned).contains(where: { $0.retirement != nil }) {
+        if state.occupants(of: planned).contains(where: {
+            $0.isRetired && ($0.isRunning || $0.isDraining)
+        }) {
             return .waits(.requests)
         }
         switch summary?.reason {
@@ -143,4 +145,11 @@ private enum Forecast: Comparable {
         case (.waits, _): false
         }
     }
+}
+
+extension Answer {
+    /// The documents have true, false and null.
+    var published: Bool? { self == .unknown ? nil : self == .yes }
+
+    init(published: Bool?) { self = published.map { $0 ? .yes : .no } ?? .unknown }
 }

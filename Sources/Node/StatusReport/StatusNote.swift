@@ -18,8 +18,7 @@ enum StatusNote: Hashable {
     case undone(ClusterStatus.UndoneChange)
     /// A fallback runs in place of the wanted revision.
     case fallback(profile: String, wanted: Revision)
-    case avoided(NodeID)
-    case jointRestarts(FailedLoneRestart)
+
     case transferMismatch(TransferMismatch)
     /// Only the first groups have a MemFabric that shares a store.
     case mixedMemFabric(sharing: [GroupName], others: [GroupName])
@@ -51,8 +50,8 @@ extension StatusReport {
             unasked.isEmpty ? nil : .unasked(unasked),
             consensus.onProbation.isEmpty ? nil : .onProbation(consensus.onProbation),
         ]
-        let avoided = state.avoidedNodes.filter(state.roster.contains).map(StatusNote.avoided)
-        return single.compactMap { $0 } + avoided + jointRestarts + transferNotes + nodeNotes
+
+        return single.compactMap { $0 } + transferNotes + nodeNotes
             + gateNotes
             + routerNotes + addressNotes + clockNotes + connectionProblems.map { .connection($0) }
     }
@@ -63,17 +62,9 @@ extension StatusReport {
         return .fallback(profile: running.profile.name, wanted: wanted)
     }
 
-    private var jointRestarts: [StatusNote] {
-        state.failedLoneRestarts.filter { failed in
-            state.groups.contains {
-                $0.phase == .running && $0.pairing.rule?.version == failed.memfabric
-            }
-        }.map { .jointRestarts($0) }
-    }
-
     /// The gate sees one group at a time. The launches show the versions of all groups.
     private var transferNotes: [StatusNote] {
-        let running = state.groups.filter { $0.phase == .running }
+        let running = state.current
         let mismatches = running.compactMap {
             TransferMismatch(sglang: $0.sglang, memfabric: $0.pairing.rule?.version)
         }

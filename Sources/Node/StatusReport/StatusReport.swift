@@ -1,7 +1,6 @@
 // The answer to `status`, from any node. It combines the agreed state as this node knows it, the leader's last view,
 // and this node's own shards.
 
-import Supervision
 import Ascend
 import Base
 import ClusterState
@@ -10,6 +9,7 @@ import Diagnosis
 import Membership
 import Planning
 import Profiles
+import Supervision
 import WireProtocol
 
 /// All data of a node for one answer. It is read-only.
@@ -38,7 +38,7 @@ struct StatusReport: NodePart {
         let reasons = reasons(engines, routers: routers.map(\.group))
         let all = engines + routers.map(\.group)
         let judge = ServiceJudge(view) { name in
-            all.first { $0.name == name.name }?.availability.serving
+            Answer(published: all.first { $0.name == name.name }?.availability.serving)
         }
 
         return ClusterStatus(
@@ -71,18 +71,31 @@ struct StatusReport: NodePart {
     }
 
     private var memberStatus: [ClusterStatus.Member] {
-        view.contacts.everyone.map { node in
+        let spares = spares
+        return view.contacts.everyone.map { node in
             let member = membership.member(node.node)
             let since = wall + ((member?.since ?? now) - now)
             return ClusterStatus.Member(
                 node: node.node.name, address: node.address,
                 state: member?.state ?? .dead, since: since,
                 role: role(of: node.node), fileDifferences: fileDifferences(of: node.node),
-                cordon: cordonState(of: node.node),
+                cordon: cordonState(of: node.node), isSpare: spares.contains(node.node),
+                taints: state.taints(of: node.node, at: wall).map(ClusterStatus.Taint.init),
                 inventory: member.flatMap { InventoryDigest($0.metadata) },
                 cachedWeights: hasCurrentReport(of: node.node)
                     ? report(of: node.node)?.loads.weights : nil)
         }
+    }
+
+    /// The nodes that could take a rank now, and have none. A router leaves the devices free.
+    private var spares: Set<NodeID> {
+        guard let plan = state.plan else { return [] }
+        let busy = Set(plan.groups.filter(\.role.isEngine).flatMap(\.nodes))
+        return Set(
+            members.map(\.node).filter {
+                !busy.contains($0) && !state.runsEngine(on: $0) && absentSince($0) == nil
+                    && state.cordon(of: $0) == nil
+            })
     }
 
     private func role(of node: NodeID) -> ClusterStatus.Member.Role {

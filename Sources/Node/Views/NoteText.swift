@@ -15,11 +15,9 @@ extension WallTime {
         second(of: instant, at: now).secondText
     }
 
-    /// The same time as a value. It is rounded to the second, so that a repeated message does not change when two
-    /// clocks drift.
+    /// The same time as a value.
     func second(of instant: Instant, at now: Instant) -> WallTime {
-        let time = (self + (instant - now)).millisecondsSinceEpoch
-        return WallTime(millisecondsSinceEpoch: time - (time % 1000 + 1000) % 1000)
+        (self + (instant - now)).second
     }
 }
 
@@ -107,10 +105,11 @@ extension NodeNote {
             "the logs of \(shard) cannot be read, so its progress and its failures are unknown: \(error)"
         case .failingWebhook(let name, let error):
             "the webhook \(name) fails: \(error). Correct this, then run `glm-agent notify` on \(node)"
-        case .skippedEntry(let error):
-            "an entry of the log was skipped: \(error.text). If this agent is older than the leader's, upgrade it "
-                + "and remove its directory `consensus`. Otherwise the leader that wrote the entry is faulty or "
-                + "was taken over"
+        case .unusableRows(let count, let key, let error):
+            "this agent cannot use \(count) of the agreed rows, such as \(key): \(error.text). If it is older than "
+                + "the leader, upgrade it. Otherwise the leader that wrote the row is faulty or was taken over"
+        case .differingState:
+            "the agreed state on this node differs from the leader's; it is fetching the leader's snapshot"
         }
     }
 

@@ -48,6 +48,9 @@ extension Refusal {
         case .notAllowed(let objection): objection.text
         case .doesNotFit(let group, let failure):
             "\(group) would not fit: \(failure). Nothing is changed"
+        case .tooManyDecodeRanks(let ranks, let limit, let version):
+            "the decode groups would have \(ranks) ranks, but with MemFabric \(version) a prefill rank can meet "
+                + "only \(limit). Nothing is changed"
         case .noSpare(let node, let ranks, let spares):
             "no spare can take \(ranks.text) of \(node): \(spares.text); nothing is changed. To stop "
                 + ranks.map(\.group.name).sorted().joined(separator: ", ")
@@ -107,6 +110,8 @@ extension Refusal {
             "`glm-agent events` shows whether it was done; then try again"
         case .tooLarge: "shorten its names and texts, or the profile"
         case .notAllowed: "push the present file with this entry, and then repeat this command"
+        case .tooManyDecodeRanks:
+            "use fewer decode groups, or first change to a MemFabric without this limit"
         case .rosterFull: "give the node the name of a removed node"
         case .votesNeeded(_, _, _, isRevocation: true):
             "the cluster has too few other voters: see `glm-agent recover --help`"
@@ -164,7 +169,6 @@ extension NoLeader {
 extension SenderRules.Violation {
     var text: String {
         switch self {
-        case .notAnOrder: "it asks for a command that only the leader decides on"
         case .notMember: "it gives an order, but is not a node of the cluster"
         case .reportsForAnother: "it reports for another node"
         case .notElected: "it claims to lead, but no voter follows it"

@@ -1,10 +1,10 @@
 // The sentences of the status: why the cluster is not ready, and its notes.
 
-import Planning
-import Profiles
 import Base
 import ClusterState
 import Doctor
+import Planning
+import Profiles
 import Supervision
 import WireProtocol
 
@@ -77,14 +77,8 @@ extension StatusNote {
         case .rollout(let rollout): rollout.text
         case .undone(let change): "\(change.text); more: glm-agent why \(change.group)"
         case .fallback(let profile, let wanted):
-            "the fallback \(profile) runs, because \(wanted.deployment.profile.name) did not fit on the usable nodes. "
+            "the fallback \(profile) runs, because \(wanted.deployment.profile.name) did not fit or did not start on the usable nodes. "
                 + "When the nodes are back, return with `glm-agent apply --revision \(wanted.number)`; this interrupts the service"
-        case .avoided(let node):
-            "\(node) gets a rank only if no other node can take it, because engines have failed there. "
-                + "After its repair: `glm-agent uncordon \(node)`"
-        case .jointRestarts(let failed):
-            "all groups restart when a \(failed.role.rawValue) group does, because a lone restart with MemFabric "
-                + "\(failed.memfabric) failed at \(failed.time.secondText). `glm-agent start` allows lone restarts again"
         case .transferMismatch(let mismatch): "\(mismatch.evidence): \(mismatch.remedy)"
         case .mixedMemFabric(let sharing, let others):
             "the MemFabric of \(sharing.map(\.name).joined(separator: ", ")) shares a transfer store, and that of "

@@ -3,9 +3,9 @@
 
 public import Ascend
 public import Base
+import ClusterState
 public import Doctor
 public import Planning
-import ClusterState
 public import Profiles
 import Supervision
 
@@ -125,7 +125,7 @@ extension Worker {
         let record = state.record(of: group.name)
         return ShardID(
             group: group.name,
-            generation: record.phase == .running ? record.generation : record.nextGeneration,
+            generation: record.hasCurrent ? record.generation : record.nextGeneration,
             rank: rank)
     }
 }

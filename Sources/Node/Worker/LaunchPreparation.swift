@@ -42,7 +42,7 @@ extension Worker {
 
     private mutating func launch(_ shard: ShardID, with software: InstalledSoftware) {
         guard let (group, deployment) = launchable(shard) else { return }
-        let sglang = state.record(of: shard.id)?.sglang
+        let sglang = state.instance(shard.id)?.sglang
         let hasSGLang = software.sglang == nil || sglang != nil && software.version == sglang
         guard hasSGLang, !software.lacksRouter else {
             return drive(shard, .prepared(obstacle: .softwareChanged))
@@ -57,7 +57,7 @@ extension Worker {
             var spec = try LaunchSpec.make(
                 profile: profile, modelPath: deployment.modelPath, group: group, rank: shard.rank,
                 interface: configuration.interface, sglang: software.version,
-                workers: state.record(of: shard.id)?.workers ?? [])
+                workers: state.instance(shard.id)?.workers ?? [])
             if isRehearsal { spec.selectRehearsedVersion(of: profile) }
             if group.role == .router, let address = deployment.endpoint?.address {
                 spec.floatingAddress = address
@@ -82,8 +82,8 @@ extension Worker {
     /// generation may already be agreed before this node may act on it, and a waiting shard would block it.
     private mutating func launchable(_ shard: ShardID) -> (Assignment, Deployment)? {
         guard let group = launchedGroup(of: shard),
-            let record = state.record(of: shard.id),
-            let deployment = deployment(ofRevision: record.revision),
+            let instance = state.instance(shard.id),
+            let deployment = deployment(ofRevision: instance.revision),
             deployment.profile.hasCommand(for: group)
         else {
             drive(shard, .refused(checked?.objection.map { .notAllowed($0) } ?? .superseded))

@@ -76,9 +76,9 @@ extension Worker {
     /// group out of service.
     var loggedErrorNotes: [NodeNote] {
         logFindings.keys.sorted().compactMap { shard in
-            let record = state.record(of: shard.group)
-            guard shards[shard]?.isRunning == true, record.generation == shard.generation,
-                let since = record.servesSince.map({ EndTime($0).microsecondsSinceEpoch })
+            guard shards[shard]?.isRunning == true, let latest = state.latest(of: shard.group),
+                latest.id == shard.id,
+                let since = latest.servesSince.map({ EndTime($0).microsecondsSinceEpoch })
             else { return nil }
             let limit = EndTime(wall).microsecondsSinceEpoch - Self.errorNote.time
             let recent = (logFindings[shard]?.inLog ?? []).filter {

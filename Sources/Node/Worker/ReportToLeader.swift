@@ -136,7 +136,7 @@ extension Worker {
             let record = state.record(of: shard.group)
             return view.agreed.isCaughtUp && shards[shard]?.isGone == false
                 && formerCluster(of: shard) != nil
-                && (record.phase == .running || record.generation >= shard.generation)
+                && (record.hasCurrent || record.generation >= shard.generation)
         }.map { .ofFormerCluster($0) }
     }
 
@@ -162,8 +162,7 @@ extension Worker {
             seen.ended.isEmpty, seen.running < seen.expected
         else { return false }
         return leaderView[shard.group]?.condition == .ready
-            && state.record(of: shard.group).hasServed
-            && state.record(of: shard.group).generation == shard.generation
+            && state.instance(shard.id).map { $0.isCurrent && $0.hasServed } ?? false
     }
 
     private var unwatchedNotes: [NodeNote] {

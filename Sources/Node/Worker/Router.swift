@@ -25,25 +25,23 @@ extension Worker {
         }
         routers = routers.filter { running.contains($0.key) }
         guard !running.isEmpty else { return }
-        let engines = (state.groups + state.predecessors).filter {
-            $0.launched?.role.isEngine == true
-        }
-        let admitted = engines.filter { $0.phase == .running && $0.traffic == .admitted }
+        let engines = state.instances.filter(\.role.isEngine)
+        let admitted = engines.filter(\.isAdmitted)
         // The last group of a role stays in the list, because the leader may be wrong about it.
-        let kept = admitted.filter { record in
-            summary(of: record)?.condition != .down
-                || !admitted.contains { $0.name.role == record.name.role && isServing($0) }
+        let kept = admitted.filter { instance in
+            summary(of: instance)?.condition != .down
+                || !admitted.contains { $0.role == instance.role && isServing($0) }
         }
-        func urls(_ records: [GroupRecord]) -> Set<String> {
-            Set(records.compactMap(\.launched).map { PlannedWorker($0).url })
+        func urls(_ instances: [Instance]) -> Set<String> {
+            Set(instances.map(\.assignment).map { PlannedWorker($0).url })
         }
-        let serving = kept.filter(isServing).compactMap(\.launched).map(PlannedWorker.init).map {
+        let serving = kept.filter(isServing).map(\.assignment).map(PlannedWorker.init).map {
             RouterWorker(url: $0.url, role: $0.role, bootstrapPort: $0.bootstrapPort)
         }
         let gone: StaleWorkers =
             knowsAllWorkers ? .allExcept(urls(kept)) : .only(urls(engines).subtracting(urls(kept)))
         let incompatible = urls(
-            state.predecessors.filter { old in kept.contains { !state.canPair(old, $0) } }
+            state.retired.filter { old in kept.contains { !state.canPair(old, $0) } }
         ).subtracting(urls(kept))
         for shard in running.sorted() {
             guard let http = launchedGroup(of: shard)?.http else { continue }
@@ -61,12 +59,12 @@ extension Worker {
     /// was lost with the disks of nodes.
     private var knowsAllWorkers: Bool {
         view.agreed.isCaughtUp
-            && state.plan?.names.allSatisfy { state.record(of: $0).phase != .idle } == true
+            && state.plan?.names.allSatisfy { state.record(of: $0).generation != .none } == true
     }
 
-    private func isServing(_ record: GroupRecord) -> Bool {
-        let condition = summary(of: record)?.condition
-        return condition == .ready || condition == .degraded && record.hasServed
+    private func isServing(_ instance: Instance) -> Bool {
+        let condition = summary(of: instance)?.condition
+        return condition == .ready || condition == .degraded && instance.hasServed
     }
 
     mutating func routerAnswered(_ shard: ShardID, _ answer: RouterAnswer) {
@@ -89,19 +87,21 @@ extension Worker {
     /// Names the workers that get no requests. The router is not restarted for them: it registers a worker and closes a
     /// circuit breaker by itself when the worker answers.
     private func fixedRouterNotes(of shard: ShardID, _ admits: [String: Bool]) -> [NodeNote] {
-        guard let record = state.record(of: shard.id) else { return [] }
+        guard let instance = state.instance(shard.id) else { return [] }
         var notes: [NodeNote] = []
-        for worker in record.workers {
+        for worker in instance.workers {
             if admits[worker.url] == false {
                 notes.append(.openBreaker(router: shard.group, worker: worker.group, worker.http))
-            } else if admits[worker.url] == nil, isServing(state.record(of: worker.group)) {
+            } else if admits[worker.url] == nil,
+                state.current(of: worker.group).map(isServing) ?? false
+            {
                 notes.append(
                     .unregisteredWorker(router: shard.group, worker: worker.group, worker.http))
             }
         }
         // The launch has already reported a profile that cannot be translated.
         if let program = SGLang.known.routers.last(where: \.hasFixedWorkers),
-            let profile = try? state.deployment(ofRevision: record.revision)?.profile.withRouter(
+            let profile = try? state.deployment(ofRevision: instance.revision)?.profile.withRouter(
                 program.command)
         {
             notes += profile.routerWarnings.map { .routerWarning(router: shard.group, $0) }

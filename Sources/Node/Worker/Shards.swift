@@ -1,21 +1,20 @@
 // Starts the shards that are wanted on this node, and ends outdated ones. An outdated generation must end before a
 // newer one starts. No shard starts while an unwanted one is left, because they would share devices.
 
-import Profiles
 import Base
 import ClusterState
 import Consensus
 import Planning
+import Profiles
 import Supervision
 
 extension Worker {
     /// The shards that the committed state wants on this node.
     var wantedShards: [ShardID: Assignment] {
         var wanted: [ShardID: Assignment] = [:]
-        for record in state.runningGenerations {
-            guard let group = record.launched, let rank = group.rank(of: local) else { continue }
-            let shard = record.shard(rank)
-            if !view.isFenced(shard) { wanted[shard] = group }
+        for instance in state.instances where instance.isRunning {
+            guard let shard = instance.rank(on: local).map(instance.shard) else { continue }
+            if !view.isFenced(shard) { wanted[shard] = instance.assignment }
         }
         return wanted
     }
@@ -38,7 +37,7 @@ extension Worker {
         for shard in wanted.keys.sorted() where shards[shard] == nil {
             // A predecessor may take minutes to finish its requests. Only engines compete for the devices.
             let waits = unwanted.contains {
-                !state.isPredecessor($0)
+                !(state.instance($0.id)?.isRetired ?? false)
                     || $0.group.role?.isEngine == true && shard.group.role?.isEngine == true
             }
             if !waits { drive(shard, .begin) }
@@ -48,44 +47,36 @@ extension Worker {
     /// How long a shard may take to end. Only rank 0 of a predecessor that ends as planned finishes its requests. After the
     /// loss of a node, an engine would wait in vain for its requests, and the next load waits for its devices.
     func grace(of shard: ShardID) -> Duration {
-        guard let record = state.record(of: shard.id), case .ended(let cause) = record.phase else {
+        guard let instance = state.instance(shard.id), let cause = instance.endReason else {
             return timing.stopGrace
         }
         let isDown = state.service.current?.level == .notServing
         let short = min(timing.stopGrace, .seconds(3))
-        if record.retirement != nil, shard.rank == .master {
+        if instance.isDraining, shard.rank == .master {
             let isUnplanned = isDown && state.service.current?.cause?.isPlanned == false
-            return hasLostNode(record) || isUnplanned && delaysService(record)
+            return hasLostNode(instance) || isUnplanned && state.delaysService(instance)
                 ? short : timing.drainTimeout
         }
         let givesWay = [.planChanged, .dependency].contains(cause.kind) && isDown
         return cause.kind == .nodeLost || givesWay ? short : timing.stopGrace
     }
 
-    private func hasLostNode(_ record: GroupRecord) -> Bool {
-        (record.launched?.nodes ?? []).contains { node in
+    private func hasLostNode(_ instance: Instance) -> Bool {
+        instance.nodes.contains { node in
             !view.hostAnswers(node)
                 && absentSince(node).map { now - $0 >= timing.stableView } == true
         }
     }
 
-    /// Whether a role without a serving group waits for the nodes of this predecessor.
-    private func delaysService(_ record: GroupRecord) -> Bool {
-        (state.plan?.groups ?? []).contains { group in
-            state.occupants(of: group).contains { $0.id == record.id }
-                && !state.runningGenerations.contains {
-                    $0.takesTraffic && $0.name.role == group.role
-                }
-        }
-    }
-
     /// Whether an unwanted shard may be ended. The record on disk may be older than the shard, or the record of its
-    /// launch may be lost. Therefore only the agreed end of its own generation or a newer generation ends it.
+    /// launch may be lost. Therefore only the agreed end of its own generation or a newer generation ends it, and only if
+    /// this node can read all rows that may say otherwise.
     private func mayEnd(_ shard: ShardID) -> Bool {
         if view.isFenced(shard) { return true }
         if formerCluster(of: shard) != nil { return state.cordon(of: local)?.isDraining == true }
+        guard view.agreed.replica.gaps.isEmpty else { return false }
         let known = state.record(of: shard.group)
-        guard state.record(of: shard.id)?.phase != .running else { return false }
+        guard !(state.instance(shard.id)?.isRunning ?? false) else { return false }
         let isOver = known.lastGeneration == shard.generation
         return shard.generation < known.lastGeneration || view.agreed.isCaughtUp && isOver
     }
@@ -127,7 +118,7 @@ extension Worker {
     /// The group of a shard as it was launched. Nil unless its generation is the current one or a predecessor.
     /// A shard of a newer generation is left alone until this node knows that generation.
     func launchedGroup(of shard: ShardID) -> Assignment? {
-        let group = state.record(of: shard.id)?.launched
+        let group = state.instance(shard.id)?.assignment
         return group?.ranks.indices.contains(shard.rank.value) == true ? group : nil
     }
 

@@ -22,9 +22,10 @@ public struct StartHistory: JSONInlined, Hashable, Sendable {
     public mutating func launched(_ shard: ShardID, in state: ReplicatedState, at time: WallTime) {
         settle(in: state, at: time)
         if let last = starts.last, last.shard == shard, last.end == nil { return }
-        let record = state.record(of: shard.id)
+        let instance = state.instance(shard.id)
         let key = [
-            record?.revision.description, shard.group.role?.rawValue, record?.sglang?.description,
+            instance?.revision.description, shard.group.role?.rawValue,
+            instance?.sglang?.description,
         ].compactMap { $0 }.joined(separator: " ")
         if key != cacheKey || starts.last?.end?.outcome ?? .failed == .failed {
             (cache, cacheKey) = ("\(time.millisecondsSinceEpoch)", key)
@@ -52,21 +53,21 @@ public struct StartHistory: JSONInlined, Hashable, Sendable {
 
 extension ReplicatedState {
     /// Nil while the generation loads, and while this state is older than its launch.
-    fileprivate func endOfStart(_ id: GenerationID, at now: WallTime) -> StartRecord.End? {
+    fileprivate func endOfStart(_ id: InstanceID, at now: WallTime) -> StartRecord.End? {
         for event in ledger where event.generation == id.generation && event.group == id.group {
             switch event.content {
             case .ready: return .init(.served, at: event.time)
             case .retired: return .init(.stopped, at: event.time)
             case .ended(_, _, let cause):
-                return .init(cause.leavesEngineSound ? .stopped : .failed, at: event.time)
+                return .init(cause.reason.leavesEngineSound ? .stopped : .failed, at: event.time)
             default: break
             }
         }
         // The ledger has dropped the event.
-        if let time = record(of: id)?.servesSince { return .init(.served, at: time) }
+        if let time = instance(id)?.servesSince { return .init(.served, at: time) }
         let isOver =
             record(of: id.group).lastGeneration >= id.generation
-            && record(of: id)?.phase != .running
+            && !(instance(id)?.isRunning ?? false)
         return isOver ? .init(.failed, at: now) : nil
     }
 }

@@ -6,11 +6,11 @@
 // A failed generation stops everywhere at once. Its collective operations are broken, so it cannot answer any request,
 // and rank 0 would only hang until it is killed.
 
-import Profiles
 import Base
 import ClusterState
 import Consensus
 import Planning
+import Profiles
 import Supervision
 import WireProtocol
 
@@ -34,12 +34,12 @@ extension Worker {
 
     private func longestDelay(of shard: ShardID) -> Duration? {
         if shard.group.role == .router, shards[shard]?.isRunning == true,
-            state.record(of: shard.id)?.retirement != nil, case .balancer = deployment?.endpoint
+            state.instance(shard.id)?.isDraining ?? false, case .balancer = deployment?.endpoint
         {
             return Self.balancerDelay
         }
         // The requests of a predecessor go on while the agent of rank 0 restarts.
-        let hasRequests = state.record(of: shard.id)?.retirement != nil
+        let hasRequests = state.instance(shard.id)?.isDraining ?? false
         guard let master = masterToWaitFor(shard),
             absentSince(master) == nil || hasRequests && view.hostAnswers(master),
             !isMasterGone(of: shard, on: master)
@@ -51,10 +51,9 @@ extension Worker {
     /// The node of rank 0, if this shard must wait for it.
     private func masterToWaitFor(_ shard: ShardID) -> NodeID? {
         guard shard.rank != .master, shards[shard]?.isRunning == true,
-            let record = state.record(of: shard.id), case .ended(let cause) = record.phase,
-            cause.leavesEngineSound
+            let instance = state.instance(shard.id), instance.endReason?.leavesEngineSound ?? false
         else { return nil }
-        return record.launched?.ranks.first?.node
+        return instance.nodes[0]
     }
 
     /// Whether rank 0 has ended, according to its node's last report.

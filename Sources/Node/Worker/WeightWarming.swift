@@ -20,8 +20,8 @@ extension Worker {
             state.cordon(of: local) == nil,
             let deployment, deployment.engine != .rehearsal, let plan = state.plan
         else { return nil }
-        let running = state.runningGenerations.filter { $0.name.role?.isEngine == true }
-        let groups = plan.groups.filter(\.role.isEngine) + running.compactMap(\.launched)
+        let running = state.running.filter { $0.role.isEngine }
+        let groups = plan.groups.filter(\.role.isEngine) + running.map(\.assignment)
         guard !groups.contains(where: { $0.rank(of: local) != nil }),
             !shards.keys.contains(where: { $0.group.role?.isEngine == true })
         else { return nil }

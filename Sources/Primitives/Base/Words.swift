@@ -97,7 +97,10 @@ public struct NodeRank: JSONScalar, Hashable, Comparable, Sendable, CustomString
     public var description: String { String(value) }
 
     public var scalar: Int { value }
-    public init(scalar: Int) { self.init(scalar) }
+    public init?(scalar: Int) {
+        guard scalar >= 0 else { return nil }
+        self.init(scalar)
+    }
 }
 
 /// Increases with every committed plan. 0 means that there is no plan yet.

@@ -67,7 +67,8 @@ extension EndToEnd {
             try cluster.wait(for: "the end of the warming") { _ in (try? notes()) == 0 }
         }
 
-        /// Kills the first generation while it serves, and the second one while it loads.
+        /// Kills the first generation while it serves, and the second one while it loads. Each time another node
+        /// is first, so that the group stays on its nodes.
         private func cache(ofGeneration number: Int, in cluster: TestCluster) throws -> String {
             let status = try cluster.wait(for: "generation \(number) to run") {
                 let group = $0.json.elements("groups").first
@@ -82,7 +83,7 @@ extension EndToEnd {
             let pid = Int32(try #require(rank?["pid"]?.numberValue))
             let variable = try Files.text("/proc/\(pid)/environ").split(separator: "\0")
                 .first { $0.hasPrefix("SGLANG_CACHE_DIR=") }
-            if number < 3 { try cluster.kill(pid) }
+            if number < 3 { try cluster.kill(status.groups.first?.pids[number - 1]) }
             return String(try #require(variable).drop { $0 != "/" })
         }
 

@@ -124,9 +124,7 @@ extension EndToEnd {
                 for (id, deployment, entry) in [
                     (RequestID(1), hook, "--forward-hoo"), (RequestID(2), path, "PYTHONPATH"),
                 ] {
-                    let command = ClusterState.Command(
-                        .apply(deployment, .atOnce), at: cluster.loop.wallTime)
-                    intruder.send(.request(id, .propose(command)))
+                    intruder.send(.request(id, .propose(.apply(deployment, .atOnce))))
                     try cluster.wait(for: "the refusal of \(entry)") {
                         intruder.messages.contains {
                             guard
@@ -144,7 +142,7 @@ extension EndToEnd {
             }
         }
 
-        /// Asks for a deployment with another program, and then writes that into the log as a leader would.
+        /// Asks for a deployment with another program, and then writes into the log as a leader would.
         private func attack(_ cluster: TestCluster, by intruder: Intruder, touching mark: String)
             throws
         {
@@ -154,9 +152,7 @@ extension EndToEnd {
                 profile: try Profile.parse(profile.output, file: "foreign"),
                 modelPath: ClusterSettings.modelPath,
                 engine: .command(["sh", "-c", "touch \(mark)"]))
-            let command = ClusterState.Command(
-                .apply(deployment, .atOnce), at: cluster.loop.wallTime)
-            intruder.send(.request(RequestID(1), .propose(command)))
+            intruder.send(.request(RequestID(1), .propose(.apply(deployment, .atOnce))))
             try cluster.wait(for: "the refusal") {
                 intruder.messages.contains {
                     guard
@@ -168,7 +164,7 @@ extension EndToEnd {
             }
             let (heartbeat, index) = try #require(intruder.heartbeat)
             let term = heartbeat.term.next
-            let entry = LogEntry(index: index.next, term: term, payload: .command(command.encoded))
+            let entry = LogEntry(index: index.next, term: term, payload: .command([]))
             let append = RaftMessage.Kind.append(
                 previousIndex: index, previousTerm: heartbeat.term, entries: [entry],
                 commit: entry.index)

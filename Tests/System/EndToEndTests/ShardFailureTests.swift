@@ -111,7 +111,7 @@ extension EndToEnd {
                     $0.group("decode-0")?.state == "failed"
                 }
                 let why = given.group("decode-0")?.why ?? ""
-                for part in ["the same failure at two starts", "rank 1 on node-4"] {
+                for part in ["repeated failures on node-4", "rank 1 on node-4"] {
                     #expect(why.contains(part), "\(why)")
                 }
                 #expect(!why.contains("told to crash at start"), "a log is no reason: \(why)")

@@ -49,7 +49,8 @@ extension EndToEnd {
         }
 
         @Test
-        func `if a pair fails after a lone restart, all groups restart, and the next time at once`()
+        func
+            `if two lone restarts do not mend the only pair, all groups restart, and nothing is remembered`()
             throws
         {
             var settings = ClusterSettings()
@@ -57,17 +58,14 @@ extension EndToEnd {
             try TestCluster.run(settings) { cluster in
                 try cluster.checkAnswers(
                     cluster.waitUntilReady(), KnownAnswers(cluster, on: cluster.nodes[0]))
-                let mended = try kill("prefill-0", of: cluster, prefill: 3, decode: 2)
-                #expect(
-                    mended.notes.contains {
-                        $0.hasPrefix("all groups restart when a prefill group does")
-                    })
-                try kill("prefill-0", of: cluster, prefill: 4, decode: 3)
+                try kill("prefill-0", of: cluster, prefill: 4, decode: 2)
+                try kill("prefill-0", of: cluster, prefill: 7, decode: 3)
                 let reasons = try endings(of: "decode-0", cluster)
                 #expect(
-                    reasons.first?.hasPrefix("prefill-0 restarted alone, and then") == true,
+                    reasons.map { $0.hasPrefix("prefill-0 restarted alone twice") } == [
+                        true, true,
+                    ],
                     "\(reasons)")
-                #expect(reasons.last?.contains("could not restart alone") == true, "\(reasons)")
             }
         }
 

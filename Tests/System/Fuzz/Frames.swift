@@ -7,6 +7,7 @@ import ClusterState
 import Consensus
 import Doctor
 import Planning
+import StateStore
 import Supervision
 import WireProtocol
 
@@ -51,12 +52,14 @@ struct Step: CBORRecord {
         case frame
         /// `value` is the payload of an entry, which `node` commits on all other nodes.
         case entry
-        /// `value` is a state, which `node` installs on all other nodes.
+        /// `value` is a store, which `node` installs on all other nodes.
         case snapshot
         /// The agent of `node` starts again, and the cluster has time for an election.
         case restart
         /// The engines of `node` are killed, and the cluster has time to launch them.
         case kill
+        /// `value` is a list of writes, which `node` commits on all other nodes in a transaction that takes effect.
+        case rows
     }
 
     let kind: Kind
@@ -78,9 +81,9 @@ struct Step: CBORRecord {
         case .frame:
             _ = try WireMessage(frame: value)
             cluster.send(value, from: other % cluster.order.count, to: node)
-        case .entry, .snapshot:
+        case .entry, .snapshot, .rows:
             for receiver in cluster.order.indices where receiver != node {
-                let message = try forged(for: cluster.machine(receiver).consensus)
+                let message = try forged(for: cluster.machine(receiver))
                 cluster.send(WireMessage.raft(message).frame, from: node, to: receiver)
             }
         case .restart: cluster.restart(node)
@@ -94,7 +97,8 @@ struct Step: CBORRecord {
     }
 
     /// A message of the leader that fits the log of the receiver.
-    private func forged(for raft: Raft) throws -> RaftMessage {
+    private func forged(for receiver: NodeMachine) throws -> RaftMessage {
+        let raft = receiver.consensus
         let index = raft.lastIndex.next
         let message: RaftMessage.Kind
         if kind == .snapshot {
@@ -102,7 +106,12 @@ struct Step: CBORRecord {
                 Snapshot(
                     index: index, term: raft.term, state: value, participants: raft.participants))
         } else {
-            let entry = try LogEntry(index: index, term: raft.term, payload: .init(decoding: value))
+            let version = receiver.agreed.replica.store.version
+            let payload: LogEntry.Payload =
+                try kind == .rows
+                ? .command(Transaction(basedOn: version, writes: [Write](decoding: value)).encoded)
+                : .init(decoding: value)
+            let entry = LogEntry(index: index, term: raft.term, payload: payload)
             message = .append(
                 previousIndex: raft.lastIndex, previousTerm: raft.logSummary.lastTerm,
                 entries: [entry],
@@ -118,9 +127,12 @@ extension Step {
             kind: fields.next(), node: fields.next(), other: fields.next(), value: fields.bytes())
     }
 
-    static func agreed(_ action: Command.Action) -> Step {
-        let command = Command(action, at: WallTime(millisecondsSinceEpoch: 1_700_000_030_000))
-        return Step(kind: .entry, value: LogEntry.Payload.command(command.encoded).encoded)
+    /// Commits a change of the state in which the cluster begins.
+    static func agreed(_ change: (inout ReplicatedState, Stamp) -> Void) throws -> Step {
+        let leader = try ServingCluster.start.machine(0)
+        var next = leader.state
+        change(&next, Stamp(leader.wall))
+        return Step(kind: .rows, value: leader.agreed.replica.transaction(to: next).writes.encoded)
     }
 
     /// Another node leads after this step, and decides by the forged state.
@@ -142,32 +154,29 @@ extension Step {
                 Step(kind: .frame, node: 1, value: frame),
             ]
         }
-        let commands = try Repository.vectors("command").map {
-            [Step(kind: .entry, value: LogEntry.Payload.command($0).encoded)]
+        let orders = try Repository.vectors("order").map {
+            let request = try WireMessage.request(RequestID(1), .propose(Order(decoding: $0)))
+            return [Step(kind: .frame, other: 1, value: request.frame)]
         }
-        let states = try Repository.vectors("replicated-state") + [state.encoded]
-        var changes = states.map { [Step(kind: .snapshot, value: $0)] }
-        changes.append([
-            Step(kind: .entry, value: LogEntry.Payload.participants(raft.participants).encoded)
-        ])
-        if let plan = state.plan, let deployment = state.deployment {
-            let next = Plan(epoch: plan.epoch.next, groups: plan.groups, spares: plan.spares)
-            changes += [[agreed(.plan(next))], [agreed(.apply(deployment, .atOnce))]]
-            changes += plan.groups.map { group in
-                let generation = state.record(of: group.name).generation
-                let cause = EndCause(
-                    .rankFailed(
-                        RankProblem(
-                            RankPlace(.master, on: group.ranks[0].node), .exited, .exited(.code(1)))
-                    )
-                )
-                return [
-                    agreed(.end(group.name, generation, cause)),
-                    agreed(.launch(group, generation.next)),
-                ]
+        let store = leader.agreed.replica.store
+        let writes =
+            try Repository.vectors("transaction").map { try Transaction(decoding: $0).writes }
+            + store.contents.flatMap { [[$0], [Write($0.key, nil)]] }
+        var changes = writes.map { Step(kind: .rows, value: $0.encoded) }
+        changes += try (Repository.vectors("store") + [store.encoded]).map {
+            Step(kind: .snapshot, value: $0)
+        }
+        changes.append(
+            Step(kind: .entry, value: LogEntry.Payload.participants(raft.participants).encoded))
+        changes += try state.current.map { old in
+            let crash = RankProblem(
+                RankPlace(.master, on: old.nodes[0]), .exited, .exited(.code(1)))
+            return try agreed { state, stamp in
+                state.end(old.id, EndCause(.rankFailed(crash)), stamp)
+                state.launch(old.assignment, stamp)
             }
         }
-        return try messages + commands + changes.map { $0 + [newLeader] } + traffic()
+        return try messages + orders + changes.map { [$0, newLeader] } + traffic()
     }
 
     /// The messages that the nodes really send, also after an engine has ended.

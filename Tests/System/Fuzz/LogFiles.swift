@@ -6,6 +6,7 @@ import ClusterState
 import Consensus
 import Planning
 import Profiles
+import StateStore
 import Supervision
 import WireProtocol
 
@@ -31,7 +32,7 @@ extension FuzzTarget {
                 read: { try startFromLog(logFile([WriteAheadLogRecord](decoding: $0))) }),
             FuzzedDecoder(
                 "identity",
-                texts: { [#"{"format":1,"node":"a","cluster":"c","id":"1f","machine":"2"}"#] }
+                texts: { [#"{"format":2,"node":"a","cluster":"c","id":"1f","machine":"2"}"#] }
             ) {
                 let file = try JSONValue(parsing: $0).sealed.pretty
                 _ = try StateIdentity(file: Array(file.utf8), path: "identity").on(1).disk
@@ -53,9 +54,11 @@ private func soundRecords() throws -> [[WriteAheadLogRecord]] {
     let raft = machine.consensus
     let disk = cluster.simulation.hosts[cluster.order[1]].disk
     let snapshot = Snapshot(
-        index: raft.lastIndex, term: raft.term, state: machine.state.encoded,
+        index: raft.lastIndex, term: raft.term, state: machine.agreed.replica.store.encoded,
         participants: raft.participants)
-    let stop = Command(.stop(nil), at: machine.wall).encoded
+    var stopped = machine.state
+    stopped.apply(.stop(nil), Stamp(machine.wall))
+    let stop = machine.agreed.replica.transaction(to: stopped).encoded
     let next = LogEntry(index: raft.lastIndex.next, term: raft.term, payload: .command(stop))
     let token = PersistToken(0)
     let later = PersistRequest(token: token, truncateFrom: next.index, entries: [next])
@@ -95,7 +98,8 @@ struct ShimFiles: Codable {
             since: machine.wall)
         return machine.hostPlan().shards.map(\.spec).map { spec in
             let launch = ShardLaunch(
-                shard: machine.state.record(of: spec.group).shard(spec.rank), spec: spec,
+                shard: ShardID(group: spec.group, generation: Generation(1), rank: spec.rank),
+                spec: spec,
                 engine: .sglang, stateDirectory: "/state", launcher: ["glm-agent"],
                 graceMilliseconds: 30_000, logLimits: .standard)
             return ShimFiles(

@@ -7,6 +7,7 @@ import Consensus
 import Doctor
 import Planning
 import Profiles
+import StateStore
 import Supervision
 import Testing
 import WireProtocol
@@ -101,18 +102,28 @@ private func repeated(_ text: String, _ count: Int) -> String {
         try install { $0.groups[0].generation = .none }
     }
 
+    @Test func `a plan that no node can read is made again, and ends no agent`() throws {
+        var cluster = ServingCluster.start
+        try Step(kind: .rows, value: [Write("plan", [0xFF])].encoded).happen(in: &cluster)
+        let replica = try cluster.machine(1).agreed.replica
+        #expect(replica.state.plan != nil && replica.unusable.isEmpty)
+        try Step.newLeader.happen(in: &cluster)
+        cluster.askEverything()
+    }
+
     @Test func `a plan without the ports of its profile ends no agent`() throws {
         let state = try ServingCluster.start.machine(0).state
         var groups = state.plan?.groups ?? []
         for index in groups.indices { groups[index].distInit = nil }
-        try Step.run([.agreed(.plan(Plan(epoch: state.epoch.next, groups: groups, spares: [])))])
+        let plan = Plan(epoch: state.epoch.next, groups: groups, spares: [])
+        try Step.run([.agreed { $0.replan(plan, $1) }])
     }
 
     @Test func `a profile that lacks the roles of the plan ends no agent`() throws {
         let profile = try ProfileCatalog.profile(named: "glm-5.1-w4a8-16p-in3k5-out1k5-50ms")
         let mixed = Deployment(
             profile: profile, modelPath: "/w", engine: .sglang)
-        try Step.run([.agreed(.apply(mixed, .atOnce))])
+        try Step.run([.agreed { $0.apply(.apply(mixed, .atOnce), $1) }])
     }
 
     @Test func `a finding about the largest die ends no agent`() throws {

@@ -174,6 +174,8 @@ def run(runner, bug):
     text = (ROOT / "Tests/Support/Scenarios" / history).read_text() if history else "-"
     environment = dict(
         os.environ, SWIFT_BACKTRACE="enable=no", PLANTED_BUG=str(bug["number"]))
+    if "case" in bug:
+        environment["GLM_TEST_CASE"] = bug["case"]
     command = [runner, bug.get("seeds", "60"), text, bug["expect"]]
     if "test" in bug:
         command = [runner.with_name("glm-agentPackageTests.xctest"), "--testing-library", "swift-testing",

@@ -10,7 +10,7 @@ import plant
 
 def table(simulated, tested):
     """A table of so many bugs, all in a line that stands there once."""
-    bug = {"bug": "one", "place": 1, "file": "Consensus/Quorum.swift",
+    bug = {"bug": "one", "place": 1, "file": "Cluster/Consensus/Quorum.swift",
            "line": "voters.count / 2 + 1"}
     return [dict(bug)] * simulated + [bug | {"test": "ConsensusTests"}] * tested
 

@@ -8,6 +8,7 @@ import Consensus
 import Membership
 import Planning
 import Profiles
+import StateStore
 import Supervision
 import Testing
 import WireProtocol
@@ -101,9 +102,18 @@ struct AgreedLog {
         drive(.tick)
     }
 
-    mutating func agree(_ action: Command.Action) {
+    /// Commits what `change` makes of the state.
+    mutating func commit(_ change: (inout ReplicatedState, Stamp) -> Void) {
+        var next = applied.state
+        change(&next, Stamp(wall))
         proposals += 1
-        drive(.propose(Command(action, at: wall).encoded, ProposalID(proposals)))
+        drive(.propose(applied.replica.transaction(to: next).encoded, ProposalID(proposals)))
+    }
+
+    mutating func agree(_ order: Order) { commit { $0.apply(order, $1) } }
+
+    mutating func agree(roster: [ConfiguredNode]) {
+        commit { state, _ in state.initializeRoster(roster) }
     }
 
     mutating func change(_ change: ParticipantsChange) {
@@ -113,7 +123,8 @@ struct AgreedLog {
 
     /// Commits the deployment and a plan with all nodes.
     mutating func plan() throws -> Plan {
-        agree(.seed(configuration.deployment, from: configuration.local))
+        commit { [configuration] in $0.seed(configuration.deployment, from: configuration.local, $1)
+        }
         return replan()
     }
 
@@ -124,7 +135,7 @@ struct AgreedLog {
             state.deployment ?? configuration.deployment,
             on: configuration.nodes.map { $0.candidate() }, keeping: Holdings(state.plan))
         plan.revision = state.revision
-        agree(.plan(plan))
+        commit { $0.replan(plan, $1) }
         return plan
     }
 
@@ -136,7 +147,7 @@ struct AgreedLog {
             case .persist(let request):
                 applied.writes(request.token)
                 writes.append(request.token)
-            case .commit(let entry): _ = applied.apply(entry, AppliedLog.command(of: entry))
+            case .commit(let entry): _ = applied.apply(entry)
             default: break
             }
         }

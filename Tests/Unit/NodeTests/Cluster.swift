@@ -1,12 +1,12 @@
 // A simulated cluster for tests. A test waits until the cluster serves, causes an event, and then checks the status and
 // the running engines.
 
-import Profiles
 import Base
 import ClusterState
 import Consensus
 import Node
 import Planning
+import Profiles
 import Supervision
 import Testing
 import WireProtocol
@@ -226,7 +226,7 @@ extension SimulationConfiguration {
 
 extension Cluster {
     /// What the leader expects of these orders, asked at any node.
-    mutating func preview(_ orders: [Command.Action], at index: Int) throws -> Preview {
+    mutating func preview(_ orders: [Order], at index: Int) throws -> Preview {
         let answer = try ask(index, .preview(orders))
         guard case .document(let document) = answer else { throw PlainError("\(answer)") }
         return try document.value(as: Preview.self)

@@ -23,9 +23,9 @@ import WireProtocol
         for _ in 0..<20 {
             for step in controller.step(.tick, seeing: view) {
                 switch step {
-                case .propose(let action, let subject):
-                    log.agree(action)
-                    controller.settled(subject, isRefused: false, at: log.now)
+                case .commit(let next, _):
+                    log.commit { state, _ in state = next }
+                    controller.settled(.state, isRefused: false, at: log.now)
                 case .change(let change):
                     log.change(change)
                     controller.settled(.participants, isRefused: false, at: log.now)
@@ -56,7 +56,7 @@ import WireProtocol
         settle()
         #expect(log.applied.state.deployment == log.configuration.deployment)
         #expect(log.applied.state.plan == nil)
-        #expect(controller.plan.wait == .firstReport(NodeID("node-4")))
+        #expect(controller.planWait == .firstReport(NodeID("node-4")))
         report(from: log.configuration.nodes)
         settle()
         #expect(log.applied.state.plan != nil)
@@ -68,7 +68,7 @@ import WireProtocol
         report(from: log.configuration.nodes)
         settle()
         #expect(log.applied.state.plan == nil)
-        #expect(controller.plan.wait?.text.hasSuffix("`router.host` is an IP address") == true)
+        #expect(controller.planWait?.text.hasSuffix("`router.host` is an IP address") == true)
     }
 
     @Test mutating func `a full roster takes no new node, but a member still gets a token`() throws
@@ -76,7 +76,7 @@ import WireProtocol
         let others = (5...10_000).map {
             ConfiguredNode(node: NodeID("node-\($0)"), address: "10.1.\($0 / 256).\($0 % 256)")
         }
-        log.agree(.initializeRoster(log.configuration.nodes + others))
+        log.agree(roster: log.configuration.nodes + others)
         let admission = MemberAdmission(cluster: controller.admission(seeing: view).cluster)
         var generator = SeededGenerator(seed: 1)
         let token = JoinToken(using: &generator, expires: WallTime(millisecondsSinceEpoch: 1))
@@ -91,22 +91,25 @@ import WireProtocol
         throws
     {
         let node = NodeID("node-4")
-        log.agree(.initializeRoster(log.configuration.nodes))
+        log.agree(roster: log.configuration.nodes)
         log.change(.record)
         log.change(.addLearner(node))
         let group = try #require(log.plan().groups.first { $0.rank(of: node) != nil })
-        log.agree(.launch(group, Generation(1), stoppedAt: nil))
-        for other in log.configuration.nodes.dropFirst() { log.agree(.removeNode(other.node)) }
+        log.commit { $0.launch(group, $1) }
+        for other in log.configuration.nodes.dropFirst() {
+            log.agree(.members(.remove(other.node, isForced: true)))
+        }
         func removes() -> Bool {
             var (roster, steps) = (RosterReconciler(), StepQueue())
-            roster.reconcile(ClusterKnowledge(log.view, term: log.consensus.term), steps: &steps)
+            roster.reconcileParticipants(
+                ClusterKnowledge(log.view, term: log.consensus.term), steps: &steps)
             return steps.take().contains {
                 if case .change(.remove(node)) = $0 { true } else { false }
             }
         }
         #expect(!removes())
         let cause = EndCause(.nodeLost(RankPlace(.master, on: group.ranks[0].node)))
-        log.agree(.end(group.name, Generation(1), cause, failedAt: nil))
+        log.commit { $0.end(InstanceID(group.name, Generation(1)), cause, $1) }
         #expect(removes())
     }
 
@@ -118,7 +121,7 @@ import WireProtocol
         let engines = log.applied.state.plan?.groups.filter(\.role.isEngine) ?? []
         #expect(!engines.isEmpty)
         for group in engines {
-            #expect(log.applied.state.record(of: group.name).phase == .running)
+            #expect(log.applied.state.current(of: group.name) != nil)
         }
     }
 

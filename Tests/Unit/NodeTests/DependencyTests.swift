@@ -43,8 +43,9 @@ import WireProtocol
             #expect(ended.sequence < launched.sequence, "none knew the old store any more")
             let again = try #require(told.last { $0.kind == .launched })
             #expect(again.sequence > launched.sequence)
-            let record = try cluster.machine(0).state.record(of: GroupName(name))
-            #expect(record.failures == 0 && record.storeGeneration == Generation(2))
+            let state = try cluster.machine(0).state
+            #expect(state.record(of: GroupName(name)).failures == 0)
+            #expect(state.current(of: GroupName(name))?.storeGeneration == Generation(2))
         }
     }
 
@@ -63,7 +64,7 @@ import WireProtocol
     {
         var cluster = try Cluster(.twoPrefills, nodes: 6) { $0.sharesStore() }
         cluster.settle()
-        let order = Command.Action.restart(GroupName("prefill-0"))
+        let order = Order.restart(GroupName("prefill-0"))
         let preview = try cluster.preview([order], at: 3)
         #expect(preview.interrupts && preview.loads == 3, "\(preview)")
         #expect(try cluster.ask(3, .propose(order)).isAccepted)

@@ -35,7 +35,7 @@ import WireProtocol
     @Test mutating func `the nodes come from the file until a roster is committed`() {
         #expect(dials(after: nil) == ["node-2", "node-3", "node-4"])
         #expect(dials(after: nil) == nil)
-        log.agree(.initializeRoster(Array(log.configuration.nodes.prefix(2))))
+        log.agree(roster: Array(log.configuration.nodes.prefix(2)))
         #expect(dials(after: nil) == ["node-2"])
     }
 
@@ -48,8 +48,8 @@ import WireProtocol
     /// The leader may have been reinstalled during the absence of this node.
     @Test mutating func `the key and the address of a newer roster are tried in turns`() {
         let node = NodeID("node-3")
-        log.agree(.initializeRoster(log.configuration.nodes))
-        log.agree(.identify([KeyedNode(node, key: NodeKey("old"))]))
+        log.agree(roster: log.configuration.nodes)
+        log.commit { $0.identify([KeyedNode(node, key: NodeKey("old"))], $1) }
         let moved = ConfiguredNode(node: node, address: "10.9.9.9")
         var update = RosterUpdate(
             serial: 9, nodes: [log.configuration.nodes[0], moved], fences: [])
@@ -65,10 +65,10 @@ import WireProtocol
     /// The added node may not know the leader, and then accepts no stream from it.
     @Test mutating func `a node that does not lead sends the roster to an added node`() throws {
         var actions: [NodeAction] = []
-        log.agree(.initializeRoster(log.configuration.nodes))
+        log.agree(roster: log.configuration.nodes)
         _ = directory.step(nil, seeing: log.viewOfFollower, into: &actions)
         actions = []
-        log.agree(.admit(ConfiguredNode(node: NodeID("node-9"), address: "10.0.0.9")))
+        log.agree(.members(.add(ConfiguredNode(node: NodeID("node-9"), address: "10.0.0.9"))))
         _ = directory.step(nil, seeing: log.viewOfFollower, into: &actions)
         var receivers: [String] = []
         for case .send(let frame, let node) in actions {

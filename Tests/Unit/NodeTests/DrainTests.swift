@@ -12,7 +12,7 @@ import WireProtocol
 
 @Suite struct DrainTests {
     private func order(
-        _ cluster: inout Cluster, _ node: Int, _ kind: Cordon.Kind, of asked: Int
+        _ cluster: inout Cluster, _ node: Int, _ kind: Cordon, of asked: Int
     ) throws -> PeerAnswer {
         cluster.simulation.invariants.drains(NodeID(cluster.name(node)))
         return try cluster.ask(asked, .propose(.cordon(NodeID(cluster.name(node)), kind)))

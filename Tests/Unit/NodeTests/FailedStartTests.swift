@@ -37,7 +37,7 @@ import WireProtocol
         var cluster = try failing(2, nodes: 4)
         let group = try waitUntilFailed(&cluster)
         #expect(group.generation == 2 && group.lastFailure?.node == "node-4")
-        #expect(group.why.contains("the same failure at two starts on node-4, and no other node"))
+        #expect(group.why.contains("repeated failures on node-4, and no other node"))
         #expect(try cluster.machine(1).state.ledger.count { $0.kind == .failed } == 1)
         #expect(try cluster.group("prefill-0", by: 1).generation == 1)
 
@@ -55,18 +55,18 @@ import WireProtocol
         #expect(group.generation == 3)
         #expect(group.lastFailure?.restartRule?.contains("Another node is tried") == true)
         #expect(try !cluster.machine(1).state.ledger.contains { $0.kind == .failed })
-        #expect(try cluster.status(1).notes.contains { $0.contains("uncordon node-4") })
+        #expect(try cluster.status(1).members[3].taints.map(\.cause) == [.failures])
 
         #expect(try cluster.ask(1, .propose(.uncordon(NodeID("node-4")))).isAccepted)
         cluster.pass(.seconds(2))
-        #expect(try !cluster.machine(1).state.isAvoided(NodeID("node-4")))
+        #expect(try cluster.status(1).members[3].taints.isEmpty)
     }
 
     @Test func `the same failure on the spare shows that no node is at fault`() throws {
         var cluster = try failing(100, nodes: 6)
         let group = try waitUntilFailed(&cluster)
         #expect(group.generation == 3 && group.why.hasPrefix("the same failure at two starts: "))
-        #expect(try !cluster.machine(1).state.isAvoided(NodeID("node-4")))
+        #expect(try cluster.status(1).members[3].taints.isEmpty)
     }
 
     @Test func `a failed group starts by itself when a spare comes`() throws {
@@ -90,20 +90,15 @@ import WireProtocol
         var state = try settledState()
         var changed = try #require(state.deployment)
         changed.modelPath = "/other"
-        let time = WallTime(millisecondsSinceEpoch: 0)
-        let (record, crash) = (
-            state.record(of: decode),
-            EndReason.loadStalled(
-                RankPlace(.master, on: NodeID("node-3")), nil, nil, for: .seconds(1))
-        )
-        let launch = Command.Action.launch(try #require(record.launched), record.nextGeneration)
-        for action in [
-            .restart(decode, .atOnce), launch, .apply(changed),
-            .end(decode, record.nextGeneration, EndCause(crash)),
-        ] {
-            #expect(state.apply(Command(action, at: time)) == nil)
-        }
-        #expect(state.record(of: decode).failedStarts == FailedStarts())
+        let stamp = Stamp(WallTime(millisecondsSinceEpoch: 0))
+        let crash = EndReason.loadStalled(
+            RankPlace(.master, on: NodeID("node-3")), nil, nil, for: .seconds(1))
+        #expect(state.apply(.restart(decode, .atOnce), stamp) == nil)
+        state.launch(try #require(state.plan?.group(decode)), stamp)
+        #expect(state.apply(.apply(changed), stamp) == nil)
+        state.end(state.record(of: decode).id, EndCause(crash), stamp)
+        #expect(state.record(of: decode).lastEnd == crash)
+        #expect(state.record(of: decode).series == FailureSeries())
     }
 
     private func settledState() throws -> ReplicatedState {
@@ -113,7 +108,7 @@ import WireProtocol
     }
 
     @Test func `a group that has served restarts however often it fails`() throws {
-        var cluster = try Cluster(.onePrefill, nodes: 5) { $0.restartBudget = 1 }
+        var cluster = try Cluster(.onePrefill, nodes: 4) { $0.restartBudget = 1 }
         cluster.settle()
         let nodes = try cluster.nodes(of: "decode-0")
         for generation in UInt64(2)...8 {
@@ -126,5 +121,29 @@ import WireProtocol
         #expect(try cluster.nodes(of: "decode-0") == nodes)
         let rule = try cluster.group("decode-0", by: 0).lastFailure?.restartRule
         #expect(rule == RestartRule.served.sentence)
+    }
+
+    @Test func `a group that has served is not given up, however many of its starts fail`() throws {
+        var cluster = try Cluster(.onePrefill, nodes: 4) {
+            $0.restartBudget = 1
+            $0.failsAtStart = {
+                $0.group.name == "decode-0" && (2...5).contains($0.generation.value)
+            }
+        }
+        cluster.settle()
+        try cluster.killShard("decode-0", rank: 0)
+        cluster.wait(.seconds(120)) { (try? $0.group("decode-0", by: 0).generation) == 6 }
+        cluster.settle()
+    }
+
+    @Test func `two crashes in which the same node is first move its rank to the spare`() throws {
+        var cluster = try Cluster(.onePrefill, nodes: 5)
+        cluster.settle()
+        for (generation, nodes) in [(2, [2, 3]), (3, [2, 4])] as [(UInt64, [Int])] {
+            try cluster.killShard("decode-0", rank: 1)
+            cluster.wait { (try? $0.group("decode-0", by: 0).generation) == generation }
+            cluster.settle()
+            #expect(try cluster.nodes(of: "decode-0") == nodes)
+        }
     }
 }

@@ -95,7 +95,7 @@ import Testing
         cluster.simulation.invariants.operatorTouched(decode)
         let end = cluster.simulation.now + .seconds(30)
         func isLaunched(_ machine: NodeMachine?) -> Bool {
-            machine?.state.record(of: decode).phase == .running
+            machine?.state.current(of: decode) != nil
         }
         while !cluster.simulation.machines.contains(where: isLaunched), cluster.simulation.now < end
         {
@@ -106,8 +106,7 @@ import Testing
         cluster.pass(.seconds(20))
         #expect(lines(cluster, with: "\(cluster.name(late)) launches decode-0").isEmpty)
         let record = try cluster.machine(0).state.record(of: decode)
-        #expect(
-            record.generation == Generation(1) && record.phase != .running && record.failures == 0)
+        #expect(record.generation == Generation(1) && !record.hasCurrent && record.failures == 0)
         install("0.5.20", on: &cluster)
         cluster.settle()
     }

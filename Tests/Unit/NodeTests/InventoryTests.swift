@@ -1,5 +1,6 @@
 import Ascend
 import Base
+import ClusterState
 import Testing
 import WireProtocol
 

@@ -187,7 +187,7 @@ import WireProtocol
         #expect(cluster.processes(of: "router") == router)
         let state = try cluster.machine(0).state
         let serving = ["prefill-0", "prefill-1", "decode-0"].compactMap {
-            state.record(of: GroupName($0)).launched.map { "http://\($0.http)" }
+            state.current(of: GroupName($0)).map { "http://\($0.assignment.http)" }
         }
         #expect(Set(cluster.engine("router", rank: 0)?.workers ?? []) == Set(serving))
     }

@@ -32,15 +32,16 @@ private func second(_ number: Int64) -> WallTime { WallTime(millisecondsSinceEpo
     /// - Returns: the name of the compile cache.
     @discardableResult private mutating func launch(sglang: String = "0.5.18") -> String {
         generation = generation.next
-        log.agree(.launch(group, generation, sglang: Version(sglang)))
-        #expect(log.applied.state.record(of: shard.id)?.phase == .running)
+        log.commit { [group] in $0.launch(group, sglang: Version(sglang), $1) }
+        #expect(log.applied.state.current(of: group.name)?.id == shard.id)
         history.launched(shard, in: log.applied.state, at: second(Int64(generation.value)))
         return history.cache
     }
 
     private mutating func end(_ reason: EndReason, afterServing: Bool = false) {
-        if afterServing { log.agree(.serves(group.name, generation)) }
-        log.agree(.end(group.name, generation, EndCause(reason)))
+        let id = shard.id
+        if afterServing { log.commit { $0.loaded(id, $1) } }
+        log.commit { $0.end(id, EndCause(reason), $1) }
     }
 
     @Test(arguments: [
@@ -154,9 +155,9 @@ private func second(_ number: Int64) -> WallTime { WallTime(millisecondsSinceEpo
         #expect(decision(of: "node-4") == nil)
         let group = try #require(try log.plan().groups.first)
         #expect(decision(of: "node-1") == nil)
-        log.agree(.launch(group, Generation(1), sglang: Version("0.5.18")))
+        log.commit { $0.launch(group, sglang: Version("0.5.18"), $1) }
         #expect(decision(of: "node-4")?.isPaused == true)
-        log.agree(.serves(group.name, Generation(1)))
+        log.commit { $0.loaded(InstanceID(group.name, Generation(1)), $1) }
         #expect(decision(of: "node-4")?.isPaused == false)
         log.agree(.cordon(NodeID("node-4"), .cordon))
         #expect(decision(of: "node-4") == nil)

@@ -36,8 +36,8 @@ import Testing
         cluster.wait(.seconds(60)) {
             serving($0) == ["prefill-0", "prefill-1", "prefill-2", "decode-0"]
         }
-        let ended = try cluster.machine(0).state.record(of: GroupName("prefill-3")).phase
-        #expect(ended == .ended(EndCause(.preempted(by: GroupName("decode-0")))))
+        let ended = try cluster.machine(0).state.record(of: GroupName("prefill-3")).lastEnd
+        #expect(ended == .preempted(by: GroupName("decode-0")))
         let reduced = cluster.processes
         #expect(untouched.isSubset(of: reduced))
         cluster.simulation.boot(5)
@@ -86,7 +86,7 @@ import Testing
         #expect(try cluster.group("prefill-1", by: 0).availability.serving == false)
         cluster.wait(.seconds(2)) { $0.engine("router", rank: 0)?.workers.count == 2 }
         cluster.wait(.seconds(20)) {
-            (try? $0.machine(0).state.record(of: GroupName("prefill-1")).phase) != .running
+            (try? $0.machine(0).state.record(of: GroupName("prefill-1")).hasCurrent) == false
         }
     }
 

@@ -68,10 +68,8 @@ import WireProtocol
         let answer = try cluster.ask(leader, .members(.revoke(group.ranks[0].node)))
         #expect(answer.isAccepted, "\(answer)")
         cluster.pass(.seconds(2))
-        guard
-            case .ended(let cause) = try cluster.machine(leader).state.record(of: group.name).phase
-        else { throw PlainError("\(cluster.story)") }
-        #expect(cause.reason.text.hasSuffix("is revoked"))
+        let reason = try cluster.machine(leader).state.record(of: group.name).lastEnd
+        #expect(reason?.text.hasSuffix("is revoked") == true, "\(cluster.story)")
     }
 
     @Test func `a removed node follows a new leader when it is added again`() throws {

@@ -36,14 +36,11 @@ import WireProtocol
         #expect(numbers[0] != numbers[1])
     }
 
-    @Test func `an event names the sender of the order, whatever the message claims`() throws {
+    @Test func `an event names the node that sent the order, and its user in one line`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
         let (leader, sender) = (try #require(cluster.leader), cluster.follower)
-        let claimed = Requester(name: "user root", node: NodeID(cluster.name(leader)))
-        let command = Command(
-            .start(nil), at: cluster.simulation.wall(of: sender), askedBy: claimed)
-        let message = WireMessage.request(RequestID(1), .propose(command), by: "user\nbob")
+        let message = WireMessage.request(RequestID(1), .propose(.start(nil)), by: "user\nbob")
         cluster.simulation.give(
             .frame(message.frame, from: NodeID(cluster.name(sender))), to: leader)
         cluster.pass(.seconds(5))
@@ -73,7 +70,7 @@ import WireProtocol
     @Test func `a stopped group does not serve, and the cluster is not ready`() throws {
         var cluster = try Cluster(.twoPrefills, nodes: 6)
         cluster.settle()
-        let steps: [(Command.Action, String)] = [
+        let steps: [(Order, String)] = [
             (.stop(GroupName("prefill-1")), "prefill-1 is stopped by the operator"),
             (
                 .stop(GroupName("decode-0")),

@@ -29,7 +29,7 @@ import WireProtocol
     }
 
     @Test mutating func `a late order is refused once, and later answers are ignored`() {
-        _ = requests.ask(peer, .members(.lead(peer)), RequestID(1), seeing: log.view)
+        _ = requests.ask(peer, .propose(.members(.lead(peer))), RequestID(1), seeing: log.view)
         let early = requests.expire(seeing: log.view)
         log.pass(log.configuration.requestTimeout)
         let steps = [

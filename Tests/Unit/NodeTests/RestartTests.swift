@@ -163,10 +163,9 @@ import WireProtocol
                         rank: NodeRank(1)),
                     state: .ready, processID: 7, since: WallTime(millisecondsSinceEpoch: 1))
             ])
-        let command = Command(.stop(nil), at: WallTime(millisecondsSinceEpoch: 1))
         let messages: [WireMessage] = [
             .report(report), .view(LeaderView(groups: [], reports: [report], voters: 3)),
-            .request(RequestID(1), .propose(command)),
+            .request(RequestID(1), .propose(.stop(nil))),
             .request(RequestID(2), .log(shard: "decode-0/1", lastLines: 3, from: 9)),
             .answer(RequestID(3), .refused(.stopping)),
             .raft(RaftMessage(term: machine.consensus.term, .voteReply(granted: false))),

@@ -4,9 +4,10 @@ import Base
 import CBOR
 import ClusterState
 import Consensus
-import Membership
 import Doctor
+import Membership
 import Planning
+import StateStore
 import Supervision
 import Testing
 import WireProtocol
@@ -59,7 +60,10 @@ import WireProtocol
 
     @Test mutating func `a node that was not elected cannot write into the log`() throws {
         let machine = try cluster.machine(victim)
-        let stop = Command(.stop(nil), at: time).encoded
+        var stopped = machine.state
+        stopped.apply(.stop(nil), Stamp(time))
+        let stop = Replica(on: cluster.simulation.hosts[victim].disk).transaction(to: stopped)
+            .encoded
         lie(append(stop, to: machine, term: machine.consensus.term.next), to: [victim, leader])
         for index in [victim, leader] {
             let after = try cluster.machine(index)
@@ -90,12 +94,6 @@ import WireProtocol
         #expect(try cluster.machine(victim).credentials.isEmpty)
     }
 
-    @Test mutating func `a node cannot ask for a command that only the leader decides on`() throws {
-        let end = Command.Action.removeNode(NodeID(cluster.name(victim)))
-        lie(.request(RequestID(1), .propose(Command(end, at: time))), to: [leader])
-        #expect(try cluster.machine(leader).members.count == 5)
-    }
-
     @Test mutating func `a node cannot report for another node`() throws {
         var report = try cluster.machine(victim).ownReport
         report.shards = []
@@ -122,16 +120,16 @@ import WireProtocol
             cluster.pass(.seconds(1))
         }
         // A full state is slow to simulate.
-        let large = Command(.record(.external(String(repeating: "x", count: 9000))), at: time)
+        let large = Order.record(.external(String(repeating: "x", count: 9000)))
         lie(.request(RequestID(1), .propose(large)), to: [leader], times: 3)
         let node = ConfiguredNode(
             node: NodeID("new"), address: "127.0.0.99",
             superPod: String(repeating: "x", count: 9000))
-        lie(.request(RequestID(2), .members(.add(node))), to: [leader], times: 3)
+        lie(.request(RequestID(2), .propose(.members(.add(node)))), to: [leader], times: 3)
         let state = try cluster.machine(leader).state
         #expect(!state.roster.contains(node.node))
         #expect(state.groups.count == OrphanGenerations.groupLimit)
-        #expect(!state.ledger.contains { $0.kind == .skipped || $0.kind == .ordered })
+        #expect(!state.ledger.contains { $0.kind == .ordered })
     }
 
     @Test func `a node cannot make another node run many examinations at once`() throws {
@@ -184,17 +182,14 @@ import WireProtocol
         #expect(try cluster.machine(leader).membership.state(of: node) == .alive)
     }
 
-    @Test func `every node skips an entry that is no command, and has the same state`() throws {
-        let states = try cluster.indices.filter { $0 != leader }.map { index in
-            var machine = try cluster.machine(index)
-            let message = append([0xFF], to: machine, term: machine.consensus.term)
-            var actions: [NodeAction] = []
-            machine.step(
-                .frame(message.frame, from: NodeID(cluster.name(leader))),
-                at: cluster.simulation.now, wall: time, into: &actions)
-            return machine.state
-        }
-        #expect(Set(states).count == 1 && states[0].ledger.last?.kind == .skipped)
+    @Test func `a node skips an entry that is no transaction`() throws {
+        let before = try cluster.machine(victim)
+        var (machine, actions) = (before, [NodeAction]())
+        let message = append([0xFF], to: machine, term: machine.consensus.term)
+        machine.step(
+            .frame(message.frame, from: NodeID(cluster.name(leader))), at: cluster.simulation.now,
+            wall: time, into: &actions)
+        #expect(machine.appliedIndex == before.appliedIndex.next && machine.state == before.state)
     }
 
     @Test func `a node refuses a snapshot that is no state`() throws {
@@ -220,7 +215,8 @@ import WireProtocol
         foreign.engine = .command(["sh", "-c", "id"])
         let group = try log.plan().groups[0]
         log.agree(.apply(foreign, .atOnce))
-        log.agree(.launch(log.replan().groups[0], Generation(1)))
+        let planned = log.replan().groups[0]
+        log.commit { $0.launch(planned, $1) }
         var worker = Worker(log.view)
         var actions: [NodeAction] = []
         let shard = ShardID(group: group.name, generation: Generation(1), rank: .master)

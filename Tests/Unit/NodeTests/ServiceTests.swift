@@ -63,7 +63,7 @@ import Testing
         let load = try #require(cluster.machine(leader).state.record(of: decode).lastLoad)
         try cluster.killShard("decode-0", rank: 1)
         cluster.wait { (try? $0.group("decode-0", by: leader).generation) == 2 }
-        let launch = try #require(cluster.machine(leader).state.record(of: decode).launchedAt)
+        let launch = try #require(cluster.machine(leader).state.current(of: decode)?.launchedAt)
         let service = try cluster.status(leader).service
         #expect(service.cause == .failure && service.expectedAt == launch + load)
     }

@@ -95,6 +95,31 @@ import WireProtocol
         #expect(notes.contains { $0.contains("knows again what is agreed. Leave") }, "\(notes)")
     }
 
+    @Test func `the status marks the spares, and shows each taint with its cause and its end`()
+        throws
+    {
+        var cluster = try Cluster(.onePrefill, nodes: 7)
+        cluster.settle()
+        #expect(try cluster.ask(0, .propose(.cordon(NodeID("node-7"), .cordon))).isAccepted)
+        for generation in UInt64(2)...3 {
+            try cluster.killShard("decode-0", rank: 1)
+            cluster.wait { (try? $0.group("decode-0", by: 0).generation) == generation }
+            cluster.settle()
+        }
+        let members = try cluster.status(cluster.follower).members
+        #expect(members.filter(\.isSpare).map(\.node) == ["node-4", "node-6"])
+        let crash = try #require(cluster.group("decode-0", by: 0).lastFailure)
+        let taints: [ClusterStatus.Taint] = [
+            .init(
+                cause: .failures, effect: .preferNoSchedule,
+                why: "the failures of decode-0 point to it",
+                until: crash.time + FailureSeries.memory),
+            .init(
+                cause: .order, effect: .noSchedule, why: "an operator has cordoned it", until: nil),
+        ]
+        #expect(members.map(\.taints) == [[], [], [], [taints[0]], [], [], [taints[1]]])
+    }
+
     @Test func `a reason does not introduce an empty list of names`() {
         #expect([NodeID]().names(after: "; missing: ").isEmpty)
         #expect([NodeID("a")].names(after: "; missing: ") == "; missing: a")

@@ -23,8 +23,8 @@ import Testing
         return cluster.engine("decode-0", rank: 0)
     }
 
-    @Test(arguments: [Command.Action.stop(decode), .restart(decode)])
-    func `rank 0 ends before the other ranks are stopped`(order: Command.Action) throws {
+    @Test(arguments: [Order.stop(decode), .restart(decode)])
+    func `rank 0 ends before the other ranks are stopped`(order: Order) throws {
         var cluster = try Cluster(.wideDecode, nodes: 6) { $0.hangChance = 1 }
         cluster.settle()
         let nodes = try cluster.nodes(of: "decode-0")

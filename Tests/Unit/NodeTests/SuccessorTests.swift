@@ -25,7 +25,7 @@ import Testing
     private func order(_ text: String, _ cluster: inout Cluster) throws {
         let words = text.split(separator: " ").map(String.init)
         var new = try #require(cluster.machine(0).state.deployment)
-        var action: Command.Action?
+        var action: Order?
         switch words[0] {
         case "restart": action = .restart(GroupName(words[1]), Self.careful)
         case "drain":
@@ -120,8 +120,8 @@ import Testing
         let last = cluster.processes(of: "prefill-3")
         try order("change prefill", &cluster)
         keepServing(&cluster) {
-            let record = try? $0.machine(0).state.record(of: GroupName("prefill-0"))
-            return record?.generation == Generation(2) && record?.takesTraffic == true
+            let new = try? $0.machine(0).state.current(of: GroupName("prefill-0"))
+            return new?.generation == Generation(2) && new?.takesTraffic == true
         }
         try cluster.killShard("prefill-0", rank: 0)
         cluster.pass(.seconds(55))
@@ -165,13 +165,13 @@ import Testing
         }
         let (group, old) = (GroupName("prefill-3"), cluster.processes(of: "prefill-3"))
         let node = try cluster.nodes(of: "prefill-3")[0]
-        let shard = try cluster.machine(0).state.record(of: group).shard(.master)
+        let shard = try #require(cluster.machine(0).state.current(of: group)).shard(.master)
         cluster.simulation.hosts[node].engines[shard]?.hasLongRequest = true
         #expect(try cluster.ask(0, .propose(.stop(group))).isAccepted)
         cluster.pass(.seconds(60))
         #expect(old.isSubset(of: cluster.processes))
         let deployment = try #require(cluster.machine(0).state.deployment)
-        let action: Command.Action =
+        let action: Order =
             switch order {
             case "stop": .stop(group, .atOnce)
             case "restart": .restart(group, .atOnce)
@@ -253,7 +253,7 @@ import Testing
             $0.deployment.policy.timing.drainTimeout = .seconds(900)
         }
         let master = try cluster.nodes(of: "decode-0")[0]
-        let shard = try cluster.machine(0).state.record(of: GroupName("decode-0")).shard(.master)
+        let shard = ShardID(group: GroupName("decode-0"), generation: Generation(1), rank: .master)
         cluster.simulation.hosts[master].engines[shard]?.hasLongRequest = true
         try order("change decode", &cluster)
         keepServing(&cluster) { $0.simulation.hosts[master].engines[shard]?.isStopping == true }
@@ -282,7 +282,7 @@ import Testing
         let lost = try cluster.nodes(of: "prefill-0")
         for index in lost { cluster.simulation.crashHost(index) }
         cluster.pass(.seconds(40))
-        let order = Command.Action.scale([RoleCount(.prefill, groups: 1)])
+        let order = Order.scale([RoleCount(.prefill, groups: 1)])
         #expect(try cluster.ask(5, .propose(order)).isAccepted)
         let end = cluster.simulation.now + .seconds(30)
         keepServing(&cluster) { $0.simulation.now > end }

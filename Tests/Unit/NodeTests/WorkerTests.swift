@@ -30,7 +30,7 @@ import WireProtocol
     init() throws { try self.init(engine: .sglang) }
 
     private mutating func launch() {
-        log.agree(.launch(group, shard.generation, sglang: Version("0.5.18")))
+        log.commit { [group] in $0.launch(group, sglang: Version("0.5.18"), $1) }
     }
 
     private func prepared(sglang: String = "0.5.18") -> NodeInput {
@@ -66,7 +66,7 @@ import WireProtocol
     @Test mutating func `a shard that is stopped during its preparation is never started`() {
         launch()
         _ = step()
-        log.agree(.end(group.name, shard.generation, EndCause(.stopped)))
+        log.commit { [shard] in $0.end(shard.id, EndCause(.stopped), $1) }
         #expect(step() == ["forgets"])
         #expect(step(prepared()) == [])
     }
@@ -115,9 +115,7 @@ import WireProtocol
         _ = step()
         _ = step(prepared())
         _ = step(.shard(shard, .started(processID: 7)))
-        log.agree(
-            .end(
-                group.name, shard.generation, EndCause(.stopped), failedAt: nil))
+        log.commit { [shard] in $0.end(shard.id, EndCause(.stopped), $1) }
         #expect(step() == ["stops"])
         #expect(step(.shard(shard, .stopped(.code(0)))) == ["forgets"])
     }

@@ -8,6 +8,7 @@ import Testing
     static let pureTargets = [
         "Base", "Membership", "Consensus", "Diagnosis", "Supervision", "Ascend", "Profiles",
         "Planning", "Doctor", "ClusterState", "WireProtocol", "Node", "Simulation", "CBOR", "YAML",
+        "StateStore",
     ]
 
     @Test func `the source files are found`() {
@@ -46,6 +47,16 @@ import Testing
             guard let floor = file.target?.floor else { continue }
             for name in file.imports where floors[name, default: 0] > floor {
                 Issue.record("\(file) imports \(name), which stands in a room above")
+            }
+        }
+    }
+
+    @Test func `the state store imports nothing that could decide`() {
+        for file in SourceTree.swiftFiles(ofTargets: ["StateStore"]) {
+            for name in file.imports where !["Base", "CBOR"].contains(name) {
+                Issue.record(
+                    "\(file) imports \(name): a replica only stores rows, so use only Base and CBOR"
+                )
             }
         }
     }

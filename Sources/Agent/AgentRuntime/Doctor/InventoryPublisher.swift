@@ -3,6 +3,7 @@
 
 import Ascend
 import Base
+import ClusterState
 import EventLoop
 import Host
 import Node

@@ -89,9 +89,10 @@ extension FirewallRules {
             .compactMap { NumericAddress($0.node.address) }.filter { !agreed.contains($0) }
         nodes = state.roster.isAgreed ? agreed : members.compactMap { NumericAddress($0.address) }
         var (claimed, serving, ending) = ([ClosedRange<Int>](), [UInt16](), [UInt16]())
-        for record in state.groups + state.predecessors {
-            guard let group = record.launched, let rank = group.rank(of: local),
-                let profile = (state.deployment(ofRevision: record.revision) ?? state.deployment)?
+        for instance in state.instances {
+            let group = instance.assignment
+            guard let rank = group.rank(of: local),
+                let profile = (state.deployment(ofRevision: instance.revision) ?? state.deployment)?
                     .profile
             else { continue }
             // A router can be added without a restart of the engines. Then the newest profile decides.
@@ -100,13 +101,13 @@ extension FirewallRules {
                 of: .router)
             let isService =
                 group.role == .router || group.role == .mixed && rank == .master && routers == 0
-            guard record.phase == .running else {
+            guard instance.isRunning else {
                 if isService { ending.append(group.http.port) }
                 continue
             }
             if isService { serving.append(group.http.port) }
             let map = PortMap(
-                profile: profile, group: group, rank: rank, generation: record.generation)
+                profile: profile, group: group, rank: rank, generation: instance.generation)
             claimed += (map.claims + map.searched).map(\.ports)
             claimed += map.mustBeFree.map { Int($0.port)...Int($0.port) }
         }

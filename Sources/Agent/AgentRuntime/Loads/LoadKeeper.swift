@@ -1,8 +1,8 @@
 // What this host keeps from one load to the next: the history of its starts, the compile cache, and the weights in the
 // page cache. A launch waits for none of these.
 
-import ClusterState
 import Base
+import ClusterState
 import Diagnosis
 import Engines
 import EventLoop
@@ -53,9 +53,8 @@ final class LoadKeeper {
         history.launched(shard, in: driver.machine.state, at: driver.loop.wallTime)
         update()
         // Groups may share a node, and the other engine uses its cache.
-        let engines = driver.machine.state.runningGenerations.filter {
-            $0.name.role?.isEngine == true
-                && $0.runningRank(on: driver.machine.configuration.local) != nil
+        let engines = driver.machine.state.running.filter {
+            $0.role.isEngine && $0.has(driver.machine.configuration.local)
         }
         if engines.count == 1 { removeOldCaches() }
         return engine.isSGLang ? history.cache : nil

@@ -213,10 +213,12 @@ function nodeTile({ status, problems }, member, group, rank) {
   const own = problems.filter((problem) => problem.nodes.includes(member.node));
   const progress = rank?.progress && list(rank.progress.phase, rank.progress.fraction && percent(rank.progress.fraction));
   const reported = member.inventory?.dies;
+  // `cordon` already shows the order of an operator.
+  const taints = member.taints.filter((taint) => taint.cause !== "order");
   const unusual = list(
-    member.state !== "alive" && `agent ${member.state}`, member.cordon,
+    member.state !== "alive" && `agent ${member.state}`, member.cordon, taints.length > 0 && "avoided",
     reported != null && reported !== DIES_PER_NODE && `${reported} dies`);
-  const state = list(rank && `rank ${rank.rank}`, progress || rank?.state, unusual) || "no rank";
+  const state = list(rank && `rank ${rank.rank}`, progress || rank?.state, member.is_spare && "spare", unusual) || "no rank";
   const isUsual = !unusual && (!rank || rank.state === "ready");
   // Several groups may share a node.
   return element(`details.node.${own[0]?.severity ?? ""}`, { id: `node-${member.node}-${group?.name ?? "free"}` },
@@ -228,6 +230,8 @@ function nodeTile({ status, problems }, member, group, rank) {
       element(isUsual ? "span.remark.usual" : "span.remark", {}, state)),
     own.map((problem) => sentence(problem.sentences[0])),
     remark(rank?.why),
+    taints.map((taint) => remark(
+      `avoided until ${taint.until ? clock(taint.until) : "it is back and stays"}: ${taint.why}; to end that: glm-agent uncordon ${member.node}`)),
     remark(list(member.address, member.role)),
     remark(`${member.state} since ${clock(member.since)}`),
     remark(rank?.pid && `process ${rank.pid}`),

@@ -1,32 +1,10 @@
-// The encoding of the replicated state in snapshots.
+// The encoding of the rows of the state.
 
 import Base
 public import CBOR
 import Planning
 public import Profiles
-public import Supervision
-
-extension ReplicatedState: CBORRecord {
-    public func write(to output: inout CBORWriter) {
-        output.record(
-            revisions, isWanted, plan, epoch, groups, ledger, nextSequence,
-            electedTerm, present, unasked, restartLedger, cordons, strategy, provenRevision,
-            predecessors, roster,
-            lostNodes, avoidedNodes, failedLoneRestarts, service)
-    }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(
-            revisions: fields.next(), isWanted: fields.next(),
-            plan: fields.next(), epoch: fields.next(), groups: fields.next(), ledger: fields.next(),
-            nextSequence: fields.next(), electedTerm: fields.next(), present: fields.next(),
-            unasked: fields.next(), restartLedger: fields.next(), cordons: fields.next(),
-            strategy: fields.next(), provenRevision: fields.next(), predecessors: fields.next(),
-            roster: fields.next(),
-            lostNodes: fields.next(), avoidedNodes: fields.next(),
-            failedLoneRestarts: fields.next(), service: fields.next())
-    }
-}
+import Supervision
 
 extension Version: CBORWrapper {
     public var wrapped: String { description }
@@ -36,97 +14,87 @@ extension Version: CBORWrapper {
 extension GroupRecord: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
-            name, generation, phase, launched, revision, failures, restarts,
-            isStoppedByOperator, launchedAt, servesSince, lastFailure, storeGeneration,
-            formerCluster, sglang, workers, abandoned, traffic, retirement, isRestartOrdered,
-            pairing, lastLoad, failedStarts)
+            name, generation, lastGeneration, lastEnd, needsTest, isStoppedByOperator, isGivenUp,
+            failures, series, lastFailure, restarts, lastLoad, formerCluster)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(name: fields.next())
         generation = try fields.next()
-        phase = try fields.next()
-        launched = try fields.next()
-        revision = try fields.next()
-        failures = try fields.next()
-        restarts = try fields.next()
+        lastGeneration = try fields.next()
+        lastEnd = try fields.next()
+        needsTest = try fields.next()
         isStoppedByOperator = try fields.next()
-        launchedAt = try fields.next()
-        servesSince = try fields.next()
+        isGivenUp = try fields.next()
+        failures = try fields.next()
+        series = try fields.next()
         lastFailure = try fields.next()
-        storeGeneration = try fields.next()
-        formerCluster = try fields.next()
-        sglang = try fields.next()
-        workers = try fields.next()
-        abandoned = try fields.next()
-        traffic = try fields.next()
-        retirement = try fields.next()
-        isRestartOrdered = try fields.next()
-        pairing = try fields.next()
+        restarts = try fields.next()
         lastLoad = try fields.next()
-        failedStarts = try fields.next()
+        formerCluster = try fields.next()
     }
 }
 
-extension GroupPhase: CBORRecord {
+extension Instance: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        output.record(
+            name, generation, assignment, revision, stage, restartOrder, retirement, workers,
+            sglang,
+            launchedAt, servesSince, storeGeneration, pairing)
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        try self.init(
+            id: InstanceID(fields.next(), fields.next()), assignment: fields.next(),
+            revision: fields.next(), stage: fields.next(), restartOrder: fields.next(),
+            retirement: fields.next(), workers: fields.next(), sglang: fields.next(),
+            launchedAt: fields.next(), servesSince: fields.next(), storeGeneration: fields.next(),
+            pairing: fields.next())
+    }
+}
+
+extension Stage: CBORRecord {
     public func write(to output: inout CBORWriter) {
         switch self {
-        case .idle: output.record(1)
-        case .running: output.record(2)
-        case .ended(let cause): output.record(3, cause)
-        case .failed(let cause): output.record(4, cause)
+        case .loading(let needsTest): output.record(1, needsTest)
+        case .testing: output.record(2)
+        case .serving: output.record(3)
+        case .withdrawn: output.record(4)
+        case .draining(let reason): output.record(5, reason)
+        case .ended(let reason): output.record(6, reason)
         }
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         switch try fields.choice() {
-        case 1: self = .idle
-        case 2: self = .running
-        case 3: self = try .ended(fields.next())
-        case 4: self = try .failed(fields.next())
+        case 1: self = try .loading(needsTest: fields.next())
+        case 2: self = .testing
+        case 3: self = .serving
+        case 4: self = .withdrawn
+        case 5: self = try .draining(fields.next())
+        case 6: self = try .ended(fields.next())
         default: throw fields.invalid(Self.self)
         }
     }
 }
 
-extension FailedStarts: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(count, causes) }
+extension Replacement: CBORRecord {
+    public func write(to output: inout CBORWriter) { output.record(reason, strategy) }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(count: fields.next(), causes: fields.next())
+        try self.init(fields.next(), fields.next())
     }
 }
 
 extension GroupFailure: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(generation, cause, time) }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(generation: fields.next(), cause: fields.next(), time: fields.next())
-    }
-}
-
-extension RestartLedger: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(records, tallies, leader) }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(records: fields.next(), tallies: fields.next(), leader: fields.next())
-    }
-}
-
-extension RestartRecord: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(
-            group, ended, launched, epoch, reason, failure, die, isOrdered, leader,
-            failedAt, detectedAt, stoppedAt, launchedAt, readyAt)
+        output.record(generation, cause, time, amendments)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
-            group: fields.next(), ended: fields.next(), launched: fields.next(),
-            epoch: fields.next(), reason: fields.next(), failure: fields.next(), die: fields.next(),
-            isOrdered: fields.next(), leader: fields.next(), failedAt: fields.next(),
-            detectedAt: fields.next(), stoppedAt: fields.next(), launchedAt: fields.next(),
-            readyAt: fields.next())
+            generation: fields.next(), cause: fields.next(), time: fields.next(),
+            amendments: fields.next())
     }
 }
 
@@ -142,52 +110,15 @@ extension RepairTally: CBORRecord {
     }
 }
 
-extension Cordon: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(node, kind, since) }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(node: fields.next(), kind: fields.next(), since: fields.next())
-    }
-}
-
 extension Revision: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(number, time, author, deployment)
+        output.record(number, time, author, deployment, strategy, isProven)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             number: fields.next(), time: fields.next(), author: fields.next(),
-            deployment: fields.next())
-    }
-}
-
-extension Revision.Author: CBORRecord {
-    public func write(to output: inout CBORWriter) {
-        switch self {
-        case .file(let node): output.record(1, node)
-        case .order(let requester): output.record(2, requester)
-        case .fallback(let revision): output.record(3, revision)
-        case .undo(let revision, let id, let reason): output.record(4, revision, id, reason)
-        }
-    }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        switch try fields.choice() {
-        case 1: self = try .file(of: fields.next())
-        case 2: self = try .order(fields.next())
-        case 3: self = try .fallback(of: fields.next())
-        case 4: self = try .undo(of: fields.next(), fields.next(), fields.next())
-        default: throw fields.invalid(Self.self)
-        }
-    }
-}
-
-extension Roster: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(serial, entries, departures) }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(serial: fields.next(), entries: fields.next(), departures: fields.next())
+            deployment: fields.next(), strategy: fields.next(), isProven: fields.next())
     }
 }
 
@@ -211,13 +142,13 @@ extension Roster.Departure: CBORRecord {
 
 extension Pairing: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(rule, partners, decodeRanks, isUnchecked, dueEnd)
+        output.record(rule, partners, decodeRanks, isUnchecked, isAtRankLimit)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             rule: fields.next(), partners: fields.next(), decodeRanks: fields.next(),
-            isUnchecked: fields.next(), dueEnd: fields.next())
+            isUnchecked: fields.next(), isAtRankLimit: fields.next())
     }
 }
 
@@ -229,21 +160,5 @@ extension TransferRule: CBORRecord {
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             version: fields.next(), sharesStore: fields.next(), decodeRankLimit: fields.next())
-    }
-}
-
-extension FailedLoneRestart: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(role, memfabric, time) }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(role: fields.next(), memfabric: fields.next(), time: fields.next())
-    }
-}
-
-extension LostNode: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(node, losses, returnedAt) }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(node: fields.next(), losses: fields.next(), returnedAt: fields.next())
     }
 }

@@ -23,11 +23,3 @@ extension Credential: CBORRecord {
         try self.init(key: fields.next(), token: fields.next(), isRevoked: fields.next())
     }
 }
-
-extension KeyedNode: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(node, key) }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(fields.next(), key: fields.next())
-    }
-}

@@ -4,7 +4,7 @@ import Ascend
 import Base
 public import CBOR
 public import Planning
-public import Profiles
+import Profiles
 
 extension Deployment: CBORRecord {
     public func write(to output: inout CBORWriter) {
@@ -107,29 +107,6 @@ extension UnplacedGroup: CBORRecord {
     }
 }
 
-extension PlanFailure: CBORRecord {
-    public func write(to output: inout CBORWriter) {
-        switch self {
-        case .notEnoughNodes(let needed, let usable): output.record(1, needed, usable)
-        case .noSuperPodFits(let group, let nodes): output.record(2, group, nodes)
-        case .portCollision(let first, let second, let port): output.record(3, first, second, port)
-
-        }
-    }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        switch try fields.choice() {
-        case 1: self = try .notEnoughNodes(needed: fields.next(), usable: fields.next())
-        case 2: self = try .noSuperPodFits(group: fields.next(), nodes: fields.next())
-        case 3:
-            self = try .portCollision(
-                first: fields.next(), second: fields.next(), port: fields.next())
-
-        default: throw fields.invalid(Self.self)
-        }
-    }
-}
-
 extension PlannedRank: CBORRecord {
     public func write(to output: inout CBORWriter) { output.record(node, address) }
 
@@ -147,54 +124,5 @@ extension PlannedWorker: CBORRecord {
         try self.init(
             group: fields.next(), role: fields.next(), http: fields.next(),
             bootstrapPort: fields.next())
-    }
-}
-
-extension AllowList: CBORWrapper {}
-
-extension Objection: CBORRecord {
-    public func write(to output: inout CBORWriter) {
-        switch self {
-        case .unlisted(let entry, let list, let node): output.record(1, entry, list, node)
-        case .invalidProfile(let name, let error): output.record(2, name, error)
-        case .unprotected(let name, let node): output.record(3, name, node)
-        }
-    }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        switch try fields.choice() {
-        case 1: self = try .unlisted(fields.text(), in: fields.next(), on: fields.next())
-        case 2: self = try .invalidProfile(name: fields.text(), error: fields.text())
-        case 3: self = try .unprotected(fields.text(), on: fields.next())
-        default: throw fields.invalid(Self.self)
-        }
-    }
-}
-
-extension DialectRefusal: CBORRecord {
-    public func write(to output: inout CBORWriter) {
-        switch self {
-        case .tooOld(let profile, let range, let version): output.record(1, profile, range, version)
-        case .noTranslation(let flag, let program, let why): output.record(2, flag, program, why)
-        case .unknownValue(let flag, let value, let program, let known):
-            output.record(3, flag, value, program, known)
-        case .keyWithTokenizerWorkers: output.record(4)
-        }
-    }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        switch try fields.choice() {
-        case 1:
-            self = try .tooOld(profile: fields.text(), range: fields.next(), version: fields.next())
-        case 2:
-            self = try .noTranslation(
-                flag: fields.text(), program: fields.text(), why: fields.text())
-        case 3:
-            self = try .unknownValue(
-                flag: fields.text(), value: fields.text(), program: fields.text(),
-                known: fields.nextShortened())
-        case 4: self = .keyWithTokenizerWorkers
-        default: throw fields.invalid(Self.self)
-        }
     }
 }

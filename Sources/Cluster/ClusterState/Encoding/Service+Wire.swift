@@ -15,14 +15,6 @@ extension Service: CBORRecord {
     }
 }
 
-extension RoleCapacity: CBORRecord {
-    public func write(to output: inout CBORWriter) { output.record(role, serving, wanted) }
-
-    public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(fields.next(), serving: fields.next(), wanted: fields.next())
-    }
-}
-
 extension ServiceRecord: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(current, since, causeSince, reducedSince, downtimes)

@@ -60,3 +60,17 @@ extension ShardID: CBORRecord {
         try self.init(group: fields.next(), generation: fields.next(), rank: fields.next())
     }
 }
+
+extension Role: CBORWrapper {}
+
+extension CBORReader {
+    /// The first 256 elements of a list. No correct node sends more.
+    public mutating func nextShortened<Element: CBORCodable>() throws(CBORError) -> [Element] {
+        Array((try next() as [Element]).prefix(256))
+    }
+
+    /// A text of at most `limit` code points. No correct node sends a longer one.
+    public mutating func text(limit: Int = 20_000) throws(CBORError) -> String {
+        (try next() as String).shortened(to: limit)
+    }
+}

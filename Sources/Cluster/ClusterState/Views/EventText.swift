@@ -10,12 +10,14 @@ extension LedgerEvent {
         case .deployed(let revision, let profile, let atOnce):
             "deployment \(profile), revision \(revision)" + (atOnce ? ", all groups at once" : "")
         case .fellBack(let revision, let profile, let wanted):
-            "fallback \(profile), revision \(revision), because revision \(wanted) does not fit on the usable nodes"
+            "fallback \(profile), revision \(revision), because revision \(wanted) does not fit or does not start on the usable nodes"
+        case .retried(let revision, let profile, let wanted):
+            "deployment \(profile), revision \(revision): revision \(wanted) is tried again, because its fallback does not start either"
         case .undone(let revision, let proven, let id, let reason):
             "revision \(revision) is undone, and the deployment of revision \(proven) is in force again: \(id.group) failed: \(reason.text)"
         case .retired(_, let reason): reason.text
-        case .traffic(let id, .admitted): "\(id.group) gets requests"
-        case .traffic(let id, _):
+        case .admitted(let id): "\(id.group) gets requests"
+        case .withdrawn(let id):
             "this generation of \(id.group) gets no new requests, and ends after its last one"
         case .reinstated(let id): "this generation of \(id.group) stays"
         case .rolloutAtOnce(let profile):
@@ -68,7 +70,6 @@ extension LedgerEvent {
         case .ordered(.drill(let fault, let target)):
             "the operator orders the drill \(fault) \(target)"
         case .ordered(.external(let words)): "the operator orders \(words)"
-        case .skipped(let error, _): "an entry of the log was skipped: \(error.text)"
         case .notServing(let cause, let capacity):
             "no request is answered\(cause.clause): \(capacity.outageText)"
         case .reduced(let cause, let capacity):
@@ -129,7 +130,7 @@ extension ValidationError {
         switch self {
         case .unreadable: "it cannot be decoded"
         case .counterTooHigh: "a counter is too high"
-        case .runsWithoutLaunch: "a group runs without a launch"
+        case .wrongKey: "it is stored under another key than its own"
         case .duplicateGroup: "two groups have the same name"
         case .invalidRanks: "a group has no ranks, or two ranks on one node"
         case .invalidGroupName: "the name of a group is invalid"
@@ -151,5 +152,20 @@ extension Duration {
     fileprivate var secondsText: String {
         let tenths = nanoseconds / 100_000_000
         return "\(tenths / 10).\(tenths % 10) s"
+    }
+}
+
+extension Taint.Cause {
+    public var text: String {
+        switch self {
+        case .order(.cordon, _): "an operator has cordoned it"
+        case .order(.drain, _): "an operator has drained it"
+        case .order(.force, _): "an operator has drained it by force"
+        case .losses(1): "its loss has ended an engine"
+        case .losses(let count): "its losses have ended \(count) engines"
+        case .failures(let group): "the failures of \(group) point to it"
+        case .gate(let group, let evidence, _):
+            "the launch gate does not let \(group) start with it: \(evidence)"
+        }
     }
 }

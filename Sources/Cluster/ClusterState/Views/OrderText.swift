@@ -1,7 +1,7 @@
 // The sentences that tell an operator what follows from an order, or why the state refuses it.
 
-import Profiles
 import Base
+import Profiles
 
 private let watch = "Watch: glm-agent status"
 private let waitsForStart = "; the whole deployment is stopped, so it waits for: glm-agent start"
@@ -70,24 +70,18 @@ extension OrderConsequence.Fact {
     }
 }
 
-extension CommandRefusal {
+extension OrderRefusal {
     public var text: String {
         switch self {
         case .invalid(let error): error.text
         case .redundant: "the state is already as the order says"
-        case .wrongPlan(let epoch): "the order does not fit the plan of epoch \(epoch)"
-        case .wrongGeneration(let group, let generation):
-            "the order does not fit generation \(generation) of \(group)"
         case .unknownGroup(let group): "the plan has no group \(group) any more"
         case .unknownRole(let role, let known):
             "the deployment has no \(role.rawValue) groups; its roles are: \(known.map(\.rawValue).joined(separator: ", "))"
         case .fallbackRuns(let wanted):
             "a fallback runs in place of revision \(wanted), and is not scaled. Put the numbers under `groups` in the "
                 + "output of `glm-agent deployment --revision \(wanted)`, and apply that file"
-        case .cordoned(let node, let held):
-            "\(node) is cordoned, and would get rank \(held.rank) of \(held.group)"
         case .noRoster: "the nodes of the cluster are not agreed on yet"
-        case .invalidRoster: "a cluster begins with nodes of different names"
         case .notMember(let node): "\(node) is not a node of the cluster"
         case .revoked(let node):
             "\(node) is revoked. It can come back only with a new key and a token: glm-agent members join-token \(node)"

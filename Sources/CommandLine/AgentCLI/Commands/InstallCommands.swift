@@ -1,5 +1,6 @@
 // `glm-agent install`, `upgrade` and `config`: the commands that keep the files of all nodes the same.
 
+import AgentRuntime
 import Base
 import EventLoop
 import YAML
@@ -110,6 +111,12 @@ func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
     let nodes = try RemoteNode.connect(invocation)
     // A rollback would need the old package, which a node does not keep.
     let packaged = nodes.filter { !$0[.package].isEmpty }
+    // On other nodes, the check of the new program finds the state of 1.x.
+    if let old = packaged.first(where: { $0[.version].hasPrefix("glm-agent 1.") && $0.isStarted }) {
+        throw CommandFailure(
+            "nothing was changed, because \(old.name) runs 1.x, whose state 2.x cannot read",
+            whatToDo: upgradeSteps)
+    }
     guard packaged.isEmpty else {
         let names = packaged.map(\.name).joined(separator: ", ")
         invocation.console.outRaw(

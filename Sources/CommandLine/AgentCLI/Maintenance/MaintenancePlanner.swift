@@ -13,7 +13,7 @@ struct MaintenanceStep: Hashable {
     var start: [GroupName] = []
     var node: NodeID?
 
-    var orders: [Command.Action] {
+    var orders: [Order] {
         stop.map { .stop($0) } + start.map { .start($0) }
             + (node.map { [.cordon($0, .drain)] } ?? [])
     }
@@ -23,7 +23,7 @@ extension MaintenanceRecord {
     mutating func begin(_ step: MaintenanceStep, in state: ReplicatedState) {
         stopped = (stopped + step.stop).uniqued
         guard let next = step.node, next != node else { return }
-        (node, formerCordon) = (next, state.cordon(of: next)?.kind)
+        (node, formerCordon) = (next, state.cordon(of: next))
     }
 
     mutating func finish(_ step: MaintenanceStep) {
@@ -33,7 +33,7 @@ extension MaintenanceRecord {
     }
 
     /// The orders that give the drained node the cordon that it had before.
-    var release: [Command.Action] {
+    var release: [Order] {
         guard let node, formerCordon == nil || formerCordon == .cordon else { return [] }
         return [.uncordon(node)] + (formerCordon.map { [.cordon(node, $0)] } ?? [])
     }
@@ -63,8 +63,8 @@ struct MaintenancePlanner {
         var (planner, record, end) = (self, record, first)
         var (steps, addressMoves) = ([MaintenanceStep](), 0)
         // What is under way ends first.
-        var due: [Command.Action]? = []
-        let preview = Preview(in: first, candidates: candidates) { state in
+        var due: [Order]? = []
+        let preview = Preview(in: cluster(first)) { state in
             end = state
             if let orders = due.take() { return orders }
             // A node takes at most three steps. The limit only guards against a plan that does not end.
@@ -145,8 +145,8 @@ struct MaintenancePlanner {
         -> MaintenanceStep
     {
         var step = MaintenanceStep(stop: stopping, node: node)
-        step.stop += outcome(of: step, in: state).state.runningGenerations.filter {
-            $0.name.role?.isEngine != true && $0.runningRank(on: node) != nil
+        step.stop += outcome(of: step, in: state).state.running.filter {
+            !$0.role.isEngine && $0.has(node)
         }.map(\.name)
         return step
     }
@@ -157,7 +157,7 @@ struct MaintenancePlanner {
         preview: Preview, state: ReplicatedState
     ) {
         var (orders, end) = ([step.orders], state)
-        let preview = Preview(in: state, candidates: candidates) {
+        let preview = Preview(in: cluster(state)) {
             end = $0
             return orders.popLast()
         }
@@ -180,19 +180,19 @@ struct MaintenancePlanner {
             && !loads.flatMap(\.nodes).contains(where: open.contains)
     }
 
-    private func candidates(in state: ReplicatedState) -> [Candidate] {
-        state.roster.nodes.map {
-            let ordered = state.eligibility(of: $0.node)
-            return $0.candidate(
-                ordered == .eligible && absent.contains($0.node) ? .ineligible : ordered)
-        }
+    /// An absent node keeps its ranks, and gets no new one.
+    private func cluster(_ state: ReplicatedState) -> SchedulerInput {
+        var seen = Observations(members: state.roster.nodes)
+        for node in absent { seen.absences[node] = Absence(for: .zero, hostAnswers: true) }
+        return SchedulerInput(
+            state, seen, at: state.ledger.last?.time ?? WallTime(millisecondsSinceEpoch: 0))
     }
 }
 
 extension ReplicatedState {
     /// The engine groups that run.
     fileprivate var engines: [Assignment] {
-        groups.filter { $0.phase == .running }.compactMap(\.launched).filter(\.role.isEngine)
+        current.map(\.assignment).filter(\.role.isEngine)
     }
 
     fileprivate func engines(on node: NodeID) -> [Assignment] {

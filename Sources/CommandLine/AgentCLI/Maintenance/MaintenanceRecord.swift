@@ -13,7 +13,7 @@ struct MaintenanceRecord: Hashable {
     /// The node that the maintenance has drained.
     var node: NodeID?
     /// The cordon that an operator had given this node.
-    var formerCordon: Cordon.Kind?
+    var formerCordon: Cordon?
     /// The errors that the doctor found on this node before the command. Nil until the doctor was asked.
     var formerErrors: [String]?
     var isFinished = false
@@ -50,7 +50,7 @@ extension MaintenanceRecord {
             id: id, done: fields["done", default: []].map { NodeID($0) },
             stopped: fields["stopped", default: []].map { GroupName($0) },
             node: fields["drained"]?.first.map { NodeID($0) },
-            formerCordon: fields["before"]?.first.flatMap { Cordon.Kind(rawValue: $0) },
+            formerCordon: fields["before"]?.first.flatMap { Cordon(rawValue: $0) },
             formerErrors: fields["errors"]?.filter { $0 != "none" },
             isFinished: fields["finished"] != nil)
     }

@@ -1,15 +1,15 @@
 // Carries out the steps of `glm-agent maintain`. Before each step it waits until the cluster is calm, and asks the planner
 // again. So a second run, or a fault in the middle, needs no code of its own.
 
-import EventLoop
-import Supervision
 import Base
 import ClusterState
 import ControlAPI
 import Doctor
+import EventLoop
 import Glibc
 import Membership
 import Node
+import Supervision
 
 struct MaintenanceRun {
     let invocation: Invocation
@@ -112,7 +112,7 @@ struct MaintenanceRun {
         saved = try control.state().lastMaintenance?.event.sequence
     }
 
-    private func give(_ order: Command.Action) throws {
+    private func give(_ order: Order) throws {
         var (path, body) = ("", OrderBody())
         switch order {
         case .stop(let group, _): (path, body.group) = ("stop", group?.name)
@@ -194,14 +194,13 @@ struct MaintenanceRun {
             guard groups.isEmpty else { return groups }
             let state = try control.state()
             let leaving =
-                state.predecessors
-                + state.groups.filter {
-                    state.change(of: $0) != nil || $0.phase == .running && $0.traffic == .pending
+                state.instances.filter {
+                    $0.isRetired || $0.isPending || state.change(of: $0) != nil
                 }
             guard leaving.isEmpty, let node else {
                 return leaving.map {
                     let state =
-                        $0.traffic == .pending ? "is being tested" : "hands over its requests"
+                        $0.isPending ? "is being tested" : "hands over its requests"
                     return Pending(
                         subject: "\($0.name) generation \($0.generation.value)", state: state)
                 }

@@ -84,6 +84,13 @@ struct StatusView {
                 member.node, member.address, Table.Cell.member(member), screen.age(of: member.since)
             )
             if let weights = member.cachedWeights { table.addNote(weights.text) }
+            // The state already shows the order of an operator.
+            for taint in member.taints where taint.cause != .order {
+                let end = taint.until.map { "for \(shortDuration($0 - screen.now)) more" }
+                table.addNote(
+                    "avoided \(end ?? "until it is back and stays"): \(taint.why); "
+                        + "to end that: glm-agent uncordon \(member.node)")
+            }
         }
         return [screen.styled("MEMBERS", .heading)] + screen.lines(table)
     }
@@ -215,10 +222,11 @@ extension ClusterStatus.Progress {
 }
 
 extension Table.Cell {
-    /// The state of a member, and whether it is cordoned.
+    /// The state of a member, and whether it is a spare or cordoned.
     static func member(_ member: ClusterStatus.Member) -> Table.Cell {
         guard let cordon = member.cordon else {
-            return Table.Cell(member.state.rawValue, Style(state: member.state))
+            let text = member.state.rawValue + (member.isSpare ? ", spare" : "")
+            return Table.Cell(text, Style(state: member.state))
         }
         return Table.Cell(
             "\(member.state), \(cordon)",

@@ -25,7 +25,7 @@ public struct Translation: JSONInlined, Hashable, Sendable {
 }
 
 /// Why a profile cannot be translated for a version.
-public enum DialectRefusal: Error, Hashable, Sendable, CustomStringConvertible {
+public enum DialectRefusal: Error, Codable, Hashable, Sendable, CustomStringConvertible {
     case tooOld(profile: String, range: VersionRange, version: Version)
     case noTranslation(flag: String, program: String, why: String)
     case unknownValue(flag: String, value: String, program: String, known: [String])

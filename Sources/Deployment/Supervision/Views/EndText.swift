@@ -43,11 +43,8 @@ extension EndReason {
         case .forcedOut(let place): "\(place.holder), is drained by force, and no spare can take it"
         case .revoked(let place): "\(place.holder), is revoked"
         case .preempted(let group): "\(group) needs its nodes, because no others are free"
-        case .jointRestart(let group, let version, let failure?):
-            "\(group) restarted alone, and then \(failure.requestsText). With MemFabric \(version), "
-                + "all groups now restart together"
-        case .jointRestart(let group, let version, nil):
-            "\(group) restarts, and such a group could not restart alone with MemFabric \(version)"
+        case .jointRestart(let group, let failure):
+            "\(group) restarted alone twice, and \(failure.requestsText). Nothing serves, so all groups restart together"
         case .decodeRankLimit(let limit, let version):
             "decode restarts, and with MemFabric \(version) a prefill rank can meet only \(limit) decode ranks in its life"
         case .storeLost(let owner, let ended):

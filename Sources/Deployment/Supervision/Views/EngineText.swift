@@ -20,8 +20,8 @@ extension EndReason {
         case .accused(let place, let seen): .accused(place, seen: seen.withoutEngineText)
         case .failedAfterLoss(let place, let problem):
             .failedAfterLoss(of: place, problem.withoutEngineText)
-        case .jointRestart(let group, let version, let failure):
-            .jointRestart(with: group, memfabric: version, failure: failure?.withoutEngineText)
+        case .jointRestart(let group, let failure):
+            .jointRestart(with: group, failure.withoutEngineText)
         case .loadStalled, .nodeLost, .planChanged, .deploymentChanged, .workersChanged, .removed,
             .drained, .launchLost, .softwareChanged, .stopped, .restarted, .forcedOut, .revoked,
             .storeLost, .preempted, .decodeRankLimit:

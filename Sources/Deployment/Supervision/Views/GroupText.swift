@@ -44,6 +44,7 @@ extension RestartRule {
     public var text: String {
         switch self {
         case .served: "a failure while it served"
+        case .again(let failedStarts): "failed start \(failedStarts) of a revision that has served"
         case .retry(let failedStarts, let budget): "failed start \(failedStarts) of \(budget)"
         case .otherNode(let node, let isRepeated): Self.fault(of: node, isRepeated)
         case .noOtherNode(let node, let isRepeated):
@@ -60,6 +61,7 @@ extension RestartRule {
         let effect =
             switch self {
             case .served: "The group restarts, however often that happens"
+            case .again: "The group starts again without a limit, with a growing pause"
             case .retry: "The group starts again, because the failure may heal"
             case .otherNode: "Another node is tried"
             case .noOtherNode: "The group starts again by itself only on another node"
@@ -69,7 +71,7 @@ extension RestartRule {
     }
 
     private static func fault(of node: NodeID, _ isRepeated: Bool) -> String {
-        (isRepeated ? RestartRule.repeated : .cannotHeal).text + " on \(node)"
+        (isRepeated ? "repeated failures" : RestartRule.cannotHeal.text) + " on \(node)"
     }
 }
 

@@ -23,7 +23,7 @@ struct LayoutAdvisor {
     var runningLimit: Int?
     var timePerTokenTarget: Double?
     var obstacle: Obstacle?
-    /// The number of spares that a layout leaves. Nil if it does not fit.
+    /// The number of spares that a layout leaves. Nil if it does not fit, or if `scale` would refuse it.
     let spares: (Layout) -> Int?
 
     private static let fewestRequests = 10.0

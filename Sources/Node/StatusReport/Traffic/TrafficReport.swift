@@ -12,7 +12,9 @@ extension StatusReport {
     /// Nil while no engine group serves.
     var traffic: TrafficStatus? {
         let planned = (state.plan?.groups ?? []).filter(\.role.isEngine)
-        guard planned.contains(where: { state.record(of: $0.name).hasServed }) else { return nil }
+        guard planned.contains(where: { state.current(of: $0.name)?.hasServed ?? false }) else {
+            return nil
+        }
         let groups = planned.map {
             GroupMetrics(
                 name: $0.name, role: $0.role, result: metrics(of: state.record(of: $0.name)))
@@ -38,6 +40,7 @@ extension StatusReport {
         ) { layout in
             var scaled = deployment
             scaled.profile = profile.scaled(to: layout)
+            guard Refusal(decodeRanksOf: scaled.profile, in: state) == nil else { return nil }
             let candidates = members.map {
                 let isAlive = membership.member($0.node)?.state == .alive
                 return $0.candidate(isAlive ? state.eligibility(of: $0.node) : .unusable)
@@ -48,12 +51,13 @@ extension StatusReport {
     }
 
     private func metrics(of record: GroupRecord) -> Result<EngineMetrics, MissingMetrics> {
-        guard record.hasServed, let group = record.launched else { return .failure(.notServing) }
+        guard let current = state.current(of: record.name), current.hasServed else {
+            return .failure(.notServing)
+        }
         var shards: [EngineMetrics] = []
-        for (index, node) in group.ranks.map(\.node).enumerated() {
+        for (index, node) in current.nodes.enumerated() {
             guard hasCurrentReport(of: node) else { return .failure(.noReport(node)) }
-            let shard = ShardID(
-                group: record.name, generation: record.generation, rank: NodeRank(index))
+            let shard = current.shard(NodeRank(index))
             switch report(of: node)?.metrics.first(where: { $0.shard == shard })?.reading {
             case .summary(let metrics): shards.append(metrics)
             case .off: return .failure(.off)

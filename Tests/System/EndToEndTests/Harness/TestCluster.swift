@@ -89,14 +89,16 @@ final class TestCluster {
     }
 
     /// Starts the agent of a node, with additional environment variables.
-    func start(_ node: TestNode, environment: [String: String] = [:]) throws {
+    func start(
+        _ node: TestNode, environment: [String: String] = [:], program: String = Command.program
+    ) throws {
         let log = try OpenFile(node.log, .append, permissions: 0o600)
         var words = environment.map { "\($0.key)=\($0.value)" }.sorted()
         if settings.engine == "rehearsal", settings.hostRoots.isEmpty {
             let path = getenv("PATH").map { String(cString: $0) } ?? ""
             words.insert("PATH=\(directory)/no-python:\(path)", at: 0)
         }
-        words += [Command.program, "run", "--config", node.configuration]
+        words += [program, "run", "--config", node.configuration]
         agents[node] = try ChildProcess(
             loop,
             ChildSpecification(

@@ -38,15 +38,17 @@ import Testing
         let all = (1...3).map { ConfiguredNode(node: NodeID("n\($0)"), address: "10.0.0.\($0)") }
         var (state, generator) = (ReplicatedState(), SystemRandomNumberGenerator())
         let token = JoinToken(using: &generator, expires: WallTime(millisecondsSinceEpoch: 9000))
-        func accepted(after action: Command.Action) -> [String] {
-            #expect(state.apply(Command(action, at: WallTime(millisecondsSinceEpoch: 0))) == nil)
+        let stamp = Stamp(WallTime(millisecondsSinceEpoch: 0))
+        func accepted() -> [String] {
             var rules = FirewallRules()
             rules.follow(state, members: all, on: all[0].node)
             return rules.nodes.map(\.text)
         }
-        #expect(accepted(after: .initializeRoster([all[0]])) == ["10.0.0.1"])
-        #expect(accepted(after: .invite(all[1], token)) == ["10.0.0.1"])
-        let key = KeyedNode(all[1].node, key: NodeKey("a key"))
-        #expect(accepted(after: .identify([key])) == ["10.0.0.1", "10.0.0.2"])
+        state.initializeRoster([all[0]])
+        #expect(accepted() == ["10.0.0.1"])
+        #expect(state.apply(.members(.invite(all[1], token)), stamp) == nil)
+        #expect(accepted() == ["10.0.0.1"])
+        state.identify([KeyedNode(all[1].node, key: NodeKey("a key"))], stamp)
+        #expect(accepted() == ["10.0.0.1", "10.0.0.2"])
     }
 }

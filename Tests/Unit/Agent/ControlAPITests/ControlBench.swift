@@ -85,6 +85,7 @@ final class RememberingAgent: ControlSource {
     let httpPort: UInt16? = 7601
     var webhooks: [WebhookStatus] = []
 
+    static let stamp = Stamp(WallTime(millisecondsSinceEpoch: 1))
     static let group = Assignment(
         name: GroupName("mixed-0"), role: .mixed, index: 0,
         ranks: [PlannedRank(node: NodeID("a"), address: "10.0.0.1")], distInit: nil,
@@ -97,7 +98,7 @@ final class RememberingAgent: ControlSource {
     /// Commits a plan with one group on node a.
     func plan() {
         let plan = Plan(epoch: Epoch(1), revision: state.revision, groups: [Self.group], spares: [])
-        state.apply(Command(.plan(plan), at: WallTime(millisecondsSinceEpoch: 1)))
+        state.replan(plan, Self.stamp)
     }
 
     /// Launches the group with this generation.
@@ -106,14 +107,10 @@ final class RememberingAgent: ControlSource {
         let group = Assignment(
             name: Self.group.name, role: .mixed, index: 0, ranks: ranks, distInit: nil,
             http: Self.group.http, bootstrap: nil, store: nil)
-        var record = GroupRecord(name: group.name)
-        record.generation = Generation(generation)
-        record.phase = .running
-        record.launched = group
-        state = ReplicatedState(
-            revisions: [], isWanted: true,
-            plan: Plan(epoch: Epoch(1), groups: [group], spares: []), epoch: Epoch(1),
-            groups: [record], ledger: [], nextSequence: 1)
+        state = ReplicatedState()
+        state.plan = Plan(epoch: Epoch(1), groups: [group], spares: [])
+        state.adopt(InstanceID(group.name, Generation(generation)), group, Self.stamp)
+        (state.ledger, state.nextSequence) = ([], 1)
     }
 
     private var groups: [ClusterStatus.Group] {
@@ -144,8 +141,10 @@ final class RememberingAgent: ControlSource {
         return status
     }
 
-    var previewed: [[Command.Action]] = []
-    var preview = Preview(of: [], in: ReplicatedState()) { _ in [] }.json
+    var previewed: [[Order]] = []
+    var preview = Preview(
+        of: [], in: SchedulerInput(ReplicatedState(), Observations(members: []), at: stamp.time)
+    ).json
 
     func operate(
         _ request: OperatorRequest, by name: String?, completion: @escaping (PeerAnswer) -> Void

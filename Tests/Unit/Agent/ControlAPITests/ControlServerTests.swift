@@ -19,7 +19,7 @@ import WireProtocol
     @Test(arguments: [
         (
             "/v1/restart", #"{"group": "decode-0", "no_borrow": true}"#,
-            Command.Action.restart(
+            Order.restart(
                 GroupName("decode-0"), Strategy(mayBorrow: false, mayInterrupt: false))
         ),
         ("/v1/stop", #"{"group": null, "at_once": true, "interrupt": true}"#, .stop(nil, .atOnce)),
@@ -31,7 +31,7 @@ import WireProtocol
         ("/v1/start", #"{"group": "prefill-0"}"#, .start(GroupName("prefill-0"))),
     ])
     func `an order reaches the agent unchanged`(
-        path: String, body: String, action: Command.Action
+        path: String, body: String, action: Order
     ) throws {
         let bench = try ControlBench()
         let response = try bench.send(.post, path, body: body)
@@ -164,16 +164,14 @@ import WireProtocol
                 RankProblem(RankPlace(.master, on: NodeID("a")), .exited, .exited(.code(1))))
         )
         func time(_ seconds: Int64) -> WallTime { WallTime(millisecondsSinceEpoch: seconds * 1000) }
-        let history: [(Command.Action, Int64)] = [
-            (.launch(group, Generation(1)), 1),
-            (.serves(group.name, Generation(1)), 5),
-            (.end(group.name, Generation(1), cause, failedAt: time(10)), 11),
-            (.launch(group, Generation(2), stoppedAt: time(13)), 20),
-            (.serves(group.name, Generation(2)), 40),
-        ]
-        for (action, seconds) in history {
-            #expect(bench.agent.state.apply(Command(action, at: time(seconds))) == nil)
-        }
+        let (first, second) = (
+            InstanceID(group.name, Generation(1)), InstanceID(group.name, Generation(2))
+        )
+        bench.agent.state.launch(group, Stamp(time(1)))
+        bench.agent.state.loaded(first, Stamp(time(5)))
+        bench.agent.state.end(first, cause, failedAt: time(10), Stamp(time(11)))
+        bench.agent.state.launch(group, stoppedAt: time(13), Stamp(time(20)))
+        bench.agent.state.loaded(second, Stamp(time(40)))
         let response = try bench.send(.get, "/metrics")
         let text = String(decoding: response.body, as: UTF8.self)
         let lines = text.split(separator: "\n").filter { $0.contains("mixed-0") }
@@ -343,8 +341,7 @@ import WireProtocol
         let deployment = Deployment(
             profile: .named("ours"), modelPath: "/w",
             engine: .command(["/bin/wrapper", "-v"]))
-        bench.agent.state.apply(
-            Command(.apply(deployment), at: WallTime(millisecondsSinceEpoch: 1)))
+        bench.agent.state.apply(.apply(deployment), RememberingAgent.stamp)
         let told = try JSONValue(parsing: bench.send(.get, "/v1/deployment").body)
         #expect(
             told["profile_yaml"] == .string(deployment.profile.yaml) && told["model_path"] == "/w")
@@ -487,7 +484,7 @@ import WireProtocol
     @Test func `events are sent in order, starting with the requested one`() throws {
         let bench = try ControlBench()
         for _ in 1...3 {
-            bench.agent.state.apply(Command(.stop(nil), at: WallTime(millisecondsSinceEpoch: 1)))
+            bench.agent.state.apply(.stop(nil), RememberingAgent.stamp)
         }
         let response = try bench.send(.get, "/v1/events?after=1")
         let sequences = try response.bodyText.split(separator: "\n").map {

@@ -17,8 +17,7 @@ import WireProtocol
             #expect(none.status == .notFound && none.bodyText.contains(refusal))
             let deployment = Deployment(
                 profile: .named(name), modelPath: "/w", engine: .rehearsal)
-            bench.agent.state.apply(
-                Command(.apply(deployment), at: WallTime(millisecondsSinceEpoch: 1)))
+            bench.agent.state.apply(.apply(deployment), RememberingAgent.stamp)
         }
         #expect(try JSONValue(parsing: bench.send(.get, path).body)["profile"] == "first")
 

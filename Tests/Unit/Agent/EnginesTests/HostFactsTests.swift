@@ -30,6 +30,10 @@ import Testing
         host.countKills(at: 1)
         #expect(
             title("process-killed", host.findings(at: 2, hasRebooted: false)).contains("memory"))
+        let kills = [before, host.findings(at: 2, hasRebooted: false)].map { findings in
+            findings.first { $0.kind == FailureKind.Fact.kills.rawValue }?.count
+        }
+        #expect(kills == [0, 1])
         #expect(host.findings(at: 600_000_000, hasRebooted: false) == before)
     }
 

@@ -92,15 +92,30 @@ import Testing
 
     @Test func `a directory of a newer format is refused as newer, and is not changed`() throws {
         try withUsedDirectory { directory, _, _ in
-            let document: JSONValue = ["format": 2]
+            let document: JSONValue = ["format": 3]
             let (path, log) = ("\(directory)/identity", "\(directory)/log")
             try Files.replace(path, with: Array(document.sealed.pretty.utf8))
             try Files.replace(log, with: [1, 2, 3])
-            let error = #expect(throws: StorageError.newer(path: path, format: 2)) {
+            let error = #expect(throws: StorageError.newer(path: path, format: 3)) {
                 _ = try StoreBench(directory)
             }
             #expect(error?.description.contains("written by a newer glm-agent") == true)
             #expect(try Files.read(log) == [1, 2, 3])
+        }
+    }
+
+    @Test func `a directory of version 1 is refused with the steps, and is not even locked`() throws
+    {
+        try withUsedDirectory { directory, _, _ in
+            let document: JSONValue = ["format": 1]
+            let (path, lock) = ("\(directory)/identity", "\(directory)/lock")
+            try Files.replace(path, with: Array(document.sealed.pretty.utf8))
+            try Files.remove(lock)
+            let error = #expect(throws: StorageError.older(path: path)) {
+                _ = try StoreBench(directory)
+            }
+            #expect(error?.description.hasSuffix(StorageError.upgradeSteps) == true)
+            #expect(!Files.exists(lock))
         }
     }
 

@@ -56,7 +56,7 @@ extension TransportTests {
 
         @Test func `the fields of a hello message match the documentation`() throws {
             let expected =
-                #"[1, "glm-5.1", "node-ä", "b", 18446744073709551615, 2, 3, 4, 5, "no", true, []]"#
+                #"[2, "glm-5.1", "node-ä", "b", 18446744073709551615, 2, 3, 4, 5, "no", true, []]"#
             #expect(try CBORValue(decoding: Self.hello.encoded).description == expected)
         }
     }

@@ -164,20 +164,27 @@ import Testing
     }
 
     @Test func `the facts of the host decide who has killed a process`() {
-        func title(_ fact: String, on rank: Int) -> String? {
+        func diagnosis(_ fact: String, count: Int, on rank: Int) -> FailureDiagnosis? {
             let time = TimeSpan(earliest: 9, latest: 9)
             let all = [
                 (0, LogFinding(kind: "process-killed", line: "", time: time)),
-                (rank, LogFinding(.kills, line: fact)),
+                (rank, LogFinding(.kills, line: fact, count: count)),
             ]
             let findings = all.map {
                 RankFinding(rank: NodeRank($0), node: NodeID("n"), finding: $1, time: $1.time)
             }
-            return Diagnoser.diagnose(findings, nodes: [NodeID("n"), NodeID("m")])?.known.title
+            return Diagnoser.diagnose(findings, nodes: [NodeID("n"), NodeID("m")])
         }
-        #expect(title("The kernel has killed 1", on: 0)?.contains("out of memory") == true)
-        #expect(title("The kernel has killed 1", on: 1) == "the process was killed")
-        #expect(title("The kernel has not killed", on: 0) == "the process was killed")
+        let killed = diagnosis("The kernel has killed 1", count: 1, on: 0)
+        #expect(
+            killed?.known.title.contains("out of memory") == true && killed?.isAccident == false)
+        for other in [
+            diagnosis("The kernel has killed 1", count: 1, on: 1),
+            diagnosis("The kernel has not killed", count: 0, on: 0),
+        ] {
+            #expect(other?.known.title == "the process was killed" && other?.isAccident == true)
+        }
+        #expect(diagnosis("Other words", count: 1, on: 0)?.context.hasOutOfMemoryKill == true)
     }
 
     @Test func `an error that repeats is counted, also among other errors`() {
@@ -195,9 +202,12 @@ import Testing
 
     @Test func `the same exception in the same frame is the same failure`() throws {
         let one = try first([Self.head, Self.inPackage, "KeyError: 'a'"])
-        #expect(one.isSameFailure(as: try first([Self.head, Self.inPackage, "KeyError: 'b'"])))
-        #expect(!one.isSameFailure(as: try first([Self.head, Self.inSGLang, "KeyError: 'a'"])))
-        #expect(!one.isSameFailure(as: try first([Self.head, Self.inPackage, "OSError: 'a'"])))
+        #expect(
+            one.signature == (try first([Self.head, Self.inPackage, "KeyError: 'b'"])).signature)
+        #expect(
+            one.signature != (try first([Self.head, Self.inSGLang, "KeyError: 'a'"])).signature)
+        #expect(
+            one.signature != (try first([Self.head, Self.inPackage, "OSError: 'a'"])).signature)
     }
 
     @Test func `a fault of an engine that has served may heal`() throws {

@@ -8,37 +8,25 @@ import Testing
 
 @Suite struct CordonTests {
     private let second = NodeID("node-2")
-    private var state = ReplicatedState()
+    private var state = Fixture.planned
 
-    init() {
-        state.take(Fixture.seed)
-        state.take(.plan(Fixture.plan(1)))
-    }
-
-    private func refusal(_ action: Command.Action) -> CommandRefusal? {
+    /// An order without effect is no mistake. The operator is told, and no event is recorded.
+    private func changesNothing(_ action: Order, _ told: String) -> Bool {
         var copy = state
-        let refusal = copy.apply(Command(action, at: Fixture.time))
-        #expect(refusal == nil || copy == state, "a refusal changes nothing")
-        return refusal
-    }
-
-    /// A command without effect is no mistake. The operator is told, and no event is recorded.
-    private func changesNothing(_ action: Command.Action, _ told: String) -> Bool {
-        var copy = state
-        let refusal = copy.apply(Command(action, at: Fixture.time))
+        let refusal = copy.apply(action, Fixture.stamp)
         return refusal == nil && copy == state && state.consequence(of: action).text == told
     }
 
     @Test mutating func `a cordon is recorded, sorted by name, and can be removed`() {
         state.take(.cordon(NodeID("node-3"), .cordon))
         state.take(.cordon(second, .drain))
-        #expect(state.cordons.map(\.node.name) == ["node-2", "node-3"])
+        #expect(state.taints.map(\.node.name) == ["node-2", "node-3"])
         #expect(state.eligibility(of: second) == .draining)
         #expect(state.eligibility(of: NodeID("node-3")) == .ineligible)
         #expect(state.eligibility(of: NodeID("node-1")) == .eligible)
         #expect(state.ledger.suffix(2).map(\.kind) == [.cordoned, .draining])
         state.take(.uncordon(second))
-        #expect(state.cordons.map(\.node.name) == ["node-3"])
+        #expect(state.taints.map(\.node.name) == ["node-3"])
         #expect(changesNothing(.uncordon(second), "node-2 is not cordoned; nothing changes"))
     }
 
@@ -56,23 +44,20 @@ import Testing
         #expect(changesNothing(.cordon(second, .force), forced))
     }
 
-    @Test mutating func `a plan that gives a cordoned node a rank is refused, whoever proposed it`()
-    {
-        state.take(.cordon(NodeID("node-4"), .cordon))
-        let moved = Plan(
-            epoch: Epoch(2),
-            groups: [
-                Fixture.group("prefill-0", nodes: ["node-1", "node-4"]), Fixture.group("decode-0"),
-                Fixture.group("router"),
-            ], spares: [])
-        #expect(
-            refusal(.plan(moved))
-                == .cordoned(NodeID("node-4"), HeldRank(NodeRank(1), of: GroupName("prefill-0"))))
-        state.take(.uncordon(NodeID("node-4")))
-        state.take(.plan(moved))
-        state.take(.cordon(NodeID("node-4"), .drain))
-        // The node may keep the ranks that it has.
-        state.take(.plan(Plan(epoch: Epoch(3), groups: moved.groups, spares: [])))
+    @Test(arguments: [
+        Order.cordon(NodeID("node-1"), .cordon),
+        .members(.remove(NodeID("node-1"), isForced: false)),
+    ])
+    func `a node that is cordoned or removed gets no rank`(order: Order) {
+        var (state, reconciler) = (ReplicatedState(), Reconciler())
+        state.initializeRoster(Fixture.nodes)
+        state.seed(Fixture.deployment("a"), from: second, Fixture.stamp)
+        let isIdle = [nil, order].map { order in
+            if let order { state.take(order) }
+            let next = reconciler.reconcile(state, Observations(members: []), at: Fixture.time).next
+            return next?.ranks(of: NodeID("node-1")).isEmpty
+        }
+        #expect(isIdle == [false, true])
     }
 
     @Test mutating func `an operator reads what a cordon or a drain changes`() {
@@ -90,12 +75,9 @@ import Testing
     }
 
     @Test mutating func `a restart because of a drain counts as ordered by the operator`() {
-        state.take(.launch(Fixture.group("prefill-0"), Generation(1)))
+        state.launch()
         state.take(.cordon(second, .drain))
-        state.take(
-            .end(
-                GroupName("prefill-0"), Generation(1),
-                EndCause(.planChanged)))
+        state.end(by: EndCause(.planChanged))
         #expect(state.restartLedger.records.last?.isOrdered == true)
     }
 }

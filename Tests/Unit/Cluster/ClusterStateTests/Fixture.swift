@@ -3,12 +3,16 @@
 import Base
 import ClusterState
 import Planning
-import Supervision
 import Profiles
+import Supervision
 import Testing
 
 enum Fixture {
     static let time = WallTime(millisecondsSinceEpoch: 1_795_547_128_120)
+    static let stamp = Stamp(time)
+    static let nodes = (1...8).map {
+        ConfiguredNode(node: NodeID("node-\($0)"), address: "10.0.0.\($0)")
+    }
     static let groups = ["prefill-0", "decode-0", "router"]
 
     /// A cause of that kind. Rank 1 on node-2 has failed or is lost.
@@ -29,7 +33,13 @@ enum Fixture {
             engine: .rehearsal)
     }
 
-    static let seed = Command.Action.seed(deployment("a"), from: NodeID("node-1"))
+    /// The first deployment and its plan. Nothing is launched yet.
+    static var planned: ReplicatedState {
+        var state = ReplicatedState()
+        state.seed(deployment("a"), from: NodeID("node-1"), stamp)
+        state.replan(plan(1), stamp)
+        return state
+    }
 
     static func group(_ name: String, nodes: [String]? = nil) -> Assignment {
         let usual = [
@@ -53,12 +63,37 @@ enum Fixture {
 }
 
 extension ReplicatedState {
-    /// Applies a command that must be accepted.
-    mutating func take(
-        _ action: Command.Action, sourceLocation: SourceLocation = #_sourceLocation
-    ) {
-        let refusal = apply(Command(action, at: Fixture.time))
+    /// Applies an order that must be accepted.
+    mutating func take(_ order: Order, sourceLocation: SourceLocation = #_sourceLocation) {
+        let refusal = apply(order, Fixture.stamp)
         #expect(refusal == nil, sourceLocation: sourceLocation)
+    }
+
+    /// Why an order would be refused. A refusal must change nothing.
+    func refusal(_ order: Order, sourceLocation: SourceLocation = #_sourceLocation) -> OrderRefusal?
+    {
+        var copy = self
+        let refusal = copy.apply(order, Fixture.stamp)
+        #expect(refusal == nil || copy == self, sourceLocation: sourceLocation)
+        return refusal
+    }
+
+    /// Launches the next generation of a planned group.
+    mutating func launch(_ name: String = "prefill-0", memfabric: String = "unknown") {
+        let group = plan?.group(GroupName(name)) ?? Fixture.group(name, nodes: ["node-4"])
+        launch(
+            group, transfer: group.store == nil ? nil : Version(memfabric).map(TransferRule.init),
+            Fixture.stamp)
+    }
+
+    /// The latest generation of a group answers.
+    mutating func load(_ name: String = "prefill-0", at time: WallTime = Fixture.time) {
+        loaded(record(of: GroupName(name)).id, Stamp(time))
+    }
+
+    /// The latest generation of a group ends.
+    mutating func end(_ name: String = "prefill-0", by cause: EndCause = Fixture.cause(.failure)) {
+        end(record(of: GroupName(name)).id, cause, Fixture.stamp)
     }
 }
 

@@ -11,41 +11,28 @@ import Testing
     /// Two prefill groups and one decode group of 32 ranks, which all serve.
     private struct Serving {
         var state = ReplicatedState()
-        var version: String
+        let version: String
 
         init(_ version: String) throws {
             self.version = version
             let profile = try ProfileCatalog.profile(
                 named: "glm-5.1-w4a8-2p1d-48p-in128k-out1k-prefix90-50ms")
-            state.take(
-                .seed(
-                    Deployment(profile: profile, modelPath: "/m", engine: .sglang),
-                    from: NodeID("n1")))
-            state.take(
-                .plan(
-                    try profile.plan(
-                        on: (1...6).map {
-                            Candidate(node: NodeID("n\($0)"), address: "10.0.0.\($0)")
-                        })))
-            try restart("prefill-0", "prefill-1", "decode-0")
+            state.seed(
+                Deployment(profile: profile, modelPath: "/m", engine: .sglang),
+                from: NodeID("node-1"), Fixture.stamp)
+            state.replan(
+                try profile.plan(on: Fixture.nodes.prefix(6).map { $0.candidate() }), Fixture.stamp)
+            restart("prefill-0", "prefill-1", "decode-0")
         }
 
-        subscript(name: String) -> GroupRecord { state.record(of: GroupName(name)) }
+        func names(where isSelected: (Instance) -> Bool) -> [String] {
+            state.current.filter(isSelected).map(\.name.name)
+        }
 
-        var dueEnds: [String] { state.groups.filter { $0.pairing.dueEnd != nil }.map(\.name.name) }
-
-        mutating func restart(_ names: String...) throws {
-            for name in names where self[name].phase == .running {
-                state.take(.restart(GroupName(name), .atOnce))
-            }
-            for name in names {
-                let group = try #require(state.plan?.group(GroupName(name)))
-                state.take(
-                    .launch(
-                        group, self[name].generation.next,
-                        transfer: Version(version).map(TransferRule.init)))
-            }
-            for name in names { state.take(.serves(GroupName(name), self[name].generation)) }
+        mutating func restart(_ names: String...) {
+            for name in names { state.take(.restart(GroupName(name), .atOnce)) }
+            for name in names { state.launch(name, memfabric: version) }
+            for name in names { state.load(name) }
         }
     }
 
@@ -59,7 +46,7 @@ import Testing
         let cluster = try Serving(version)
         #expect(
             cluster.state.sharers(ofStoreIn: GroupName("prefill-0")).count == (isShared ? 2 : 0))
-        #expect((cluster["decode-0"].storeGeneration != nil) == isShared)
+        #expect(cluster.names { $0.storeGeneration != nil }.contains("decode-0") == isShared)
     }
 
     @Test(arguments: [("1.1.4", []), ("1.3.0", ["prefill-0"])])
@@ -67,39 +54,39 @@ import Testing
         version: String, ending: [String]
     ) throws {
         var cluster = try Serving(version)
-        try cluster.restart("decode-0")
-        #expect(cluster.dueEnds == [])
-        try cluster.restart("prefill-1")
-        try cluster.restart("decode-0")
-        #expect(cluster.dueEnds == ending)
+        cluster.restart("decode-0")
+        #expect(cluster.names(where: \.pairing.isAtRankLimit) == [])
+        cluster.restart("prefill-1")
+        cluster.restart("decode-0")
+        #expect(cluster.names(where: \.pairing.isAtRankLimit) == ending)
     }
 
-    @Test func `only a group that restarts beside its partners is checked`() throws {
+    @Test(
+        arguments: [
+            (.passed, ["decode-0", "prefill-0", "prefill-1"]),
+            (
+                .failed(CanaryFinding(route: [], .timeout(.seconds(30)), .unexplained)),
+                ["decode-0", "prefill-0"]
+            ),
+        ] as [(InstanceFacts.Test, [String])])
+    func
+        `only a group that restarts beside its partners is checked, and only it ends if the check fails`(
+            result: InstanceFacts.Test, left: [String]
+        ) throws
+    {
         var cluster = try Serving("1.1.4")
-        try cluster.restart("prefill-0", "prefill-1", "decode-0")
-        #expect(!cluster.state.groups.contains { $0.pairing.isUnchecked })
-        try cluster.restart("prefill-1")
+        cluster.restart("prefill-0", "prefill-1", "decode-0")
+        #expect(cluster.names(where: \.pairing.isUnchecked) == [])
+        cluster.restart("prefill-1")
+        #expect(cluster.names(where: \.pairing.isUnchecked) == ["prefill-1"])
+        var (seen, reconciler) = (Observations(members: Fixture.nodes), Reconciler())
+        for instance in cluster.state.current {
+            seen.instances[instance.id, default: InstanceFacts()].test = result
+        }
+        let next = reconciler.reconcile(cluster.state, seen, at: Fixture.time).next
+        cluster.state = try #require(next)
         #expect(
-            cluster.state.groups.filter(\.pairing.isUnchecked).map(\.name.name) == ["prefill-1"])
-        cluster.state.take(.pairsChecked(GroupName("prefill-1"), Generation(3), failure: nil))
-        #expect(!cluster["prefill-1"].pairing.isUnchecked && cluster.dueEnds == [])
-    }
-
-    @Test func `after a failed check, all groups restart with that role and that version`() throws {
-        var cluster = try Serving("1.1.4")
-        try cluster.restart("prefill-1")
-        let failure = CanaryFinding(route: [], .timeout(.seconds(30)), .unexplained)
-        cluster.state.take(.pairsChecked(GroupName("prefill-1"), Generation(2), failure: failure))
-        #expect(cluster.dueEnds == ["decode-0", "prefill-0", "prefill-1"])
-        // The groups may return one after the other. That is no new lone restart.
-        for name in cluster.dueEnds { try cluster.restart(name) }
-        try cluster.restart("decode-0")
-        #expect(cluster.dueEnds == [])
-        try cluster.restart("prefill-0")
-        #expect(cluster.dueEnds == ["decode-0", "prefill-1"])
-        cluster.version = "1.1.6"
-        try cluster.restart("prefill-0", "prefill-1", "decode-0")
-        try cluster.restart("prefill-0")
-        #expect(cluster.dueEnds == [])
+            cluster.names { _ in true } == left && cluster.names(where: \.pairing.isUnchecked) == []
+        )
     }
 }

@@ -1,7 +1,7 @@
 // Tests the decisions of a rollout in a cluster in which nothing fails, through the preview of each order.
 
 import Base
-import ClusterState
+@testable import ClusterState
 import Planning
 import Profiles
 import Supervision
@@ -19,30 +19,30 @@ import Testing
     private func preview(
         _ layout: String, on count: Int, _ order: String, _ strategy: Strategy = Strategy(),
         memfabric: String = "1.3.0",
-        decodeRestarts: Int = 0, facts: RolloutFacts = RolloutFacts()
+        decodeRestarts: Int = 0, holder: (node: NodeID, canRedirect: Bool)? = nil
     ) throws -> Preview {
-        let nodes = (1...count).map { Candidate(node: NodeID("n\($0)"), address: "10.0.0.\($0)") }
+        let nodes = (1...count).map {
+            ConfiguredNode(node: NodeID("n\($0)"), address: "10.0.0.\($0)")
+        }
         let profile = try ProfileCatalog.profile(named: Self.profiles[layout] ?? "").scaled(to: [
             .router: 2
         ])
         var deployment = Deployment(profile: profile, modelPath: "/old", engine: .sglang)
-        if facts.addressHolder != nil {
+        if holder != nil {
             deployment.endpoint = ServiceEndpoint(scalar: "10.0.0.100:6688")
         }
         var state = ReplicatedState()
-        state.take(.seed(deployment, from: NodeID("n1")))
-        let plan = Scheduler.schedule(deployment, on: nodes)
-        state.take(.plan(plan))
+        state.seed(deployment, from: NodeID("n1"), Fixture.stamp)
+        var plan = Scheduler.schedule(deployment, on: nodes.map { $0.candidate() })
+        plan.revision = state.revision
+        state.replan(plan, Fixture.stamp)
         for group in plan.groups + plan.groups.filter({ $0.role == .decode }).prefix(decodeRestarts)
         {
-            if state.record(of: group.name).hasServed { state.take(.restart(group.name, .atOnce)) }
-            let generation = state.record(of: group.name).nextGeneration
-            state.take(
-                .launch(
-                    group, generation,
-                    transfer: group.store == nil ? nil : Version(memfabric).map(TransferRule.init)))
-            state.take(.serves(group.name, generation))
+            if state.current(of: group.name) != nil { state.take(.restart(group.name, .atOnce)) }
+            state.launch(group.name.name, memfabric: memfabric)
+            state.load(group.name.name)
         }
+        state.revisions[0].isProven = true
         let words = order.split(separator: " ").map(String.init)
         switch words[0] {
         case "weights": deployment.modelPath = "/new"
@@ -60,16 +60,16 @@ import Testing
             deployment.profile.router?.arguments.append(Argument("--log-level", ["warn"]))
         default: break
         }
-        let action: Command.Action =
+        let action: Order =
             switch words[0] {
             case "restart": .restart(GroupName(words[1]), strategy)
             case "stop": .stop(GroupName(words[1]), strategy)
             case "drain": .cordon(NodeID(words[1]), .drain, strategy)
             default: .apply(deployment, strategy)
             }
-        return Preview(of: [action], in: state, facts) { state in
-            nodes.map { $0.with(state.eligibility(of: $0.node)) }
-        }
+        var seen = Observations(members: nodes)
+        seen.addressHolder = holder
+        return Preview(of: [action], in: SchedulerInput(state, seen, at: Fixture.time))
     }
 
     private func text(_ preview: Preview) -> String {
@@ -130,17 +130,14 @@ import Testing
     func `the router with the address is replaced last, and on its node if that can redirect`(
         order: String, canRedirect: Bool, last: String, movesAddress: Bool
     ) throws {
-        var facts = RolloutFacts()
-        facts.addressHolder = (NodeID("n1"), canRedirect)
-        let preview = try preview("1P1D", on: 6, order, facts: facts)
+        let preview = try preview("1P1D", on: 6, order, holder: (NodeID("n1"), canRedirect))
         #expect(text(preview).hasSuffix(last), "\(text(preview))")
         #expect(preview.movesAddress == movesAddress && !preview.interrupts)
     }
 
     @Test func `another endpoint interrupts the service at the old one`() throws {
-        var facts = RolloutFacts()
-        facts.addressHolder = (NodeID("n1"), true)
-        let preview = try preview("1P1D", on: 6, "endpoint 10.0.0.101:6688", facts: facts)
+        let preview = try preview(
+            "1P1D", on: 6, "endpoint 10.0.0.101:6688", holder: (NodeID("n1"), true))
         #expect(preview.interrupts && preview.closedEndpoint?.scalar == "10.0.0.100:6688")
     }
 

@@ -2,27 +2,22 @@
 
 import Base
 import CBOR
-import ClusterState
+@testable import ClusterState
 import Planning
 import Profiles
 import Supervision
 import Testing
 
 @Suite struct RolloutTests {
-    private var state = ReplicatedState()
+    private var state = Fixture.planned
     private let a = Fixture.deployment("a")
     private let b = Fixture.deployment("b")
 
-    init() {
-        state.take(Fixture.seed)
-        state.take(.plan(Fixture.plan(1)))
-        state.take(.launch(Fixture.group("prefill-0"), Generation(1)))
-    }
+    init() { state.launch() }
 
     @Test mutating func `a revision has its number, its time and its author`() {
         let alice = Requester(name: "user alice", node: NodeID("node-2"))
-        state.apply(
-            Command(.apply(b), at: Fixture.time + .seconds(9), askedBy: alice))
+        state.apply(.apply(b), Stamp(Fixture.time + .seconds(9), askedBy: alice))
         #expect(state.revisions.map(\.number) == [1, 2] && state.deployment == b)
         #expect(state.revisions.map(\.author) == [.file(of: NodeID("node-1")), .order(alice)])
         #expect(state.revisions.last?.time == Fixture.time + .seconds(9))
@@ -48,14 +43,8 @@ import Testing
         new.policy.timing.loadLimit = .seconds(7200)
 
         state.take(.apply(new))
-        state.take(.plan(Fixture.plan(2, revision: 2)))
-        #expect(state.record(of: GroupName("prefill-0")).revision == 2)
-    }
-
-    @Test mutating func `no group is launched from the plan of an earlier revision`() {
-        state.take(.apply(Fixture.deployment("next")))
-        let launch = Command(.launch(Fixture.group("router"), Generation(1)), at: Fixture.time)
-        #expect(state.apply(launch) == .wrongPlan(Epoch(1)))
+        state.replan(Fixture.plan(2, revision: 2), Fixture.stamp)
+        #expect(state.current(of: GroupName("prefill-0"))?.revision == 2)
     }
 
     @Test(arguments: [Duration.zero, .seconds(1 << 32)])
@@ -67,12 +56,12 @@ import Testing
 
     @Test mutating func `scale keeps a change that was applied just before it`() {
         let role = b.profile.roles[0].role
-        let order = Command.Action.scale([RoleCount(role, groups: 3)])
+        let order = Order.scale([RoleCount(role, groups: 3)])
         state.take(.apply(b))
         #expect(state.consequence(of: order) == .deploy(revision: state.revision + 1))
         state.take(order)
         #expect(state.deployment?.profile == b.profile.scaled(to: [role: 3]))
-        #expect(state.apply(Command(order, at: Fixture.time)) == .redundant)
+        #expect(state.refusal(order) == .redundant)
     }
 
     @Test mutating func `a fallback is not scaled`() {
@@ -80,9 +69,9 @@ import Testing
         new.fallbacks = [a.profile]
         state.take(.apply(new))
         let wanted = state.revision
-        state.take(.fallBack(from: wanted, to: 0))
-        let order = Command.Action.scale([RoleCount(a.profile.roles[0].role, groups: 3)])
-        #expect(state.apply(Command(order, at: Fixture.time)) == .fallbackRuns(wanted: wanted))
+        state.switchOver(to: a, by: .fallback(of: wanted), Fixture.stamp)
+        let order = Order.scale([RoleCount(a.profile.roles[0].role, groups: 3)])
+        #expect(state.refusal(order) == .fallbackRuns(wanted: wanted))
     }
 
     @Test mutating func `an operator can let the rest of a gradual change happen at once`() {
@@ -92,11 +81,47 @@ import Testing
         state.take(.apply(b, .atOnce))
         #expect(state.strategy.isAtOnce)
         #expect(state.revision == revision)
-        let before = state
         #expect(
             state.consequence(of: .apply(b, .atOnce)).text
                 == "b: agreed already; nothing changes")
-        #expect(state.apply(Command(.apply(b, .atOnce), at: Fixture.time)) == .redundant)
-        #expect(state == before)
+        #expect(state.refusal(.apply(b, .atOnce)) == .redundant)
+    }
+
+    // MARK: - The strategy of each order
+
+    private static let (prefill, second) = (GroupName("prefill-0"), NodeID("node-2"))
+    private static let careful = Strategy(mayBorrow: false, mayInterrupt: false)
+
+    @Test(
+        arguments: [
+            ([], nil),
+            ([.restart(prefill, careful)], careful),
+            ([.cordon(second, .drain, careful)], careful),
+            // These second orders concern other instances, or replace none.
+            ([.restart(prefill, careful), .cordon(NodeID("node-3"), .drain, .atOnce)], careful),
+            ([.restart(prefill, careful), .cordon(second, .cordon, .atOnce)], careful),
+            ([.restart(prefill, careful), .apply(Fixture.deployment("b"), .atOnce)], careful),
+            // Haste, consent and a ban count if one order has them.
+            (
+                [.restart(prefill, careful), .cordon(second, .drain, .atOnce)],
+                Strategy(isAtOnce: true, mayBorrow: false)
+            ),
+        ] as [([Order], Strategy?)])
+    mutating func `an instance is replaced with the strategy of the orders that concern it`(
+        orders: [Order], strategy: Strategy?
+    ) {
+        state.load()
+        for order in orders { state.take(order) }
+        #expect(state.current.map { state.change(of: $0)?.strategy } == [strategy])
+    }
+
+    @Test
+    mutating func
+        `a changed deployment keeps its strategy when another group is restarted at once`()
+    {
+        state.take(.apply(b, Self.careful))
+        state.replan(Fixture.plan(2, revision: 2, nodes: ["node-4"]), Fixture.stamp)
+        state.take(.restart(GroupName("decode-0"), .atOnce))
+        #expect(state.current.map(state.change) == [Replacement(.deploymentChanged, Self.careful)])
     }
 }

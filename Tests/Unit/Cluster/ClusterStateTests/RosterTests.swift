@@ -2,83 +2,77 @@
 
 import Base
 import ClusterState
-import Planning
 import Testing
 
 @Suite struct RosterTests {
-    private let nodes = (1...4).map {
-        ConfiguredNode(node: NodeID("node-\($0)"), address: "10.0.0.\($0)")
-    }
+    private let nodes = Array(Fixture.nodes.prefix(4))
 
     private func begun() -> ReplicatedState {
         var state = ReplicatedState()
-        state.take(.initializeRoster(nodes))
+        state.initializeRoster(nodes)
         return state
     }
 
-    private func refusal(_ state: ReplicatedState, _ action: Command.Action) -> CommandRefusal? {
-        var state = state
-        return state.apply(Command(action, at: Fixture.time))
-    }
-
-    @Test func `a cluster is formed only once, and its nodes have different names`() {
-        let state = begun()
-        #expect(state.roster.nodes == nodes)
-        #expect(state.roster.serial == 1)
-        #expect(refusal(state, .initializeRoster(nodes)) != nil)
-        #expect(refusal(ReplicatedState(), .initializeRoster([])) != nil)
-        #expect(refusal(ReplicatedState(), .initializeRoster([nodes[0], nodes[0]])) != nil)
-        #expect(refusal(ReplicatedState(), .admit(nodes[0])) != nil, "the files rule")
+    @Test func `a cluster is formed only once, and until then the files rule`() {
+        var state = begun()
+        state.initializeRoster([nodes[0]])
+        #expect(state.roster.nodes == nodes && state.roster.serial == 1)
+        #expect(ReplicatedState().refusal(.members(.add(nodes[0]))) == .noRoster)
     }
 
     @Test func `a node is added at the end of the list, with its own name and address`() {
         var state = begun()
         let new = ConfiguredNode(node: NodeID("node-5"), address: "10.0.0.5", superPod: "1")
-        state.take(.admit(new))
+        state.take(.members(.add(new)))
         #expect(state.roster.nodes == nodes + [new])
         #expect(state.roster.serial == 2)
         #expect(state.ledger.last?.kind == .added)
         let duplicate = ConfiguredNode(node: NodeID("node-6"), address: "10.0.0.5")
-        #expect(refusal(state, .admit(duplicate)) == .conflict(new: duplicate, member: new))
-        #expect(refusal(state, .admit(new)) == .redundant)
+        #expect(state.refusal(.members(.add(duplicate))) == .conflict(new: duplicate, member: new))
+        #expect(state.refusal(.members(.add(new))) == .redundant)
     }
 
     @Test func `a removed node is remembered and can be added again`() {
         var state = begun()
-        state.take(.joined(nodes.map(\.node)))
-        state.take(.removeNode(NodeID("node-2")))
+        state.notePresence(joined: nodes.map(\.node), Fixture.stamp)
+        state.take(.members(.remove(NodeID("node-2"), isForced: false)))
         #expect(!state.roster.contains(NodeID("node-2")))
         #expect(!state.present.contains(NodeID("node-2")))
         #expect(state.roster.departures.map(\.serial) == [2])
         #expect(state.roster.knownNode(NodeID("node-2")) == nodes[1])
-        #expect(refusal(state, .removeNode(NodeID("node-2"))) != nil)
-        state.take(.admit(nodes[1]))
+        #expect(state.refusal(.members(.remove(NodeID("node-2"), isForced: false))) != nil)
+        state.take(.members(.add(nodes[1])))
         #expect(state.roster.departures.isEmpty)
-        for node in ["node-1", "node-3", "node-4"] { state.take(.removeNode(NodeID(node))) }
-        #expect(refusal(state, .removeNode(NodeID("node-2"))) != nil, "the last stays")
+        for node in ["node-1", "node-3", "node-4"] {
+            state.take(.members(.remove(NodeID(node), isForced: false)))
+        }
+        #expect(
+            state.refusal(.members(.remove(NodeID("node-2"), isForced: false))) != nil,
+            "the last stays")
     }
 
-    @Test func `a command without effect is distinguished from a wrong one`() {
+    @Test func `an order without effect is distinguished from a wrong one`() {
         var state = begun()
-        state.take(.removeNode(NodeID("node-2")))
-        state.take(.setVoter(NodeID("node-3"), mayVote: false))
-        let repeated: [Command.Action] = [
-            .admit(nodes[0]), .removeNode(NodeID("node-2")),
-            .setVoter(NodeID("node-1"), mayVote: true),
-            .setVoter(NodeID("node-3"), mayVote: false),
+        state.take(.members(.remove(NodeID("node-2"), isForced: false)))
+        state.take(.members(.demote(NodeID("node-3"))))
+        let repeated: [Order] = [
+            .members(.add(nodes[0])), .members(.remove(NodeID("node-2"), isForced: false)),
+            .members(.promote(NodeID("node-1"))),
+            .members(.demote(NodeID("node-3"))),
         ]
         for action in repeated {
-            #expect(refusal(state, action) == .redundant)
+            #expect(state.refusal(action) == .redundant)
             #expect(state.consequence(of: action).text.hasSuffix("nothing changes"))
         }
         let elsewhere = ConfiguredNode(node: NodeID("node-1"), address: "10.0.0.9")
         let inPod = ConfiguredNode(node: NodeID("node-1"), address: "10.0.0.1", superPod: "1")
-        let wrong: [Command.Action] = [
-            .admit(elsewhere), .admit(inPod), .removeNode(NodeID("node-9")),
-            .setVoter(NodeID("node-2"), mayVote: true),
+        let wrong: [Order] = [
+            .members(.add(elsewhere)), .members(.add(inPod)),
+            .members(.remove(NodeID("node-9"), isForced: false)),
+            .members(.promote(NodeID("node-2"))),
         ]
         for action in wrong {
-            #expect(![nil, .redundant].contains(refusal(state, action)))
+            #expect(![nil, .redundant].contains(state.refusal(action)))
             #expect(state.holds(action) == nil)
         }
     }
@@ -87,8 +81,8 @@ import Testing
         var state = begun()
         for number in 10..<50 {
             let node = ConfiguredNode(node: NodeID("n\(number)"), address: "10.0.1.\(number)")
-            state.take(.admit(node))
-            state.take(.removeNode(node.node))
+            state.take(.members(.add(node)))
+            state.take(.members(.remove(node.node, isForced: false)))
         }
         #expect(state.roster.departures.count == Roster.departureLimit)
         #expect(state.roster.departures.last?.node.node == NodeID("n49"))
@@ -97,30 +91,18 @@ import Testing
     @Test func `at least one node always remains a possible voter`() {
         var state = begun()
         for node in ["node-1", "node-2", "node-3"] {
-            state.take(.setVoter(NodeID(node), mayVote: false))
-            #expect(refusal(state, .setVoter(NodeID(node), mayVote: false)) != nil)
+            state.take(.members(.demote(NodeID(node))))
+            #expect(state.refusal(.members(.demote(NodeID(node)))) != nil)
         }
-        #expect(refusal(state, .setVoter(NodeID("node-4"), mayVote: false)) != nil)
-        state.take(.setVoter(NodeID("node-1"), mayVote: true))
+        #expect(state.refusal(.members(.demote(NodeID("node-4")))) != nil)
+        state.take(.members(.promote(NodeID("node-1"))))
         #expect(state.ledger.suffix(2).map(\.kind) == [.demoted, .promoted])
-    }
-
-    @Test func `no group is planned or launched on a removed node`() {
-        var state = begun()
-        state.take(Fixture.seed)
-        state.take(.plan(Fixture.plan(1)))
-        state.take(.removeNode(NodeID("node-2")))
-        let launch = Command.Action.launch(
-            Fixture.group("prefill-0"), Generation(1))
-        #expect(refusal(state, launch) == .notMember(NodeID("node-2")))
-        #expect(refusal(state, .plan(Fixture.plan(2))) == .notMember(NodeID("node-2")))
-        state.take(.launch(Fixture.group("decode-0"), Generation(1)))
     }
 
     @Test
     func `a node that is recovered alone removes all others, with a much higher serial number`() {
         var state = begun()
-        state.take(.recoverAlone(nodes[2]))
+        state.recoverAlone(nodes[2], Fixture.stamp)
         #expect(state.roster.nodes == [nodes[2]])
         #expect(state.roster.departures.count == 3)
         #expect(state.roster.serial > 1 << 20)

@@ -20,7 +20,7 @@ import Testing
                 RoleCapacity(.prefill, serving: 3, wanted: 4),
                 RoleCapacity(.decode, serving: service.level == .notServing ? 0 : 1, wanted: 1),
             ]
-            state.take(.service(service, capacity, since: time(seconds)))
+            state.recordService(service, capacity, since: time(seconds), Fixture.stamp)
         }
         return state
     }
@@ -51,8 +51,7 @@ import Testing
     }
 
     @Test func `the same service is not recorded twice`() {
-        var state = state(after: [(0, lost)])
-        #expect(state.apply(Command(.service(lost, [], since: time(5)), at: time(5))) == .redundant)
+        #expect(state(after: [(0, lost), (5, lost)]) == state(after: [(0, lost)]))
     }
 
     @Test func `an outage never begins before the last one has ended`() {
@@ -76,18 +75,16 @@ import Testing
     @Test(arguments: [Int64.min, -1, .max]) func `a wrong clock causes no crash`(clock: Int64) {
         var state = state(after: [(0, lost)])
         let wrong = WallTime(millisecondsSinceEpoch: clock)
-        state.take(.service(Service(.notServing, because: .failure), [], since: wrong))
+        state.recordService(
+            Service(.notServing, because: .failure), [], since: wrong, Fixture.stamp)
         #expect(state.service.downtime(by: .failure, at: wrong) == .zero)
     }
 
     @Test func `a load is expected to take as long as the last one of its group or role`() {
-        var state = ReplicatedState()
-        let group = Fixture.group("prefill-0")
-        for action in [Fixture.seed, .plan(Fixture.plan(1)), .launch(group, Generation(1))] {
-            state.take(action)
-        }
-        #expect(state.expectedLoad(of: group.name) == nil)
-        state.apply(Command(.serves(group.name, Generation(1)), at: time(380)))
+        var state = Fixture.planned
+        state.launch()
+        #expect(state.expectedLoad(of: GroupName("prefill-0")) == nil)
+        state.load(at: time(380))
         let loads = ["prefill-0", "prefill-1", "decode-0"].map {
             state.expectedLoad(of: GroupName($0))
         }

@@ -1,10 +1,10 @@
-// Examples of all values in messages and in the log, with every kind, every choice and the limits.
-// Protocols/vectors/wire contains their bytes. A sample never changes after its bytes have been published. Only new
-// samples are added.
+// Examples of all values in messages and in the log, with every kind, every choice and the limits. A document has only a few
+// examples. Protocols/vectors/wire contains their bytes. A sample never changes after its bytes have been published.
 
 import Base
 import CBOR
 import ClusterState
+import StateStore
 import Testing
 import WireProtocol
 
@@ -12,8 +12,9 @@ import WireProtocol
 struct Sample: Sendable, CustomTestStringConvertible {
     enum Value: Hashable, Sendable {
         case message(WireMessage)
-        case command(Command)
-        case state(ReplicatedState)
+        case order(Order)
+        case transaction(Transaction)
+        case store(StateStore)
     }
 
     let name: String
@@ -29,17 +30,14 @@ struct Sample: Sendable, CustomTestStringConvertible {
         value = .message(message)
     }
 
-    init(_ name: String, _ action: Command.Action, at milliseconds: Int64 = 1_795_547_128_120) {
-        self.name = name
-        rule = "command"
-        let time = WallTime(millisecondsSinceEpoch: milliseconds)
-        value = .command(Command(action, at: time))
+    init(_ name: String, order: Order) { (self.name, rule, value) = (name, "order", .order(order)) }
+
+    init(_ name: String, transaction: Transaction) {
+        (self.name, rule, value) = (name, "transaction", .transaction(transaction))
     }
 
-    init(_ name: String, _ state: ReplicatedState) {
-        self.name = name
-        rule = "replicated-state"
-        value = .state(state)
+    init(_ name: String, store: StateStore) {
+        (self.name, rule, value) = (name, "store", .store(store))
     }
 
     var bytes: [UInt8] { value.bytes }
@@ -48,8 +46,9 @@ struct Sample: Sendable, CustomTestStringConvertible {
     func read(_ bytes: [UInt8]) throws(CBORError) -> Value {
         switch value {
         case .message: .message(try WireMessage(frame: bytes))
-        case .command: .command(try Command(decoding: bytes))
-        case .state: .state(try ReplicatedState(decoding: bytes))
+        case .order: .order(try Order(decoding: bytes))
+        case .transaction: .transaction(try Transaction(decoding: bytes))
+        case .store: .store(try StateStore(decoding: bytes))
         }
     }
 }
@@ -58,8 +57,9 @@ extension Sample.Value {
     var bytes: [UInt8] {
         switch self {
         case .message(let message): message.frame
-        case .command(let command): command.encoded
-        case .state(let state): state.encoded
+        case .order(let order): order.encoded
+        case .transaction(let transaction): transaction.encoded
+        case .store(let store): store.encoded
         }
     }
 }

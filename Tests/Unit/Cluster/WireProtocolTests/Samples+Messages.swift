@@ -11,7 +11,8 @@ extension Sample {
     static let files: [(name: String, samples: [Sample])] = [
         ("swim", swim), ("raft", raft), ("report", report + notes), ("view", view),
         ("request", request),
-        ("answer", answer), ("command", command), ("state", state), ("findings", findings),
+        ("answer", answer), ("order", order), ("transaction", transaction), ("state", state),
+        ("findings", findings),
         ("inventory", inventory), ("roster", roster), ("log-summary", logSummary),
         ("reports", reports),
         ("reasons", reasons),
@@ -102,7 +103,7 @@ extension Sample {
 
     private static let entries = [
         LogEntry(index: LogIndex(41), term: Term(7), payload: .leadership),
-        LogEntry(index: LogIndex(42), term: Term(7), payload: .command(command[0].bytes)),
+        LogEntry(index: LogIndex(42), term: Term(7), payload: .command(transaction[0].bytes)),
     ]
 
     static let raft: [Sample] =
@@ -120,7 +121,7 @@ extension Sample {
                     previousIndex: LogIndex(42), previousTerm: Term(7), entries: [],
                     commit: LogIndex(42))),
             raft(
-                "append of a leadership and a command", term: 7,
+                "append of a leadership and a transaction", term: 7,
                 .append(
                     previousIndex: LogIndex(40), previousTerm: Term(6), entries: entries,
                     commit: LogIndex(40))),

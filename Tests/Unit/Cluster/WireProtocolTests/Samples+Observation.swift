@@ -172,7 +172,7 @@ extension Sample {
                         .settingsDifference(
                             [SettingDifference("notify", here: "off", there: "checksum 0a1b2c")],
                             from: NodeID("node-1")
-                        ), .skippedEntry(.unreadable),
+                        ), .unusableRows(count: 2, key: "plan", .unreadable), .differingState,
                     ]))),
     ]
 
@@ -182,7 +182,16 @@ extension Sample {
         return group
     }
 
+    static let stateDigest = StateDigest(.max, at: LogIndex(42), of: Term(7))
+
+    private static var viewWithDigest: LeaderView {
+        var view = LeaderView(groups: [], reports: [], voters: 3)
+        view.digest = stateDigest
+        return view
+    }
+
     static let view: [Sample] = [
+        Sample("view with the digest of the store", .view(viewWithDigest)),
         Sample(
             "view of a limited wait",
             .view(LeaderView(groups: [limitedWait], reports: [], voters: 3))),
@@ -209,10 +218,10 @@ extension Sample {
                     groups: [
                         GroupSummary(
                             group: GroupName("decode-0"), condition: .degraded,
-                            serves: true),
+                            answers: .yes),
                         GroupSummary(
                             group: GroupName("decode-1"), condition: .backoff,
-                            serves: false, launchAt: WallTime(millisecondsSinceEpoch: 1_000)),
+                            answers: .no, launchAt: WallTime(millisecondsSinceEpoch: 1_000)),
                         GroupSummary(
                             group: GroupName("decode-2"), condition: .waiting,
                             launchAt: WallTime(millisecondsSinceEpoch: -1)),
@@ -220,7 +229,7 @@ extension Sample {
                             group: GroupName("decode-3"), condition: .waiting,
                             gate: [
                                 GateFinding(.unknown, .hostName, node: nil, evidence: "x")
-                            ], serves: false),
+                            ], answers: .no),
                     ], reports: [], voters: 3))),
         Sample("view of nothing", .view(LeaderView(groups: [], reports: [], voters: 1))),
         Sample(
@@ -269,7 +278,7 @@ extension Sample {
         Sample(
             "request to restart a group",
             .request(
-                RequestID(1), .propose(.init(.restart(GroupName("prefill-0")), at: time)),
+                RequestID(1), .propose(.restart(GroupName("prefill-0"))),
                 by: "user root")),
         Sample(
             "request for the last lines of a log",

@@ -1,4 +1,4 @@
-// Every reason of a shard and of a group, with its sentence. The sentence is also the name of its vector.
+// Every reason of a shard and of a group, with its sentence.
 
 import Base
 import CBOR
@@ -275,11 +275,15 @@ private let groupReasons: [(GroupReason, String)] = [
     ),
     (
         .backoff(.otherNode(than: NodeID("node-2"), isRepeated: true), lastEnd: nil),
-        "the same failure at two starts on node-2"
+        "repeated failures on node-2"
     ),
     (
         .backoff(.noOtherNode(than: NodeID("node-2"), isRepeated: false), lastEnd: nil),
         "a failure that cannot heal on node-2, and no other node can take its rank"
+    ),
+    (
+        .backoff(.again(failedStarts: 7), lastEnd: nil),
+        "failed start 7 of a revision that has served"
     ),
     (.backoff(.cannotHeal, lastEnd: nil), "a failure that cannot heal"),
     (.backoff(.repeated, lastEnd: nil), "the same failure at two starts"),
@@ -352,16 +356,40 @@ private let sentences: [(reason: GroupReason, text: String)] = {
     return all
 }()
 
+private func message(with reason: GroupReason) -> WireMessage {
+    let group = GroupSummary(group: decode, condition: .waiting, reason: reason)
+    return .view(LeaderView(groups: [group], reports: [], voters: 1))
+}
+
 extension Sample {
-    static let reasons = sentences.map { reason, text in
-        let group = GroupSummary(group: decode, condition: .waiting, reason: reason)
-        return Sample(text, .view(LeaderView(groups: [group], reports: [], voters: 1)))
-    }
+    static let reasons = [
+        Sample("reason without data", message(with: .collectingEnds)),
+        Sample("reason with a duration", message(with: .waits(.decodeTimeout(minute)))),
+        Sample(
+            "reason with other reasons",
+            message(with: .backoff(.served, lastEnd: .rankFailed(crash)))),
+    ]
 }
 
 @Suite struct ReasonTests {
     @Test func `every reason has its sentence`() {
         for (reason, text) in sentences { #expect(reason.text == text) }
+    }
+
+    @Test func `every reason arrives unchanged`() throws {
+        for (reason, text) in sentences {
+            #expect(
+                try WireMessage(frame: message(with: reason).frame) == message(with: reason),
+                "\(text)")
+        }
+    }
+
+    @Test func `the deepest reason fits into a frame`() throws {
+        let lost = ShardReason.exited(
+            .signal(9), after: .schedulersLost([scheduler], running: 1, expected: 2))
+        let end = EndReason.accused(master, seen: .rankFailed(RankProblem(second, .exited, lost)))
+        let sent = message(with: .backoff(.served, lastEnd: end))
+        #expect(try WireMessage(frame: sent.frame) == sent)
     }
 
     @Test func `a limited wait says until when it lasts, and what follows`() {
@@ -372,7 +400,7 @@ extension Sample {
         )
     }
 
-    @Test func `the reasons that a node reports cannot make a command large`() throws {
+    @Test func `the reasons that a node reports cannot make a transaction large`() throws {
         let long = String(repeating: "🙂", count: 30_000)
         let lost = Array(repeating: SchedulerID(String(long.prefix(200))), count: 1000)
         let sent = ShardReason.exited(
@@ -380,8 +408,19 @@ extension Sample {
         #expect(try ShardReason(decoding: sent.encoded).encoded.count < 150_000)
     }
 
-    @Test func `an accusation inside an accusation is refused`() {
-        let deep = EndReason.accused(master, seen: .accused(second, seen: .stopped))
+    @Test func `a long text and a huge number in a reason are cut`() throws {
+        let sent = ShardReason.exited(
+            .notStarted(String(repeating: "x", count: 30_000)),
+            after: .schedulersLost([], running: .max, expected: 0))
+        guard
+            case .exited(.notStarted(let text), .schedulersLost(_, let running, _)?) =
+                try ShardReason(decoding: sent.encoded)
+        else { throw PlainError("another reason has arrived") }
+        #expect(text.count <= 20_000 && running == Sample.largestCount)
+    }
+
+    @Test func `a long chain of accusations is refused`() {
+        let deep = (0..<20).reduce(EndReason.stopped) { seen, _ in .accused(master, seen: seen) }
         #expect(throws: CBORError.self) { try EndReason(decoding: deep.encoded) }
     }
 }

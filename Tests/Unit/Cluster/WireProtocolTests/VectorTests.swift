@@ -4,6 +4,7 @@
 import Base
 import CBOR
 import ClusterState
+import StateStore
 import Testing
 import WireProtocol
 
@@ -26,10 +27,10 @@ import WireProtocol
         #expect(try sample.read(sample.bytes) == sample.value)
     }
 
-    @Test func `the commands are numbered without a gap in the samples`() throws {
+    @Test func `the orders are numbered without a gap in the samples`() throws {
         var numbers: Set<Int> = []
-        for case .command(let command) in Sample.all.map(\.value) {
-            let fields = try [CBORValue](decoding: command.action.encoded)
+        for case .order(let order) in Sample.all.map(\.value) {
+            let fields = try [CBORValue](decoding: order.encoded)
             numbers.insert(try Int(decoding: #require(fields.first).encoded))
         }
         #expect(numbers == Set(1...numbers.count))
@@ -45,15 +46,15 @@ import WireProtocol
 
     @Test func `a frame of another version is refused with its version`() {
         #expect(
-            throws: CBORError.unexpected(expected: "version 1", found: "version 2")
-        ) { try WireMessage(frame: frame(.unsigned(2), .unsigned(1), .null)) }
+            throws: CBORError.unexpected(expected: "version 2", found: "version 1")
+        ) { try WireMessage(frame: frame(.unsigned(1), .unsigned(1), .null)) }
     }
 
-    @Test(arguments: [UInt64(0), 13, .max]) func `a message of an unknown kind is refused`(
+    @Test(arguments: [UInt64(0), 16, .max]) func `a message of an unknown kind is refused`(
         kind: UInt64
     ) {
         #expect(throws: CBORError.self) {
-            try WireMessage(frame: frame(.unsigned(1), .unsigned(kind), .array([])))
+            try WireMessage(frame: frame(.unsigned(2), .unsigned(kind), .array([])))
         }
     }
 
@@ -95,6 +96,10 @@ import WireProtocol
             for _ in 0..<20 {
                 let bytes = mutated(sample.bytes, using: &generator)
                 guard let value = try? sample.read(bytes) else { continue }
+                if case .transaction(let transaction) = value {
+                    var replica = Replica()
+                    replica.apply(transaction)
+                }
                 let again = try? sample.read(value.bytes)
                 #expect(again == value, "seed \(seed), \(sample.name): \(hexadecimal(bytes))")
             }

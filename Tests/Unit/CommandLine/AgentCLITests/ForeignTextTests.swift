@@ -130,7 +130,8 @@ import Testing
         var failure = StatusSamples.failure
         failure.diagnosis = StatusSamples.diagnosis()
         let restart = RestartRecord(
-            group: GroupName("a"), ended: Generation(4), epoch: Epoch(1), reason: .restarted,
+            number: 1, group: GroupName("a"), ended: Generation(4), epoch: Epoch(1),
+            reason: .restarted,
             isOrdered: true, leader: nil,
             failedAt: nil, detectedAt: StatusSamples.start)
         let text = text(of: why(state, failure, restart: restart))
@@ -148,7 +149,7 @@ import Testing
         var failure = StatusSamples.failure
         failure.diagnosis = StatusSamples.diagnosis()
         let restart = RestartRecord(
-            group: GroupName("a"), ended: Generation(3), epoch: Epoch(1),
+            number: 1, group: GroupName("a"), ended: Generation(3), epoch: Epoch(1),
             reason: .rankFailed(RankProblem(RankPlace(.master, on: NodeID("a")), .exited, nil)),
             isOrdered: false, leader: nil, failedAt: nil,
             detectedAt: StatusSamples.start, readyAt: hasServed ? StatusSamples.start : nil)

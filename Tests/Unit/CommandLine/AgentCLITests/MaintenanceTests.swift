@@ -16,7 +16,7 @@ import Testing
     /// A cluster in which all groups and two routers serve, after these orders.
     func cluster(
         _ name: String = narrow, groups: Int = 3, nodes count: Int = 6, memfabric: String = "1.3.0",
-        after orders: [Command.Action] = []
+        after orders: [Order] = []
     ) throws -> ReplicatedState {
         let profile = try ProfileCatalog.profile(named: name)
             .scaled(to: [.prefill: groups, .mixed: groups, .router: 2])
@@ -25,19 +25,16 @@ import Testing
         var plan = Scheduler.schedule(deployment, on: nodes.map { $0.candidate() })
         plan.revision = 1
         let rule = TransferRule(try #require(Version(memfabric)))
-        let first = Generation.none.next
-        var actions: [Command.Action] = [
-            .initializeRoster(nodes), .seed(deployment, from: node(1)), .plan(plan),
-        ]
-        actions += plan.groups.map {
-            .launch($0, first, transfer: [.prefill, .decode].contains($0.role) ? rule : nil)
+        var (state, stamp) = (ReplicatedState(), Stamp(WallTime(millisecondsSinceEpoch: 0)))
+        state.initializeRoster(nodes)
+        state.seed(deployment, from: node(1), stamp)
+        state.replan(plan, stamp)
+        for group in plan.groups {
+            state.launch(
+                group, transfer: [.prefill, .decode].contains(group.role) ? rule : nil, stamp)
         }
-        actions += plan.groups.map { .serves($0.name, first) }
-        var state = ReplicatedState()
-        for action in actions + orders {
-            try #require(
-                state.apply(Command(action, at: WallTime(millisecondsSinceEpoch: 0))) == nil)
-        }
+        for instance in state.instances { state.loaded(instance.id, stamp) }
+        for order in orders { try #require(state.apply(order, stamp) == nil) }
         return state
     }
 
@@ -70,7 +67,7 @@ import Testing
         #expect(plan.preview.interrupts == interrupts, "\(plan.steps.map(\.text))")
         #expect(plan.preview.loadsWithoutAnswer == (interrupts ? 1 : 0))
         #expect(plan.preview.final.allSatisfy { $0.serving == $0.wanted })
-        #expect(plan.end.cordons.isEmpty)
+        #expect(plan.end.taints.isEmpty)
     }
 
     @Test(arguments: [1, 2])
@@ -93,7 +90,7 @@ import Testing
         let state = try cluster(
             nodes: 7, after: [.cordon(node(6), .cordon), .cordon(node(7), .drain), .stop(stopped)])
         let plan = plan(state)
-        #expect(plan.end.cordons == state.cordons)
+        #expect(plan.end.taints == state.taints)
         #expect(plan.end.groups.filter(\.isStoppedByOperator).map(\.name) == [stopped])
         #expect(plan.preview.loads == 3 && !plan.preview.interrupts, "\(plan.steps.map(\.text))")
     }
@@ -109,8 +106,8 @@ import Testing
         let last = MaintenanceRecord(
             id: "a-1", done: [node(6)], stopped: [GroupName("prefill-2")], node: node(3),
             formerCordon: .cordon, formerErrors: [])
-        let written = Command.Action.record(.external(last.text))
-        func begin(_ checksum: String, _ orders: [Command.Action]) throws -> MaintenanceRecord {
+        let written = Order.record(.external(last.text))
+        func begin(_ checksum: String, _ orders: [Order]) throws -> MaintenanceRecord {
             MaintenanceRecord(
                 checksum: checksum, nodes: (1...6).map(node), in: try cluster(after: orders),
                 startsOver: false)

@@ -162,7 +162,7 @@ enum StatusSamples {
         status.groups[0].ranks[1].since = nil
         status.groups[0].ranks[1].why = "the agent of node-2 is out of reach"
         let record = RestartRecord(
-            group: GroupName("decode-0"), ended: Generation(1), launched: Generation(2),
+            number: 1, group: GroupName("decode-0"), ended: Generation(1), launched: Generation(2),
             epoch: Epoch(1),
             reason: .storeLost(owner: GroupName("prefill-0"), ended: Generation(1)),
             isOrdered: false, leader: NodeID("node-1"), failedAt: nil,

@@ -1,6 +1,7 @@
 // Tests the text and JSON output of the status against recorded files. Another check compares the JSON with the schema.
 
 import Base
+import ClusterState
 import Membership
 import Supervision
 @testable import Node
@@ -16,6 +17,23 @@ import Testing
         let view = StatusView(
             status: sample.status, screen: Screen(colour: false, now: StatusSamples.now))
         expectGolden(view.text, "Tests/Support/Golden/status-\(name).txt")
+    }
+
+    @Test func `a spare is marked, a taint has its cause and its end, and a cordon appears once`() {
+        var status = StatusSamples.ready
+        status.members[0].isSpare = true
+        status.members[0].taints = [
+            .init(
+                cause: .failures, effect: .preferNoSchedule, why: "it crashes",
+                until: StatusSamples.now + .seconds(600))
+        ]
+        status.members[1].cordon = .cordoned
+        status.members[1].taints = [.init(cause: .order, effect: .noSchedule, why: "an order")]
+        let screen = Screen(colour: false, now: StatusSamples.now)
+        let text = StatusView(status: status, screen: screen).text
+        #expect(text.contains("alive, spare") && text.contains("alive, cordoned"), "\(text)")
+        let note = "avoided for 10 min more: it crashes; to end that: glm-agent uncordon node-1"
+        #expect(text.contains(note) && !text.contains("an order"), "\(text)")
     }
 
     private func answer(_ members: [ClusterStatus.Member]) -> MembersAnswer {

@@ -19,7 +19,7 @@ import Testing
     private func absent(
         _ index: Int = 1, hostAnswers: Bool, progress: LoadingProgress? = weights(0)
     ) -> GroupDriver {
-        var group = GroupDriver(.running)
+        var group = GroupDriver()
         for rank in 0..<2 { group.set(rank, .loading, progress: progress) }
         _ = group.decide()
         group.lose(index, hostAnswers: hostAnswers)
@@ -38,7 +38,7 @@ import Testing
                 group.set(1 - index, .loading, progress: Self.weights(second / 60))
             }
             let decision = group.decide(after: .seconds(1))
-            #expect(decision.condition == .degraded && decision.proposal == nil, "\(second) s")
+            #expect(decision.condition == .degraded && decision.end == nil, "\(second) s")
         }
         group.set(index, .loading, progress: Self.weights(9))
         #expect(group.decide().condition == .starting)
@@ -58,7 +58,7 @@ import Testing
     @Test func `an unreachable node gets as much time as an engine that does not answer`() {
         var group = absent(hostAnswers: false)
         group.set(0, .loading, progress: Self.weights(1))
-        #expect(group.decide(after: policy.unresponsiveAfter - .seconds(1)).proposal == nil)
+        #expect(group.decide(after: policy.unresponsiveAfter - .seconds(1)).end == nil)
         group.set(0, .loading, progress: Self.weights(2))
         let cause = group.decide(after: .seconds(1)).end
         #expect(cause?.kind == .nodeLost && cause?.node == NodeID("node-2"))
@@ -68,10 +68,10 @@ import Testing
         var group = absent(hostAnswers: true)
         for _ in 0..<100 {
             group.hostAnswers(1)
-            #expect(group.decide(after: .seconds(1)).proposal == nil)
+            #expect(group.decide(after: .seconds(1)).end == nil)
         }
         group.hostAnswers(1)
-        #expect(group.decide(after: policy.unresponsiveAfter - .seconds(1)).proposal == nil)
+        #expect(group.decide(after: policy.unresponsiveAfter - .seconds(1)).end == nil)
         #expect(group.decide(after: .seconds(1)).end?.kind == .nodeLost)
     }
 
@@ -80,7 +80,7 @@ import Testing
         let lost = group.now
         while group.now - lost < policy.loadStall - .seconds(1) {
             group.hostAnswers(1)
-            #expect(group.decide(after: .seconds(1)).proposal == nil)
+            #expect(group.decide(after: .seconds(1)).end == nil)
         }
         group.hostAnswers(1)
         let cause = group.decide(after: .seconds(1)).end
@@ -100,7 +100,7 @@ import Testing
         #expect(group.decide().until == lost + policy.loadLimit)
         while group.now - lost < policy.loadLimit - .seconds(2) {
             group.hostAnswers(1)
-            #expect(group.decide(after: .seconds(2)).proposal == nil)
+            #expect(group.decide(after: .seconds(2)).end == nil)
         }
         group.hostAnswers(1)
         #expect(group.decide(after: .seconds(2)).end?.kind == .nodeLost)
@@ -119,7 +119,7 @@ import Testing
     }
 
     @Test func `if two nodes are absent, the one whose host does not answer ends the wait`() {
-        var group = GroupDriver(.running, ranks: 3)
+        var group = GroupDriver(ranks: 3)
         for rank in 0..<3 { group.set(rank, .loading, progress: Self.weights(0)) }
         _ = group.decide()
         group.lose(1, hostAnswers: true)

@@ -37,7 +37,7 @@ import Testing
     {
         var group = group(.ready, Self.stopped)
         let suspected = group.decide()
-        #expect(suspected.condition == .degraded && !suspected.serves)
+        #expect(suspected.condition == .degraded && suspected.answers == .no)
         #expect(
             suspected.reason
                 == .rank(Self.blockage, silentRank: RankProblem(rankPlace(0), .ready, .silence)))
@@ -63,7 +63,7 @@ import Testing
     }
 
     @Test func `if loading makes no progress, the rank with a stopped process is the cause`() {
-        var group = GroupDriver(.running)
+        var group = GroupDriver()
         let far = LoadingProgress(phase: .memory, moves: 40)
         group.view.ranks[0] = GroupDriver.rank(
             0, .loading, progress: LoadingProgress(phase: .weights, moves: 3))
@@ -104,40 +104,18 @@ import Testing
     }
 }
 
-@Suite struct LaunchReasonTests {
-    @Test func `a backoff says when the next launch is due`() throws {
-        let cause = EndCause(.crash)
-        var group = GroupDriver(.ended(cause), failures: 1)
-        for index in 0...1 { group.set(index, nil) }
-        let decision = group.decide()
-        #expect(decision.condition == .backoff)
-        let due = try #require(decision.launchAt)
-        #expect(due > group.now && due <= group.now + GroupDriver.policy.backoff.initial)
-        #expect(group.decide(after: due - group.now).isLaunch)
-    }
-
+@Suite struct GroupAnswerTests {
     @Test func `with one node unreachable, the report still says that the engine does not answer`()
     {
         var group = GroupDriver.serving()
         group.lose(1, hostAnswers: true)
         let answering = group.decide()
-        #expect(answering.reason == .agentsAbsent([NodeID("node-2")]) && answering.serves)
+        #expect(answering.reason == .agentsAbsent([NodeID("node-2")]) && answering.answers == .yes)
         group.set(0, .ready, reason: .silence)
         let decision = group.decide()
-        #expect(!decision.serves && decision.condition == .degraded && decision.end == nil)
+        #expect(decision.answers == .no && decision.condition == .degraded && decision.end == nil)
         #expect(
             decision.reason == .agentsAbsent([NodeID("node-2")], master: .silence)
-        )
-    }
-
-    @Test func `the report names the node that takes the rank of a lost node`() {
-        var group = GroupDriver(.ended(EndCause(.nodeLost(rankPlace(1)))))
-        group.lose(1)
-        let takeover = Takeover.successor(RankPlace(NodeRank(1), on: NodeID("node-5")), at: nil)
-        group.view.takeover = takeover
-        #expect(
-            group.decide().reason
-                == .waits(.absentRank(rankPlace(1), takeover), lastEnd: .nodeLost(rankPlace(1)))
         )
     }
 
@@ -145,6 +123,6 @@ import Testing
         var group = GroupDriver.serving()
         group.set(0, nil, hasReported: false)
         let decision = group.decide()
-        #expect(decision.condition == .waiting && decision.mayServe && !decision.serves)
+        #expect(decision.condition == .waiting && decision.answers == .unknown)
     }
 }

@@ -9,21 +9,17 @@ struct GroupDriver {
     static let wallStart: Int64 = 1_795_547_128_120
 
     private var machine: GroupMachine
-    private var generator: SeededGenerator
     var now = Instant.zero + .seconds(1000)
     var view: GroupView
 
-    init(_ phase: GroupView.Phase, ranks: Int = 2, failures: Int = 0, seed: UInt64 = 1) {
+    init(ranks: Int = 2) {
         machine = GroupMachine(policy: Self.policy)
-        generator = SeededGenerator(seed: seed)
-        view = GroupView(
-            phase: phase, generation: Generation(phase == .idle ? 0 : 3), failures: failures,
-            ranks: (0..<ranks).map { Self.rank($0, nil) })
+        view = GroupView(ranks: (0..<ranks).map { Self.rank($0, nil) })
     }
 
     /// A generation that serves and was polled once.
-    static func serving(ranks: Int = 2, failures: Int = 0) -> GroupDriver {
-        var group = GroupDriver(.running, ranks: ranks, failures: failures)
+    static func serving(ranks: Int = 2) -> GroupDriver {
+        var group = GroupDriver(ranks: ranks)
         group.view.hasServed = true
         for index in 0..<ranks { group.set(index, index == 0 ? .ready : .loading) }
         _ = group.decide()
@@ -84,7 +80,7 @@ struct GroupDriver {
     }
 
     mutating func decide() -> GroupDecision {
-        machine.decide(view, at: now, using: &generator)
+        machine.decide(view, at: now)
     }
 
     mutating func decide(after duration: Duration) -> GroupDecision {
@@ -104,17 +100,6 @@ struct GroupDriver {
     }
 }
 
-extension GroupDecision {
-    /// The cause, if the decision ends the generation.
-    var end: EndCause? {
-        if case .end(let cause) = proposal { cause } else { nil }
-    }
-
-    var isLaunch: Bool {
-        if case .launch = proposal { true } else { false }
-    }
-}
-
 /// The place of a rank in the driver's group.
 func rankPlace(_ rank: Int) -> RankPlace {
     RankPlace(NodeRank(rank), on: NodeID("node-\(rank + 1)"))
@@ -127,10 +112,4 @@ extension ShardReason {
 
 extension EndReason {
     static let crash = rankFailed(RankProblem(rankPlace(1), .exited, .crash))
-}
-
-extension Leftover {
-    static let sample = Leftover(
-        ShardID(group: GroupName("prefill-0"), generation: Generation(2), rank: NodeRank(1)),
-        on: NodeID("node-2"))
 }

@@ -15,7 +15,7 @@ import Testing
         for _ in 0..<100 {
             let decision = group.decide(after: .seconds(60))
 
-            #expect(decision.condition == .degraded && decision.proposal == nil)
+            #expect(decision.condition == .degraded && decision.end == nil)
             #expect(!decision.probesMaster)
         }
         group.set(1, .loading)
@@ -26,10 +26,10 @@ import Testing
         var group = GroupDriver.serving()
         group.lose(1)
         let first = group.decide()
-        #expect(first.probesMaster && first.mayServe && !first.serves)
+        #expect(first.probesMaster && first.answers == .unknown)
         #expect(group.decide(after: GroupDriver.policy.doubtLimit).condition == .down)
         group.engineAnswers(.answers)
-        #expect(group.decide().serves)
+        #expect(group.decide().answers == .yes)
     }
 
     @Test func `a group with a silent host ends when the leader and rank 0 both get no answer`() {
@@ -37,7 +37,7 @@ import Testing
         group.lose(1)
         _ = group.decide()
         group.engineAnswers(.erring("HTTP 503"))
-        #expect(group.decide(after: stableView).proposal == nil)
+        #expect(group.decide(after: stableView).end == nil)
         group.set(0, .ready, reason: .silence)
         #expect(group.decide().end?.kind == .nodeLost)
     }
@@ -47,21 +47,21 @@ import Testing
         group.lose(0)
         #expect(group.decide().probesMaster)
         group.engineAnswers(.answers)
-        #expect(group.decide(after: .seconds(1)).proposal == nil)
+        #expect(group.decide(after: .seconds(1)).end == nil)
         group.sleep(stableView * 3)
-        #expect(group.decide().proposal == nil)
+        #expect(group.decide().end == nil)
         #expect(group.decide(after: .seconds(4)).probesMaster)
         group.engineAnswers(.refused)
         #expect(group.decide(after: stableView).end?.kind == .nodeLost)
     }
 
     @Test func `an absence shorter than the stable view time restarts nothing`() {
-        var group = GroupDriver(.running)
+        var group = GroupDriver()
         group.set(0, .loading)
         for _ in 0..<10 {
             group.lose(1)
             #expect(group.decide().condition == .degraded)
-            #expect(group.decide(after: stableView - .seconds(1)).proposal == nil)
+            #expect(group.decide(after: stableView - .seconds(1)).end == nil)
             group.set(1, .loading)
             #expect(group.decide(after: .milliseconds(500)).condition == .starting)
         }
@@ -72,10 +72,10 @@ import Testing
         group.set(0, .loading)
         group.lose(1)
         let asking = group.decide()
-        #expect(asking.proposal == nil && asking.reason == .nodeAbsent(NodeID("node-2"), .probing))
+        #expect(asking.end == nil && asking.reason == .nodeAbsent(NodeID("node-2"), .probing))
         group.engineAnswers(.refused)
         let waiting = group.decide()
-        #expect(waiting.proposal == nil && waiting.until == group.now + stableView)
+        #expect(waiting.end == nil && waiting.until == group.now + stableView)
         #expect(waiting.reason == .nodeAbsent(NodeID("node-2"), .engineSilent))
         let cause = group.decide(after: stableView).end
         #expect(cause?.kind == .nodeLost && cause?.node == NodeID("node-2"))
@@ -102,7 +102,7 @@ import Testing
             group.engineAnswers(.answers)
             let next = group.nextDeadline ?? group.now + .seconds(60)
             let decision = group.decide(after: next - group.now)
-            #expect(decision.condition == .degraded && decision.proposal == nil)
+            #expect(decision.condition == .degraded && decision.end == nil)
             #expect(decision.probesMaster)
         }
     }
@@ -114,7 +114,7 @@ import Testing
         for _ in 0..<200 {
             group.engineAnswers(.answers)
             let decision = group.decide(after: GroupDriver.policy.livenessInterval)
-            #expect(decision.condition == .degraded && decision.proposal == nil)
+            #expect(decision.condition == .degraded && decision.end == nil)
             #expect(decision.probesMaster)
         }
         var ended: Duration?
@@ -136,7 +136,7 @@ import Testing
         for _ in 0..<10 {
             for _ in 0..<24 {
                 let decision = group.decide(after: .seconds(1))
-                #expect(decision.proposal == nil)
+                #expect(decision.end == nil)
                 #expect(!decision.probesMaster, "one question at a time")
             }
             group.engineAnswers(.answers)
@@ -191,12 +191,12 @@ import Testing
         group.now = group.now + .seconds(3600)
         group.changeLeader()
         group.set(0, nil, hasReported: false)
-        #expect(group.decide().proposal == nil)
-        #expect(group.decide(after: .seconds(2)).proposal == nil)
+        #expect(group.decide().end == nil)
+        #expect(group.decide(after: .seconds(2)).end == nil)
         group.set(0, .ready)
-        #expect(group.decide(after: .seconds(1)).proposal == nil)
+        #expect(group.decide(after: .seconds(1)).end == nil)
         group.engineAnswers(.answers)
-        #expect(group.decide().serves)
+        #expect(group.decide().answers == .yes)
     }
 
     @Test func `an adopted engine has time to answer, even if another node was absent for long`() {
@@ -204,7 +204,7 @@ import Testing
         group.lose(1)
         _ = group.decide(after: .seconds(3600))
         group.set(0, .loading)
-        #expect(group.decide().proposal == nil)
+        #expect(group.decide().end == nil)
         group.set(0, .ready)
         #expect(group.decide(after: .seconds(1)).condition == .degraded)
         group.set(0, .loading)
@@ -219,7 +219,7 @@ import Testing
         group.lose(1)
         group.set(0, .loading)
         #expect(group.decide().probesMaster)
-        #expect(group.decide(after: GroupDriver.policy.probeLimit).proposal == nil)
+        #expect(group.decide(after: GroupDriver.policy.probeLimit).end == nil)
         group.engineAnswers(.answers)
         #expect(group.decide().condition == .degraded)
     }
@@ -232,11 +232,11 @@ import Testing
         _ = group.decide(after: .seconds(3600))
         group.lose(0)
         let decision = group.decide()
-        #expect(decision.probesMaster && decision.proposal == nil)
+        #expect(decision.probesMaster && decision.end == nil)
     }
 
     @Test func `a new leader waits for the first report before it judges a group`() {
-        var group = GroupDriver(.running)
+        var group = GroupDriver()
         group.set(0, nil, hasReported: false)
         let decision = group.decide()
         #expect(

@@ -6,10 +6,10 @@ import Testing
 
 @Suite struct GroupRunningTests {
     @Test func `an engine that does not answer is reported long before its generation ends`() {
-        var group = GroupDriver.serving(failures: 1)
+        var group = GroupDriver.serving()
         group.set(0, .ready, reason: .silence)
         let decision = group.decide(after: .seconds(3600))
-        #expect(decision.condition == .degraded && decision.proposal == nil)
+        #expect(decision.condition == .degraded && decision.end == nil)
         #expect(decision.reason == .rank(RankProblem(rankPlace(0), .ready, .silence)))
     }
 
@@ -31,17 +31,17 @@ import Testing
     func `the states of the ranks determine the decision`(
         first: ShardState?, second: ShardState?, condition: GroupCondition, blamed: String
     ) {
-        var group = GroupDriver(.running)
+        var group = GroupDriver()
         group.set(0, first)
         group.set(1, second)
         let decision = group.decide()
         #expect(decision.condition == condition)
         #expect((decision.end?.node?.name ?? "") == blamed)
-        #expect(!decision.isLaunch && !decision.probesMaster)
+        #expect(!decision.probesMaster)
     }
 
     @Test func `a rank that waits is named while the group starts`() {
-        var group = GroupDriver(.running)
+        var group = GroupDriver()
         group.set(0, .loading, reason: .notServingYet(.refused))
         #expect(group.decide().reason == .loading(.notServingYet(.refused)))
         group.set(1, .waiting, reason: .portInUse(Endpoint(host: "10.0.0.1", port: 8000), "held"))
@@ -53,31 +53,14 @@ import Testing
                         .portInUse(Endpoint(host: "10.0.0.1", port: 8000), "held"))))
     }
 
-    @Test func `a group that the operator stopped is ended`() {
-        var group = GroupDriver.serving(failures: 4)
-        group.view.change = .stopped
-        let decision = group.decide()
-        #expect(decision.end?.kind == .byOperator)
-    }
-
-    @Test(arguments: [true, false])
-    func `a launch that differs from the plan is ended, even if its group was removed`(
-        isWanted: Bool
-    ) {
-        var group = GroupDriver.serving()
-        group.view.change = .planChanged
-        group.view.isWanted = isWanted
-        #expect(group.decide().end?.kind == .planChanged)
-    }
-
     @Test func `the rank that failed first is named even if its report arrives last`() {
         var group = GroupDriver.serving(ranks: 4)
         group.set(3, .exited, after: .milliseconds(1250), reason: .crash)
-        #expect(group.decide().proposal == nil)
+        #expect(group.decide().end == nil)
         #expect(group.nextDeadline == group.now + GroupDriver.policy.collectWindow)
         group.set(
             2, .exited, after: .milliseconds(1000), reason: .exited(.signal(9)), logTail: ["x"])
-        #expect(group.decide(after: .milliseconds(200)).proposal == nil)
+        #expect(group.decide(after: .milliseconds(200)).end == nil)
         let cause = group.decide(after: .milliseconds(100)).end
         #expect(
             cause
@@ -169,35 +152,42 @@ import Testing
     }
 
     @Test func `a lost node does not use up the restart budget`() {
-        var group = GroupDriver(.running, ranks: 2, failures: 4)
+        var group = GroupDriver(ranks: 2)
         group.set(0, .exited)
         group.lose(1)
         #expect(group.decide().end?.isFailure == false)
     }
-}
 
-@Suite struct GroupSettleTests {
-    @Test func `a generation that has served long enough clears the failure count`() {
-        var group = GroupDriver.serving(failures: 2)
-        let settles = group.now + GroupDriver.policy.settleAfter
-        #expect(group.nextDeadline == settles)
-        #expect(group.decide(after: .seconds(299)).proposal == nil)
-        #expect(group.decide(after: .seconds(1)).proposal == .settle)
-    }
-
-    @Test func `without failures there is no count to clear and no deadline`() {
+    @Test func `an interruption resets the time since which a generation is healthy`() {
         var group = GroupDriver.serving()
-        #expect(group.decide(after: .seconds(3600)).proposal == nil)
-        #expect(group.nextDeadline == nil)
+        let first = group.now
+        #expect(
+            group.decide(after: .seconds(200)).healthySince == first && group.nextDeadline == nil)
+        group.set(0, .loading)
+        #expect(group.decide().healthySince == nil)
+        group.set(0, .ready)
+        #expect(group.decide(after: .seconds(1)).healthySince == first + .seconds(201))
     }
 
-    @Test func `an interruption resets the time after which failures are cleared`() {
-        var group = GroupDriver.serving(failures: 1)
-        group.set(0, .loading)
-        _ = group.decide(after: .seconds(200))
-        group.set(0, .ready)
-        _ = group.decide(after: .seconds(1))
-        #expect(group.decide(after: .seconds(200)).proposal == nil)
-        #expect(group.decide(after: .seconds(100)).proposal == .settle)
+    private static let timeout = ShardReason.loadTimedOut(
+        after: GroupDriver.policy.loadLimit, .refused)
+
+    @Test func `a load timeout ends a generation that has never served at once`() {
+        var group = GroupDriver()
+        group.set(0, .unresponsive, reason: Self.timeout)
+        #expect(group.decide().end?.kind == .failure)
+    }
+
+    @Test(arguments: [false, true])
+    func `a load timeout ends a generation that has served only if it outlasts the next probe`(
+        lasts: Bool
+    ) {
+        var group = GroupDriver.serving()
+        let wait = GroupDriver.policy.livenessInterval + GroupDriver.policy.probeLimit
+        group.set(0, .unresponsive, reason: Self.timeout)
+        #expect(group.decide().answers == .unknown && group.nextDeadline == group.now + wait)
+        #expect(group.decide(after: wait - .seconds(1)).end == nil)
+        if !lasts { group.set(0, .ready) }
+        #expect(group.decide(after: .seconds(1)).end?.kind == (lasts ? .failure : nil))
     }
 }

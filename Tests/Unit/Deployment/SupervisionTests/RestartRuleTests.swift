@@ -1,4 +1,4 @@
-// Tests which rule follows from a series of failed starts.
+// Tests which rule follows from a series of failures, and which nodes it points to.
 
 import Base
 import Diagnosis
@@ -6,7 +6,9 @@ import Supervision
 import Testing
 
 @Suite struct RestartRuleTests {
-    private static let (first, second) = (NodeID("node-1"), NodeID("node-2"))
+    private static let (first, second, spare) = (
+        NodeID("node-1"), NodeID("node-2"), NodeID("node-3")
+    )
     private static let (mayHeal, ofNode, ofCommand) = (
         kind(.mayHeal), kind(.needsOtherNode), kind(.needsChange)
     )
@@ -25,6 +27,22 @@ import Testing
                 finding: LogFinding(kind: kind, line: "a line", time: time), time: time)
         }
         return EndCause(.crash, diagnosis: Diagnoser.diagnose(findings, nodes: [first, second]))
+    }
+
+    private typealias Failure = FailureSeries.Failure
+
+    private static func start(_ cause: EndCause, on nodes: [NodeID] = [first, second]) -> Failure {
+        Failure(cause, on: nodes, isStart: true, at: WallTime(millisecondsSinceEpoch: 0))
+    }
+
+    private static func crash(_ cause: EndCause, hour: Int64 = 0) -> Failure {
+        Failure(
+            cause, on: [first, second], isStart: false,
+            at: WallTime(millisecondsSinceEpoch: hour * 3_600_000))
+    }
+
+    private func series(ofStarts causes: [EndCause], isEngine: Bool = true) -> FailureSeries {
+        causes.reduce(into: FailureSeries()) { $0.add(Self.start($1), isEngine: isEngine) }
     }
 
     @Test(
@@ -51,34 +69,73 @@ import Testing
     func `the causes of the failed starts decide on the next one`(
         causes: [EndCause], rule: RestartRule
     ) {
-        var starts = FailedStarts()
-        for cause in causes { starts.add(cause, isEngine: true) }
-        #expect(starts.rule(on: [Self.first, Self.second], budget: 4) == rule)
+        let starts = series(ofStarts: causes)
+        #expect(starts.rule(on: [Self.first, Self.second], budget: 4, mayGiveUp: true) == rule)
     }
 
     @Test(arguments: ["child-killed", "node-lost", "agent-away", "not-serving"])
     func `a fault from outside is not the same failure twice`(kind: String) {
-        let starts = FailedStarts(count: 2, causes: [Self.failure(kind), Self.failure(kind)])
-        #expect(starts.rule(on: [Self.second], budget: 5) == .retry(failedStarts: 2, budget: 5))
+        let starts = series(ofStarts: [Self.failure(kind), Self.failure(kind)])
+        #expect(
+            starts.rule(on: [Self.second], budget: 5, mayGiveUp: true)
+                == .retry(failedStarts: 2, budget: 5))
     }
 
-    @Test func `a serving group leaves a node only for a repeated fault of that node`() {
-        let (ofNode, other) = (Self.failure(Self.ofNode), Self.failure(Self.mayHeal))
-        #expect(ofNode.faultyNode(after: ofNode) == Self.second)
-        #expect(ofNode.faultyNode(after: other) == nil && other.faultyNode(after: other) == nil)
-        #expect(ofNode.faultyNode(after: Self.failure(Self.ofNode, rank: 0)) == nil)
+    private static let leavesSecond = RestartRule.otherNode(than: second, isRepeated: true)
+
+    /// The failures, the nodes that the group should leave, and the rule if the spare has taken rank 1.
+    @Test(
+        arguments: [
+            // Crashes count against the node that was first twice within hours, whatever the logs say.
+            ([crash(failure(ofNode))], [], .served),
+            ([crash(failure(mayHeal)), crash(failure("exception"))], [second], leavesSecond),
+            ([crash(failure(ofNode)), crash(failure(ofNode, rank: 0))], [], .served),
+            ([crash(failure(ofNode)), crash(failure(ofNode), hour: 7)], [], .served),
+            // The log of a failed start may show the node at once.
+            ([start(failure(ofNode))], [second], .otherNode(than: second, isRepeated: false)),
+            ([start(failure(ofCommand))], [], .again(failedStarts: 1)),
+            ([start(failure(mayHeal)), start(failure(mayHeal))], [second], leavesSecond),
+            // Without evidence, each node gets its turn.
+            (
+                [start(failure(mayHeal)), start(failure(mayHeal, rank: 0))], [first],
+                .again(failedStarts: 2)
+            ),
+            (
+                [
+                    start(failure(mayHeal)), start(failure(mayHeal, rank: 0)),
+                    start(failure(mayHeal), on: [spare, second]),
+                ],
+                [second], leavesSecond
+            ),
+            // If the group could not leave a suspect, the earlier ones get another chance.
+            (
+                [start(failure(ofNode))]
+                    + Array(
+                        repeating: start(failure(ofNode, rank: 0), on: [first, spare]), count: 2),
+                [first], .again(failedStarts: 3)
+            ),
+        ] as [([FailureSeries.Failure], [NodeID], RestartRule)])
+    func `a revision that has served leaves its suspects, and is never given up`(
+        failures: [FailureSeries.Failure], suspects: [NodeID], rule: RestartRule
+    ) {
+        let series = failures.reduce(into: FailureSeries()) { $0.add($1, isEngine: true) }
+        #expect(series.suspects(mayGiveUp: false) == suspects)
+        #expect(series.rule(on: [Self.first, Self.spare], budget: 1, mayGiveUp: false) == rule)
+        #expect(!series.rule(on: [Self.first, Self.second], budget: 1, mayGiveUp: false).givesUp)
     }
 
     @Test func `only the budget limits the starts of a router`() {
-        var starts = FailedStarts()
-        for _ in 1...2 { starts.add(Self.failure(Self.ofCommand), isEngine: false) }
-        #expect(starts.rule(on: [Self.first], budget: 3) == .retry(failedStarts: 2, budget: 3))
+        let starts = series(
+            ofStarts: [Self.failure(Self.ofCommand), Self.failure(Self.ofCommand)], isEngine: false)
+        #expect(
+            starts.rule(on: [Self.first], budget: 3, mayGiveUp: true)
+                == .retry(failedStarts: 2, budget: 3))
     }
 
     @Test func `a better diagnosis changes the rule`() {
         let (old, new) = (Self.failure("process-exited"), Self.failure(Self.ofCommand))
-        var starts = FailedStarts(count: 1, causes: [old])
+        var starts = series(ofStarts: [old])
         starts.replace(old, by: new)
-        #expect(starts.rule(on: [Self.first], budget: 5) == .cannotHeal)
+        #expect(starts.rule(on: [Self.first], budget: 5, mayGiveUp: true) == .cannotHeal)
     }
 }

@@ -17,7 +17,7 @@ import Testing
     private func loading(
         _ first: LoadingProgress?, _ second: LoadingProgress?
     ) -> GroupDriver {
-        var group = GroupDriver(.running)
+        var group = GroupDriver()
         group.set(0, .loading, progress: first)
         group.set(1, .loading, progress: second)
         _ = group.decide()

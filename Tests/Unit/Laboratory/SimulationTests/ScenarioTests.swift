@@ -57,8 +57,8 @@ import Testing
     @Test func `test requests find the pairs that a lone restart has broken`() throws {
         let text = """
             seed 1
-            profile 3p1d
-            nodes 5
+            profile glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms
+            nodes 4
             engine rehearsal
             memfabric 1.1.4
             pairs break

@@ -1,0 +1,129 @@
+// How what runs differs from what is wanted. The rules and the status both read this.
+
+public import Base
+public import Doctor
+public import Planning
+import Profiles
+import Supervision
+
+extension ReplicatedState {
+    /// Why a current instance must be replaced. Nil if it runs as ordered.
+    public func change(of instance: Instance) -> Replacement? {
+        guard instance.isCurrent, let reason = reasonToReplace(instance) else { return nil }
+        // Only the orders that concern this instance count.
+        var orders = instance.nodes.compactMap(order(for:)).filter(\.cordon.isDraining).map(
+            \.strategy)
+        orders += instance.restartOrder.map { [$0] } ?? []
+        switch reason {
+        case .deploymentChanged, .removed: orders.append(strategy)
+        case .preempted where instance.revision != revision: orders.append(strategy)
+        default: break
+        }
+        return Replacement(
+            reason, orders.reduce(orders.first ?? Strategy()) { $0.combined(with: $1) })
+    }
+
+    private func reasonToReplace(_ instance: Instance) -> EndReason? {
+        guard plan?.contains(instance.name) ?? false || !isWanted else { return .removed }
+        guard isWanted(instance.name) else { return .stopped }
+        guard let planned = plan?.group(instance.name) else {
+            let taker = plan?.groups.first {
+                $0.role.isEngine && $0.nodes.contains(where: instance.has)
+            }
+            return instance.role.isEngine
+                ? taker.map { .preempted(by: $0.name) } ?? .planChanged : .planChanged
+        }
+        let differs = planned != instance.assignment
+        if differs, instance.revision != revision { return .deploymentChanged }
+        // A router has nothing to gain from an end if it has no other node.
+        if let place = cordonedRank(of: instance.assignment, .drain),
+            instance.role.isEngine || differs
+        {
+            return .drained(place)
+        }
+        if differs { return .planChanged }
+        if instance.restartOrder != nil { return .restarted }
+        return instance.pairing.isAtRankLimit ? instance.pairing.rule?.rankLimitReason : nil
+    }
+
+    /// The engines that take traffic.
+    var workers: [Instance] { instances.filter { $0.takesTraffic && $0.role.isEngine } }
+
+    /// Whether the engines that take traffic can answer a request.
+    public var isServing: Bool { workers.canServe }
+
+    /// The group whose successor loads on the nodes that this group has lent for a change.
+    public func borrower(from lender: GroupName) -> GroupName? {
+        guard plan?.unplaced(lender) != nil, case .preempted = record(of: lender).lastEnd else {
+            return nil
+        }
+        return workers.first(where: \.isRetired)?.name
+    }
+
+    /// The instances that must be gone before a group can start on its nodes.
+    public func occupants(of group: Assignment) -> [Instance] {
+        guard group.role.isEngine else { return [] }
+        return instances.filter { other in
+            guard other.role.isEngine,
+                other.isRetired || other.isRunning && other.name != group.name
+            else {
+                return false
+            }
+            return group.ranks.contains { rank in
+                guard other.has(rank.node) else { return false }
+                // The plan lets two groups share a node only if both fit.
+                return other.name == group.name || !other.isRunning
+                    || plan?.group(other.name)?.rank(of: rank.node) == nil
+            }
+        }
+    }
+
+    /// Whether a role without a serving instance waits for the nodes of this one.
+    public func delaysService(_ instance: Instance) -> Bool {
+        (plan?.groups ?? []).contains { group in
+            occupants(of: group).contains { $0.id == instance.id }
+                && !instances.contains { $0.takesTraffic && $0.role == group.role }
+        }
+    }
+
+    /// Whether an engine runs on a node, or a retired one may still have processes there.
+    public func runsEngine(on node: NodeID) -> Bool {
+        instances.contains { $0.role.isEngine && ($0.isRunning || $0.isRetired) && $0.has(node) }
+    }
+
+    // MARK: - What the launch gate examines in advance
+
+    /// The nodes that the plan adds to a group whose current instance has served.
+    public func newcomers(to group: Assignment) -> [NodeID] {
+        guard let old = current(of: group.name), old.hasServed else { return [] }
+        return group.nodes.filter { !old.has($0) }
+    }
+
+    /// Whether an instance serves, and the agreed deployment launches it differently or not at all.
+    func isOutdated(_ instance: Instance) -> Bool {
+        instance.isCurrent && instance.hasServed && instance.revision != plan?.revision
+    }
+
+    /// Whether a planned group replaces an outdated instance: under the same name, or on its nodes.
+    public func isSuccessor(_ group: Assignment) -> Bool {
+        instances.contains { old in
+            guard isOutdated(old), isWanted(group.name) else { return false }
+            return old.name == group.name
+                || group.role.isEngine && old.role.isEngine && current(of: group.name) == nil
+                    && group.nodes.contains(where: old.has)
+        }
+    }
+
+    /// Whether a finding may be caused by an engine of this cluster, and then disappears with it.
+    public func isOfRunningEngine(_ finding: GateFinding) -> Bool {
+        [.holders, .ports].contains(finding.check) && finding.node.map(runsEngine) ?? false
+    }
+}
+
+extension [Instance] {
+    /// Whether these instances together can answer a request.
+    var canServe: Bool {
+        contains { $0.role == .mixed }
+            || contains { $0.role == .prefill } && contains { $0.role == .decode }
+    }
+}

@@ -1,0 +1,73 @@
+// What the state keeps about a group from one launch to the next.
+
+public import Base
+public import Supervision
+
+/// The row of one group.
+public struct GroupRecord: Hashable, Sendable {
+    public let name: GroupName
+    /// The launch that stands for the group. It is the newest one, unless that was given up for its predecessor.
+    public var generation = Generation.none
+    /// The newest generation that was ever launched.
+    public var lastGeneration = Generation.none
+    /// Why `generation` has ended or retired. Nil while it is current, and before the first launch.
+    public var lastEnd: EndReason?
+    /// Whether the group has stopped getting requests for an order, so that a new instance must pass a test first.
+    public var needsTest = false
+    public var isStoppedByOperator = false
+    /// Whether no launch follows until an operator acts or a node comes. See ``RestartRule``.
+    public var isGivenUp = false
+    /// The number of failed launches in a row, under any revision. It determines the pause before the next one.
+    public var failures = 0
+    public var series = FailureSeries()
+    /// The latest failure or node loss.
+    public var lastFailure: GroupFailure?
+    /// The number of launches after a failure, a lost node or a changed plan. Restarts by the operator do not count.
+    public var restarts = 0
+    /// How long the last generation that served took from its launch until it served.
+    public var lastLoad: Duration?
+    /// The other cluster from which this group last took over engines. The generation numbers continue from there.
+    public var formerCluster: ClusterNumber?
+
+    public init(name: GroupName) {
+        self.name = name
+    }
+
+    public var id: InstanceID { InstanceID(name, generation) }
+    public var nextGeneration: Generation { lastGeneration.next }
+
+    /// Whether `generation` runs and has not retired.
+    public var hasCurrent: Bool { generation != .none && lastEnd == nil }
+
+    /// The failure that has ended `generation`. Nil if it has not failed.
+    public var failureOfLatest: GroupFailure? {
+        !hasCurrent && lastFailure?.generation == generation ? lastFailure : nil
+    }
+
+    /// Forgets the failures, so that the group starts at once.
+    mutating func revive() { (failures, series, isGivenUp) = (0, FailureSeries(), false) }
+}
+
+/// An unplanned end of a generation.
+public struct GroupFailure: Hashable, Sendable {
+    public let generation: Generation
+    public internal(set) var cause: EndCause
+    /// By the clock of the leader that ended the generation.
+    public let time: WallTime
+    /// How often a better diagnosis has replaced the first one.
+    var amendments = 0
+}
+
+extension GroupFailure {
+    /// One transaction may write the rows of many groups, so each keeps only the end of a long log.
+    private static let logBytes = 8192
+
+    init(of generation: Generation, _ cause: EndCause, at time: WallTime) {
+        self.init(generation: generation, cause: cause, time: time)
+        var bytes = 0
+        self.cause.logTail = cause.logTail.reversed().prefix {
+            bytes += $0.utf8.count
+            return bytes <= Self.logBytes
+        }.reversed()
+    }
+}

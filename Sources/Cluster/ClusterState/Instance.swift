@@ -1,0 +1,126 @@
+// One launch of a group. The old and the new launch of a rollout are two rows of the same table.
+//
+//                     ┌──────── needs no test ────────┐
+//                     │                               ▼
+//     launch ──▶ loading ──────▶ testing ────────▶ serving ──────▶ withdrawn ──────▶ draining
+//                     │   loaded    │     passed      │   successor    │     no router    │
+//                     │             │                 │   serves       │     has it       │ no process
+//                     ▼             ▼                 ▼                ▼                  ▼ is left
+//                   ended ◀──────────────────────────────────────────────────────────────
+//                          a failure, a lost node, or an order that does not wait
+//
+// A serving instance *retires* when its turn in a rollout has come. It keeps its stage, but its group launches a successor.
+// If the successor fails or the order is taken back, the instance is reinstated. Lifecycle.swift makes these transitions.
+
+public import Base
+public import Planning
+public import Profiles
+public import Supervision
+
+/// One generation of a group.
+public struct InstanceID: Codable, Hashable, Comparable, Sendable {
+    public let group: GroupName
+    public let generation: Generation
+
+    public init(_ group: GroupName, _ generation: Generation) {
+        (self.group, self.generation) = (group, generation)
+    }
+
+    public static func < (left: Self, right: Self) -> Bool {
+        (left.group, left.generation) < (right.group, right.generation)
+    }
+}
+
+extension ShardID {
+    public var id: InstanceID { InstanceID(group, generation) }
+}
+
+/// Where an instance is in its life.
+public enum Stage: Hashable, Sendable {
+    case loading(needsTest: Bool)
+    /// It has loaded. It gets requests when it has passed a test request, and when partners of its revision have.
+    case testing
+    case serving
+    /// The routers must drop it.
+    case withdrawn
+    /// It finishes its requests, and then ends.
+    case draining(EndReason)
+    /// It must end on every node, or has ended.
+    case ended(EndReason)
+}
+
+/// Why an instance must go, with the strategy of the order that asks for it.
+public struct Replacement: Hashable, Sendable {
+    public internal(set) var reason: EndReason
+    public internal(set) var strategy: Strategy
+
+    init(_ reason: EndReason, _ strategy: Strategy = Strategy()) {
+        (self.reason, self.strategy) = (reason, strategy)
+    }
+}
+
+/// One launch of a group.
+public struct Instance: Hashable, Sendable {
+    public let id: InstanceID
+    /// Its nodes, ranks and ports.
+    public let assignment: Assignment
+    /// The revision that it runs.
+    public internal(set) var revision: UInt64
+    public internal(set) var stage: Stage
+    /// Set if an operator wants it restarted.
+    public internal(set) var restartOrder: Strategy?
+    /// Set from its retirement until no process of it is left.
+    public internal(set) var retirement: Replacement?
+    /// For a router: the workers in its command. The agent keeps the list of a running router current.
+    public internal(set) var workers: [PlannedWorker] = []
+    /// The version of SGLang for which all ranks get their arguments. Nil for other programs and for an adopted launch.
+    public internal(set) var sglang: Version?
+    /// Nil for an adopted launch.
+    public internal(set) var launchedAt: WallTime?
+    /// When it first answered.
+    public internal(set) var servesSince: WallTime?
+    /// The generation of the store's owner at its launch. Nil if the group shares no store.
+    public internal(set) var storeGeneration: Generation?
+    public internal(set) var pairing = Pairing()
+
+    public var name: GroupName { id.group }
+    public var generation: Generation { id.generation }
+    public var role: Role { assignment.role }
+    public var nodes: [NodeID] { assignment.nodes }
+
+    /// Nil while it should run.
+    public var endReason: EndReason? {
+        switch stage {
+        case .draining(let reason), .ended(let reason): reason
+        case .loading, .testing, .serving, .withdrawn: nil
+        }
+    }
+
+    public var isRunning: Bool { endReason == nil }
+    public var isDraining: Bool { if case .draining = stage { true } else { false } }
+    public var isRetired: Bool { retirement != nil }
+    public var isCurrent: Bool { !isRetired && isRunning }
+
+    /// Whether it runs and has loaded.
+    public var hasServed: Bool { servesSince != nil && isRunning }
+    /// Whether the routers should have it as a worker now.
+    public var takesTraffic: Bool { stage == .serving }
+    /// Whether it gets requests as soon as it answers.
+    public var isAdmitted: Bool { stage == .serving || stage == .loading(needsTest: false) }
+    /// Whether it gets requests only after a test.
+    public var isPending: Bool { stage == .testing || stage == .loading(needsTest: true) }
+
+    public func shard(_ rank: NodeRank) -> ShardID {
+        ShardID(group: name, generation: generation, rank: rank)
+    }
+
+    /// Its rank on a node. Nil if it has none there.
+    public func rank(on node: NodeID) -> NodeRank? { assignment.rank(of: node) }
+
+    public func has(_ node: NodeID) -> Bool { rank(on: node) != nil }
+}
+
+extension Assignment {
+    /// The nodes in the order of their ranks.
+    public var nodes: [NodeID] { ranks.map(\.node) }
+}

@@ -1,0 +1,245 @@
+// The transitions between the stages of an instance (Instance.swift), with their records and events. The rules in
+// Reconcile/ and the orders decide when they happen.
+
+public import Base
+import Diagnosis
+public import Planning
+public import Profiles
+public import Supervision
+
+extension ReplicatedState {
+    // MARK: - Beginnings
+
+    /// Launches the next generation of a group that has no current instance.
+    /// `stoppedAt` is when the last process of the previous generation ended.
+    public mutating func launch(
+        _ group: Assignment, sglang: Version? = nil, transfer: TransferRule? = nil,
+        stoppedAt: WallTime? = nil, _ stamp: Stamp
+    ) {
+        let record = record(of: group.name)
+        let id = InstanceID(group.name, record.nextGeneration)
+        // After the first start, a successor, an added group and a changed launch get requests only after a test.
+        let isNew =
+            record.needsTest || isChanged(group)
+            || record.generation == .none && provenRevision > 0
+        var new = Instance(
+            id: id, assignment: group, revision: revision,
+            stage: .loading(needsTest: isNew && group.role.isEngine))
+        new.workers = group.role == .router ? initialWorkers : []
+        (new.sglang, new.launchedAt, new.pairing.rule) = (sglang, stamp.time, transfer)
+        begin(id, new)
+        // This launch may be the one that tells whether the store is shared.
+        let store = sharesStore ? group.storeOwner.map { self.record(of: $0).generation } : nil
+        update(id) { $0.storeGeneration = store }
+        pairLaunched(id)
+        let needsTest = instance(id)?.isPending ?? false
+        let isRestart = record.lastEnd.map { $0.kind != .byOperator && $0 != .removed } ?? false
+        update(group.name) {
+            $0.needsTest = needsTest
+            $0.restarts += isRestart ? 1 : 0
+        }
+        restartLedger.launched(
+            group.name, id.generation, epoch: epoch, stoppedAt: stoppedAt, at: stamp.time)
+        note(stamp, .launched(group.name, id.generation, after: record.lastEnd))
+    }
+
+    /// Takes over a generation whose launch was lost with disks. Without an assignment, the generation ends.
+    /// `cluster` is the cluster that launched it, if that is another one.
+    public mutating func adopt(
+        _ id: InstanceID, _ group: Assignment?, of cluster: ClusterNumber? = nil, _ stamp: Stamp
+    ) {
+        let adopted = group.map { group in
+            var new = Instance(
+                id: id, assignment: group, revision: revision, stage: .loading(needsTest: false))
+            new.workers = group.role == .router ? plan?.workers ?? [] : []
+            if let owner = group.storeOwner, sharesStore {
+                new.storeGeneration =
+                    owner == group.name
+                    ? id.generation : current(of: owner)?.generation ?? Generation.none
+            }
+            return new
+        }
+        begin(id, adopted)
+        update(id.group) {
+            $0.formerCluster = cluster ?? $0.formerCluster
+            $0.needsTest = false
+        }
+        note(stamp, .adopted(id.group, id.generation, runs: group != nil))
+    }
+
+    private mutating func begin(_ id: InstanceID, _ new: Instance?) {
+        instances.removeAll { $0.name == id.group && !$0.isRetired }
+        if let new { instances.put(new, sortedBy: \.id) }
+        update(id.group) {
+            ($0.generation, $0.lastGeneration) = (id.generation, id.generation)
+            ($0.lastEnd, $0.isGivenUp) = (new == nil ? .launchLost : nil, false)
+        }
+    }
+
+    /// The workers with which a router starts. It waits for those that still load. During a rollout it gets only those that
+    /// may have requests.
+    private var initialWorkers: [PlannedWorker] {
+        instances.contains { $0.isRetired || $0.isPending } ? lastingWorkers : plan?.workers ?? []
+    }
+
+    /// The engines that take traffic, except retired ones whose successors do too. A router with fixed workers gets these,
+    /// so that one restart adds the successor and drops the predecessor.
+    var lastingWorkers: [PlannedWorker] {
+        instances.filter {
+            $0.takesTraffic && $0.role.isEngine
+                && !($0.isRetired && current(of: $0.name)?.takesTraffic ?? false)
+        }.map { PlannedWorker($0.assignment) }
+    }
+
+    /// A loading instance answers.
+    public mutating func loaded(_ id: InstanceID, _ stamp: Stamp) {
+        guard var new = instance(id), case .loading(let needsTest) = new.stage else { return }
+        (new.stage, new.servesSince) = (needsTest ? .testing : .serving, stamp.time)
+        update(id) { $0 = new }
+        let load = RestartRecord.time(from: new.launchedAt, to: stamp.time)
+        update(id.group) {
+            $0.lastLoad = load ?? $0.lastLoad
+            if !needsTest { $0.series.noteService() }
+        }
+        pairServes(new)
+        restartLedger.serves(id.group, id.generation, at: stamp.time)
+        let restart = restartLedger.record(of: id.group, launched: id.generation)
+        note(stamp, .ready(id.group, id.generation, load: load, restart: restart))
+    }
+
+    mutating func admit(_ id: InstanceID, _ stamp: Stamp) {
+        update(id) { $0.stage = .serving }
+        update(id.group) {
+            $0.needsTest = false
+            $0.series.noteService()
+        }
+        note(stamp, .admitted(id))
+    }
+
+    // MARK: - Making way
+
+    mutating func retire(_ id: InstanceID, for replacement: Replacement, _ stamp: Stamp) {
+        guard let old = instance(id), old.isCurrent else { return }
+        openRestart(of: old, EndCause(replacement.reason), failedAt: nil, stamp)
+        update(id) { $0.retirement = replacement }
+        update(id.group) { ($0.lastEnd, $0.needsTest) = (replacement.reason, true) }
+        note(stamp, .retired(id, replacement.reason))
+    }
+
+    mutating func withdraw(_ id: InstanceID, _ stamp: Stamp) {
+        update(id) { $0.stage = .withdrawn }
+        note(stamp, .withdrawn(id))
+    }
+
+    /// A retired instance stands for its group again, and its successor ends.
+    mutating func reinstate(_ old: Instance, _ stamp: Stamp) {
+        let record = record(of: old.name)
+        if let successor = instance(record.id), !successor.isRetired {
+            if successor.isRunning {
+                note(stamp, .ended(old.name, successor.generation, EndCause(.planChanged)))
+            }
+            update(successor.id) {
+                ($0.stage, $0.retirement) = (.ended(.planChanged), Replacement(.planChanged))
+            }
+        }
+        update(old.id) { $0.retirement = nil }
+        // The order is given up. Otherwise the same successor would be tried again and again.
+        if record.isGivenUp {
+            update(old.id) { $0.restartOrder = nil }
+            for node in old.nodes where cordon(of: node) == .drain {
+                taint(node, .order(.cordon, Strategy()), at: stamp.time)
+            }
+        }
+        update(old.name) {
+            $0.revive()
+            ($0.generation, $0.lastEnd, $0.needsTest) = (old.generation, nil, false)
+        }
+        restartLedger.withdraw(old.name, since: old.generation)
+        note(stamp, .reinstated(old.id))
+    }
+
+    /// No process of a retired instance is left. Its row stays as long as it stands for its group.
+    mutating func forget(_ old: Instance) {
+        guard let reason = old.endReason else { return }
+        if record(of: old.name).generation == old.generation {
+            update(old.id) { ($0.stage, $0.retirement) = (.ended(reason), nil) }
+        } else {
+            instances.removeAll { $0.id == old.id }
+        }
+    }
+
+    /// Cancels the drain of the selected instances.
+    mutating func cancelDrain(where isSelected: (Instance) -> Bool) {
+        for old in instances where isSelected(old) {
+            if case .draining(let reason) = old.stage {
+                update(old.id) { $0.stage = .ended(reason) }
+            }
+        }
+    }
+
+    // MARK: - Ends
+
+    /// Ends a running instance. `failedAt` is when the failure happened, if known.
+    public mutating func end(
+        _ id: InstanceID, _ cause: EndCause, failedAt: WallTime? = nil, _ stamp: Stamp
+    ) {
+        guard let old = instance(id), old.isRunning else { return }
+        // Only an instance that ends as planned has time for its requests.
+        let drains = old.retirement.map { $0.reason == cause.reason && !$0.strategy.isAtOnce }
+        update(id) { $0.stage = drains ?? false ? .draining(cause.reason) : .ended(cause.reason) }
+        if old.isCurrent {
+            update(id.group) { $0.lastEnd = cause.reason }
+            if cause.isFailure { countFailure(of: old, cause, at: stamp.time) }
+            openRestart(of: old, cause, failedAt: failedAt, stamp)
+        }
+        // Clients notice the failure of a retired instance too, so it counts as that of its group.
+        if old.isCurrent || old.takesTraffic {
+            noteLoss(of: old, cause.reason, at: stamp.time)
+            if !cause.reason.leavesEngineSound {
+                update(id.group) {
+                    $0.lastFailure = GroupFailure(of: id.generation, cause, at: stamp.time)
+                }
+            }
+        }
+        // The ledger has many events, so each keeps only a few lines of the log.
+        var short = cause
+        short.logTail = cause.quotedLog
+        note(stamp, .ended(id.group, id.generation, short))
+        // A change is undone if its first instance fails before it gets any request.
+        let isUntried = old.role == .router ? !old.hasServed : old.isPending
+        if cause.isFailure, old.isCurrent, isUntried, old.revision == revision,
+            dependsOnUnprovenChange(old.assignment)
+        {
+            undo(failed: id, cause.reason, stamp)
+        }
+    }
+
+    /// Opens the record of a restart. A removed group has none.
+    private mutating func openRestart(
+        of old: Instance, _ cause: EndCause, failedAt: WallTime?, _ stamp: Stamp
+    ) {
+        guard cause.reason != .removed else { return }
+        // Only an operator changes the deployment or drains a node. Other plan changes are automatic.
+        let isOrderedChange =
+            old.revision != revision && !isOwnRevision
+            || cordonedRank(of: old.assignment, .drain) != nil
+        let restart = RestartRecord(
+            number: nextSequence, group: old.name, ended: old.generation, epoch: epoch,
+            reason: cause.reason, failure: cause.diagnosis?.kind, die: cause.diagnosis?.die,
+            isOrdered: cause.kind == .byOperator || cause.kind == .planChanged && isOrderedChange,
+            leader: restartLedger.leader, failedAt: failedAt, detectedAt: stamp.time)
+        restartLedger.ended(restart, hasServed: old.servesSince != nil)
+    }
+
+    /// Counts the end of an engine against the node whose loss caused it.
+    private mutating func noteLoss(of old: Instance, _ reason: EndReason, at time: WallTime) {
+        let node: NodeID? =
+            switch reason {
+            case .accused(let place, _): place.node
+            // The store on a lost node may end before the engine on it does.
+            case .storeLost: old.nodes.first { !present.contains($0) }
+            default: reason.kind == .nodeLost ? reason.place?.node : nil
+            }
+        if let node, old.role.isEngine { taint(node, losses: losses(of: node) + 1, at: time) }
+    }
+}

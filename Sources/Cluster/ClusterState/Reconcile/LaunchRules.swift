@@ -1,0 +1,179 @@
+// The rules for a wanted group that has no current instance: what it waits for, and its launch.
+
+import Base
+import Planning
+import Profiles
+import Supervision
+
+struct LaunchRules: Rules {
+    let situation: Situation
+
+    init(_ situation: Situation) { self.situation = situation }
+
+    /// How long before the end of a pause the launch gate begins to examine the nodes.
+    private static let gateLead = Duration.seconds(10)
+
+    /// An entry of the Raft log is limited.
+    private static let launchesPerStep = 32
+
+    private var idle: [GroupRecord] {
+        (state.plan?.names ?? []).map(state.record).filter { !$0.hasCurrent && !hasOrphan($0.name) }
+    }
+
+    /// Gives a group up if its rule says so. It resumes if the rule changes, for example because a spare has come.
+    func giveUpOrResume(_ next: inout ReplicatedState) {
+        guard situation.isPlanCurrent else { return }
+        for record in idle where record.series.count > 0 || record.isGivenUp {
+            let givesUp = state.restartRule(of: record.name).givesUp
+            if record.isGivenUp {
+                // A group without nodes would take them back, only to be given up again.
+                guard !givesUp, state.plan?.group(record.name) != nil else { continue }
+                next.update(record.name) { $0.isGivenUp = false }
+            } else if givesUp, state.isWanted(record.name), seen[record.name].leftovers.isEmpty,
+                // A better diagnosis may change the rule.
+                !HealthRules(situation).amend(record.name, &next)
+            {
+                next.giveUp(record.name, stamp)
+            }
+        }
+    }
+
+    func launch(_ next: inout ReplicatedState) {
+        var launches = 0
+        for record in idle {
+            let (name, facts) = (record.name, seen[record.name])
+            var wait = obstacle(to: record) ?? pause(of: record)
+            if wait == nil, let group = state.plan?.group(name) {
+                wait = lastObstacle(to: group, after: record.lastEnd) ?? Wait(.starting)
+                wait?.isLaunchNear = true
+            }
+            situation.decision.waits[name] = wait
+            guard wait?.condition == .starting, situation.isPlanCurrent, seen.hasClusterNumber,
+                launches < Self.launchesPerStep,
+                let group = state.plan?.group(name),
+                // The nodes discard their findings at the next launch.
+                !HealthRules(situation).amend(name, &next)
+            else { continue }
+            launches += 1
+            let stoppedAt = record.generation == .none ? nil : stamp.time + (.zero - facts.goneFor)
+            next.launch(
+                group, sglang: facts.gate.examination?.sglang, transfer: transferRule(of: group),
+                stoppedAt: stoppedAt, stamp)
+        }
+    }
+
+    /// Why a group is far from its launch.
+    private func obstacle(to record: GroupRecord) -> Wait? {
+        let (name, lastEnd) = (record.name, record.lastEnd)
+        if record.isGivenUp, let lastEnd {
+            return Wait(.failed, .gaveUp(state.restartRule(of: name), lastEnd: lastEnd))
+        }
+        guard seen[name].leftovers.isEmpty else {
+            return Wait(.stopping, .waits(.leftovers(seen[name].leftovers), lastEnd: lastEnd))
+        }
+        guard state.isWanted(name) else { return Wait(.stopped) }
+        if let lastEnd, state.restartRule(of: name).givesUp {
+            return Wait(.stopping, .ending(lastEnd))
+        }
+        return (situation.nodes.shortage(of: name) ?? missingNode(of: name)).map {
+            Wait(.waiting, .waits($0, lastEnd: lastEnd))
+        }
+    }
+
+    private func missingNode(of group: GroupName) -> GroupWait? {
+        let nodes = state.plan?.group(group)?.nodes ?? []
+        if let rank = nodes.firstIndex(where: { seen.absences[$0] != nil }) {
+            return .absentRank(
+                RankPlace(NodeRank(rank), on: nodes[rank]), situation.decision.takeovers[group])
+        }
+        return nodes.first(where: seen.unreported.contains).map { .firstReport($0) }
+    }
+
+    /// The pause grows with each failure in a row.
+    private func pause(of record: GroupRecord) -> Wait? {
+        // Groups that have failed together get different pauses, and each leader computes the same ones.
+        var generator = SeededGenerator(
+            seed: record.name.name.utf8.fnv1a &+ record.generation.value)
+        let pause = timing.backoff.delay(attempt: record.failures, using: &generator)
+        let gone = seen[record.name].goneFor
+        guard !situation.hasPassed(pause, gone) else { return nil }
+        var wait = Wait(
+            .backoff, .backoff(state.restartRule(of: record.name), lastEnd: record.lastEnd))
+        wait.launchIn = pause - gone
+        wait.isLaunchNear = situation.hasPassed(pause - Self.gateLead, gone)
+        return wait
+    }
+
+    /// What must happen just before a launch, in this order: the nodes are free, the groups that it uses run, and the
+    /// launch gate finds nothing.
+    private func lastObstacle(to group: Assignment, after lastEnd: EndReason?) -> Wait? {
+        let facts = seen[group.name]
+        let gate = facts.gate.obstacle()
+        if let wait = facts.awaitedReport ?? occupants(of: group) ?? store(of: group)
+            ?? workers(of: group)
+        {
+            // A finding of the gate explains more than the groups that wait for its end.
+            if case .leftovers = wait, case .gateFinding = gate {
+                return gate.map { Wait(.waiting, .waits($0)) }
+            }
+            return Wait(.waiting, .waits(wait))
+        }
+        if let silence = silence(before: group), !situation.hasPassed(silence, facts.goneFor) {
+            return Wait(.waiting, .waits(.decodeTimeout(silence), lastEnd: lastEnd))
+        }
+        return gate.map { Wait(.waiting, .waits($0)) }
+    }
+
+    /// The shards of other instances that must leave the nodes of a group.
+    private func occupants(of group: Assignment) -> GroupWait? {
+        let shards = state.occupants(of: group).flatMap { other in
+            group.nodes.compactMap { node in
+                other.rank(on: node).map { Leftover(other.shard($0), on: node) }
+            }
+        }
+        return shards.isEmpty ? nil : .leftovers(shards)
+    }
+
+    /// A new store also waits until no process of a group that used the old one is left.
+    private func store(of group: Assignment) -> GroupWait? {
+        state.awaitedStore(of: group)
+            ?? state.sharers(ofStoreIn: group.name).first { sharer in
+                state.retired.contains { $0.name == sharer } || !seen[sharer].leftovers.isEmpty
+            }.map { .storeSharer($0) }
+    }
+
+    /// A router waits until one group of every role serves. Before that it could only answer with errors.
+    private func workers(of group: Assignment) -> GroupWait? {
+        guard group.role == .router else { return nil }
+        return deployment.profile.roles.map(\.role).first { role in
+            !state.instances.contains {
+                $0.role == role && $0.isAdmitted && seen[$0].answers == .yes
+            }
+        }.map { .role($0) }
+    }
+
+    /// A decode group forgets a prefill group only after heartbeats have failed. If the prefill group returned sooner at the
+    /// same address, the decode group would take it for the old one. Nil if no running decode group can have known it.
+    private func silence(before group: Assignment) -> Duration? {
+        guard group.role == .prefill, let last = state.latest(of: group.name),
+            last.assignment.ranks[0] == group.ranks[0]
+        else { return nil }
+        let isKnown = state.current.contains { decode in
+            let mayHaveMet = last.servesSince == nil || decode.pairing.partners.contains(group.name)
+            return decode.role == .decode && decode.storeGeneration == last.storeGeneration
+                && (decode.hasServed && mayHaveMet || state.sharesStore)
+        }
+        return isKnown ? deployment.profile.decodeHeartbeatTimeout : nil
+    }
+
+    /// The rehearsal engine imitates the MemFabric that its environment names. Nil if the version is unknown.
+    private func transferRule(of group: Assignment) -> TransferRule? {
+        guard group.store != nil, let role = deployment.profile.role(group.role) else { return nil }
+        guard deployment.engine == .rehearsal else {
+            return seen[group.name].gate.examination?.transfer
+        }
+        return TransferRule(
+            MemFabric.rehearsed(
+                deployment.profile.environment(of: role)[MemFabric.rehearsalVariable]))
+    }
+}

@@ -1,0 +1,163 @@
+// What `reconcile` must know beyond the agreed state. The leader collects it from the reports of the nodes
+// (Node/Controller/Observer.swift). The preview and the tests make it up. Durations are by a clock that never jumps.
+
+public import Base
+public import Diagnosis
+public import Doctor
+public import Profiles
+public import Supervision
+
+/// The cluster as its leader sees it at one moment.
+public struct Observations: Sendable {
+    /// The nodes of the leader's file. They count until the roster is agreed.
+    public var members: [ConfiguredNode]
+    /// The nodes whose agents are out of reach.
+    public var absences: [NodeID: Absence] = [:]
+    /// The nodes that have not reported to this leader.
+    public var unreported: Set<NodeID> = []
+    /// The nodes with an engine of another cluster that this cluster will not take over.
+    public var occupied: Set<NodeID> = []
+    public var instances: [InstanceID: InstanceFacts] = [:]
+    public var groups: [GroupName: GroupFacts] = [:]
+    /// Sorted by group.
+    public var orphans: [Orphan] = []
+    /// The node that holds the floating address, and whether it can redirect it to a second router.
+    public var addressHolder: (node: NodeID, canRedirect: Bool)?
+    /// Whether nodes that may run engines have not reported yet. The first plan must know these engines.
+    public var awaitsEngines = false
+    /// An engine is launched with the number of its cluster, which survives even if the record of the launch is lost.
+    public var hasClusterNumber = true
+    /// How long this leader has led.
+    public var leadsFor = Duration.forever
+    /// Whether an engine serves that was launched before this leader's time. After a power cut, none does.
+    public var hasSurvivor = true
+
+    public init(members: [ConfiguredNode]) { self.members = members }
+
+    public subscript(instance: Instance) -> InstanceFacts {
+        instances[instance.id] ?? InstanceFacts()
+    }
+
+    public subscript(group: GroupName) -> GroupFacts { groups[group] ?? GroupFacts() }
+}
+
+extension Duration {
+    /// Longer than every setting.
+    public static let forever = Duration.seconds(1 << 31)
+}
+
+/// A node whose agent is out of reach.
+public struct Absence: Hashable, Sendable {
+    public let duration: Duration
+    /// Whether its host shows that only the agent is gone.
+    public let hostAnswers: Bool
+
+    public init(for duration: Duration, hostAnswers: Bool = false) {
+        (self.duration, self.hostAnswers) = (duration, hostAnswers)
+    }
+}
+
+/// What the leader sees of one instance.
+public struct InstanceFacts: Sendable {
+    /// What a router says about its workers.
+    public enum Workers: Hashable, Sendable {
+        /// It can change them only by a restart.
+        case fixed
+        case listed(urls: [String])
+        /// It has not told them yet, or its agent is away.
+        case untold
+        /// It gets no requests, so nobody waits for it.
+        case irrelevant
+    }
+
+    /// The result of the test requests that check its pairs.
+    public enum Test: Hashable, Sendable {
+        case open, passed
+        case failed(CanaryFinding)
+    }
+
+    public var answers = Answer.no
+    /// How long it has been healthy. Nil if it is not healthy now.
+    public var healthyFor: Duration?
+    /// Set if it cannot go on. The time is that of the failure, if it is known.
+    public var failure: (cause: EndCause, time: WallTime?)?
+    public var test = Test.open
+    public var workers = Workers.irrelevant
+    /// Whether it listens on a port for which a rank of another group waits.
+    public var holdsAwaitedPort = false
+    /// For a retired instance that has ended: whether no process of it is left.
+    public var isGone = false
+
+    public init() {}
+}
+
+/// What the leader sees of the next launch of a group.
+public struct GroupFacts: Sendable {
+    /// The shards of its ended generations that still run. Those of retired instances do not count.
+    public var leftovers: [Leftover] = []
+    /// How long its planned nodes have been free of its earlier generations.
+    public var goneFor = Duration.zero
+    /// A node that may still run an earlier generation, and has not said otherwise.
+    public var awaitedReport: GroupWait?
+    public var gate = Gate.unneeded
+    /// A diagnosis of its last failure that says more than the agreed one, and how long that is known.
+    public var betterDiagnosis: (diagnosis: FailureDiagnosis, age: Duration)?
+
+    public init() {}
+}
+
+/// The launch gate of a group as it is planned.
+public enum Gate: Sendable {
+    case unneeded, pending
+    case examined(Examination)
+
+    public struct Examination: Sendable {
+        /// The findings that block the launch.
+        public var obstacles: [GateFinding]
+        /// Whether the result is new enough for a launch.
+        public var isFresh = true
+        /// How long the examinations of the group have blamed each node.
+        public var blamedFor: [NodeID: Duration] = [:]
+        /// How long the examinations of the group have blocked it while it had each node.
+        public var blockedFor: [NodeID: Duration] = [:]
+        public var sglang: Version?
+        public var transfer: TransferRule?
+
+        public init(obstacles: [GateFinding] = []) { self.obstacles = obstacles }
+    }
+
+    var examination: Examination? { if case .examined(let found) = self { found } else { nil } }
+
+    /// Why the group cannot be launched. Only the selected findings count.
+    func obstacle(expires: Bool = true, counting counts: (GateFinding) -> Bool = { _ in true })
+        -> GroupWait?
+    {
+        switch self {
+        case .unneeded: return nil
+        case .pending: return .examination(isRepeated: false)
+        case .examined(let found):
+            let obstacles = found.obstacles.filter(counts)
+            guard let first = obstacles.first else {
+                return found.isFresh || !expires ? nil : .examination(isRepeated: true)
+            }
+            return .gateFinding(
+                check: first.check.number, node: first.node, evidence: first.text,
+                more: obstacles.count - 1)
+        }
+    }
+}
+
+/// A generation that is newer than the last one of its group in the agreed state. Its launch was lost with the disks of nodes.
+public struct Orphan: Hashable, Sendable {
+    public let id: InstanceID
+    /// The node of each rank, as far as nodes have reported. Empty if no rank runs any more.
+    public var holders: [NodeRank: NodeID] = [:]
+    /// The cluster that launched it, if that is not this one.
+    public let cluster: ClusterNumber?
+    /// The nodes that have not reported, and may hold its other ranks.
+    public var silent: [NodeID] = []
+
+    public init(_ id: InstanceID, of cluster: ClusterNumber?) {
+        (self.id, self.cluster) = (id, cluster)
+    }
+}

@@ -1,0 +1,198 @@
+// What an order would do. The preview applies the order to a copy of the state, and runs `reconcile`
+// on it until nothing changes. It assumes that nothing fails, and that each load takes as long as the last one.
+
+public import Base
+public import Planning
+import Profiles
+import Supervision
+
+/// The expected course of an order.
+public struct Preview: Codable, Hashable, Sendable {
+    public struct Step: Codable, Hashable, Sendable {
+        public enum Kind: String, Codable, Hashable, Sendable {
+            /// The group starts on the nodes.
+            case load
+            /// The new generation has passed its test request, and gets requests.
+            case admit
+            /// The generation gets no new requests, finishes the others, and ends.
+            case drain
+            /// The generation ends without finishing its requests.
+            case end
+        }
+
+        public let kind: Kind
+        public let group: GroupName
+        public let nodes: [NodeID]
+        /// The number of loads that must finish one after the other before this step.
+        public let afterLoads: Int
+    }
+
+    public private(set) var steps: [Step] = []
+    /// The smallest number of serving groups of each role, and the number at the end.
+    public private(set) var lowest: [RoleCapacity] = []
+    public private(set) var final: [RoleCapacity] = []
+    /// The number of loads, one after the other, during which no request is answered because of the order.
+    public private(set) var loadsWithoutAnswer = 0
+    /// Whether a moment without an answer occurs at all. It may be short, as for a router, or last, as for a stop.
+    public private(set) var interrupts = false
+    public private(set) var servesNow = true
+    public private(set) var servesAtEnd = true
+    /// Whether the floating address leaves its node. That cuts the requests in flight.
+    public private(set) var movesAddress = false
+    /// The endpoint that clients use now, if the order gives the cluster another one.
+    public private(set) var closedEndpoint: ServiceEndpoint?
+    /// The longest last load of the groups that load. Nil if none was measured.
+    public private(set) var loadSeconds: Double?
+    /// The groups that would keep running as they are, because the order cannot be completed for them.
+    public private(set) var stuck: [GroupName] = []
+
+    /// The engine groups that load. A group that loads twice counts twice.
+    public var loads: Int { steps.count { $0.kind == .load && $0.group.role?.isEngine == true } }
+
+    /// - Parameters:
+    ///   - orders: the orders that are given together.
+    ///   - cluster: the agreed state, and what the leader sees now.
+    public init(of orders: [Order], in cluster: SchedulerInput) {
+        var orders = [orders]
+        self.init(in: cluster) { _ in orders.popLast() }
+    }
+
+    /// The course of several orders. Whenever nothing changes any more, `orders` gives the next ones, or nil at the end.
+    public init(in cluster: SchedulerInput, orders: (ReplicatedState) -> [Order]?) {
+        var run = DryRun(cluster)
+        (lowest, servesNow) = (run.capacity, run.answers)
+        while let given = orders(run.state) {
+            for order in given {
+                var next = run.state
+                next.apply(order, Stamp(cluster.now))
+                take(next, in: &run)
+            }
+            complete(&run)
+        }
+        (final, servesAtEnd) = (run.capacity, run.answers)
+        if servesNow, let old = cluster.state.deployment?.endpoint,
+            old != run.state.deployment?.endpoint
+        {
+            (closedEndpoint, interrupts) = (old, true)
+        }
+        stuck = run.state.current.filter { run.state.change(of: $0) != nil }.map(\.name)
+    }
+
+    private mutating func complete(_ run: inout DryRun) {
+        // Each group needs about ten steps. The limit only guards against a rollout that does not end.
+        for _ in 0..<50 * (run.state.groups.count + 10) {
+            if let next = run.step() {
+                take(next, in: &run)
+            } else if !run.finishLoads(where: { !$0.isEngine }) {
+                let answers = run.answers
+                guard run.finishLoads(where: \.isEngine) else { return }
+                run.rounds += 1
+                if servesNow, !answers { loadsWithoutAnswer += 1 }
+            }
+        }
+    }
+
+    private mutating func take(_ next: ReplicatedState, in run: inout DryRun) {
+        let (before, rounds) = (run.state, run.rounds)
+        run.state = next
+        func add(_ kind: Step.Kind, _ id: InstanceID) {
+            let nodes = next.instance(id)?.nodes ?? []
+            steps.append(Step(kind: kind, group: id.group, nodes: nodes, afterLoads: rounds))
+        }
+        for event in next.events(since: before) {
+            switch event.content {
+            case .launched(let group, let generation, _):
+                add(.load, InstanceID(group, generation))
+                guard group.role?.isEngine ?? false else { continue }
+                let seconds = [loadSeconds, run.first.state.expectedLoad(of: group)?.inSeconds]
+                loadSeconds = seconds.compactMap { $0 }.max()
+            case .admitted(let id): add(.admit, id)
+            case .withdrawn(let id): add(.drain, id)
+            case .ended(let group, let generation, _):
+                let id = InstanceID(group, generation)
+                if before.instance(id)?.stage != .withdrawn { add(.end, id) }
+            default: break
+            }
+        }
+        lowest = run.capacity.map { now in
+            lowest.first { $0.role == now.role && $0.serving < now.serving } ?? now
+        }
+        interrupts = interrupts || servesNow && !run.answers
+        movesAddress = movesAddress || run.hasLostHolder
+    }
+}
+
+/// A cluster in which nothing new fails, the launch gate finds nothing, and only loads take time.
+private struct DryRun {
+    let first: SchedulerInput
+    var state: ReplicatedState
+    /// The times that loads have finished.
+    var rounds = 0
+    private var loaded: Set<InstanceID> = []
+    private var reconciler = Reconciler()
+
+    init(_ cluster: SchedulerInput) { (first, state) = (cluster, cluster.state) }
+
+    mutating func step() -> ReplicatedState? {
+        reconciler.reconcile(state, observations, at: first.now).next
+    }
+
+    /// - Returns: whether an instance of the selected roles was loading or waited for its test.
+    mutating func finishLoads(where isSelected: (Role) -> Bool) -> Bool {
+        let loading = state.current.filter {
+            isSelected($0.role) && (!$0.hasServed || $0.pairing.isUnchecked)
+                && !loaded.contains($0.id)
+        }
+        loaded.formUnion(loading.map(\.id))
+        return !loading.isEmpty
+    }
+
+    private var observations: Observations {
+        var seen = Observations(members: first.seen.members)
+        (seen.absences, seen.occupied) = (first.seen.absences, first.seen.occupied)
+        seen.addressHolder = first.seen.addressHolder
+        let hasFixedWorkers = first.seen.instances.values.contains { $0.workers == .fixed }
+        for instance in state.instances {
+            var facts = InstanceFacts()
+            if answers(instance) { (facts.answers, facts.healthyFor) = (.yes, .forever) }
+            facts.test = loaded.contains(instance.id) ? .passed : .open
+            facts.workers = hasFixedWorkers ? .fixed : .irrelevant
+            facts.isGone = true
+            seen.instances[instance.id] = facts
+        }
+        var (launch, examination) = (GroupFacts(), Gate.Examination())
+        examination.transfer = first.state.instances.lazy.compactMap(\.pairing.rule).first
+        (launch.goneFor, launch.gate) = (.forever, .examined(examination))
+        for group in state.plan?.groups ?? [] { seen.groups[group.name] = launch }
+        return seen
+    }
+
+    /// An instance that has stopped answering stays so.
+    private func answers(_ instance: Instance) -> Bool {
+        guard first.state.instance(instance.id)?.hasServed ?? false else {
+            return loaded.contains(instance.id)
+        }
+        return first.seen.instances[instance.id]?.answers != .no
+    }
+
+    private var serving: [Instance] { state.instances.filter { $0.takesTraffic && answers($0) } }
+
+    var answers: Bool {
+        serving.canServe
+            && (state.deployment?.profile.router == nil || serving.contains { $0.role == .router })
+    }
+
+    /// Whether only routers on other nodes than the holder of the address serve.
+    var hasLostHolder: Bool {
+        guard let holder = first.seen.addressHolder?.node else { return false }
+        let routers = serving.filter { $0.role == .router }
+        return !routers.isEmpty && !routers.contains { $0.has(holder) }
+    }
+
+    var capacity: [RoleCapacity] {
+        (state.deployment?.profile.roles ?? []).map { role in
+            let groups = Set(serving.filter { $0.role == role.role }.map(\.name))
+            return RoleCapacity(role.role, serving: groups.count, wanted: role.groups)
+        }
+    }
+}

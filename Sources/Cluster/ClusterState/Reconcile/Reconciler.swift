@@ -1,0 +1,140 @@
+// The one place that decides what runs. The leader, the preview of an order and the tests all call `reconcile`.
+//
+// It is an ordered list of rules. Each rule reads the same state and the same observations. The first rule that changes the
+// state wins, because the observations say nothing about the changed state yet. The other rules only tell what they wait for.
+
+public import Base
+import Planning
+public import Supervision
+
+/// Decides the next step. It remembers only the results of the scheduler, to save time.
+public struct Reconciler: Sendable {
+    private var plans = KnownPlans()
+
+    public init() {}
+
+    public mutating func reconcile(
+        _ state: ReplicatedState, _ seen: Observations, at now: WallTime
+    ) -> Decision {
+        guard let deployment = state.deployment else { return Decision() }
+        let situation = Situation(state, deployment, seen, at: now, plans: plans)
+        let (health, taints, plan) = (
+            HealthRules(situation), TaintRules(situation), PlanRules(situation)
+        )
+        let (adoption, rollout, launch) = (
+            AdoptionRules(situation), Rollout(situation), LaunchRules(situation)
+        )
+        let rules: [(inout ReplicatedState) -> Void] = [
+            health.recordProgress,
+            health.endDependents,
+            health.endFailed,
+            health.improveDiagnoses,
+            taints.updateTaints,
+            plan.schedule,
+            adoption.adoptOrphans,
+            plan.proveRevision,
+            plan.undoBlockedChange,
+            taints.retrySuspects,
+            plan.fallBack,
+            rollout.endAtOnce,
+            launch.giveUpOrResume,
+            rollout.takeStep,
+            launch.launch,
+        ]
+        for rule in rules {
+            var next = state
+            rule(&next)
+            if situation.decision.next == nil, next != state { situation.decision.next = next }
+        }
+        plans = situation.plans
+        return situation.decision
+    }
+}
+
+/// The result of `reconcile`.
+public struct Decision: Sendable {
+    /// Why there is no plan, or no new one.
+    public enum PlanWait: Hashable, Sendable {
+        /// The first plan lacks nodes that may only be late.
+        case absentNodes
+        case invalid(ValidationError)
+    }
+
+    /// The state to commit. Nil if nothing must change now.
+    public internal(set) var next: ReplicatedState?
+    /// What each group without a current instance waits for.
+    public internal(set) var waits: [GroupName: Wait] = [:]
+    /// Why instances that must be replaced keep running for now. Nil while the plan is about to change.
+    public internal(set) var held: [GroupName: GroupWait]?
+    /// What becomes of the ranks of absent nodes.
+    public internal(set) var takeovers: [GroupName: Takeover] = [:]
+    public internal(set) var planWait: PlanWait?
+    /// How soon a rule may act without any other change.
+    public internal(set) var dueIn: Duration?
+}
+
+/// The condition of a group that has no current instance.
+public struct Wait: Hashable, Sendable {
+    public let condition: GroupCondition
+    /// Nil if the condition says enough.
+    public let reason: GroupReason?
+    /// The rest of the pause after a failure.
+    public var launchIn: Duration?
+    /// Whether a launch may follow soon, so the launch gate should examine the nodes.
+    public var isLaunchNear = false
+
+    init(_ condition: GroupCondition, _ reason: GroupReason? = nil) {
+        (self.condition, self.reason) = (condition, reason)
+    }
+}
+
+/// The input of one `reconcile`, and the decision so far. It is a class, so that the rules share one large value.
+final class Situation {
+    let nodes: SchedulerInput
+    let deployment: Deployment
+    var plans: KnownPlans
+    var decision = Decision()
+    /// Whether the agreed plan is the one that the scheduler would make now. The rule `schedule` sets it.
+    var isPlanCurrent = false
+
+    init(
+        _ state: ReplicatedState, _ deployment: Deployment, _ seen: Observations, at now: WallTime,
+        plans: KnownPlans
+    ) {
+        nodes = SchedulerInput(state, seen, at: now)
+        (self.deployment, self.plans) = (deployment, plans)
+    }
+
+    /// Whether `elapsed` has reached `limit`. If not, the leader decides again when it has.
+    func hasPassed(_ limit: Duration, _ elapsed: Duration) -> Bool {
+        guard elapsed < limit else { return true }
+        decision.dueIn = min(decision.dueIn ?? .forever, limit - elapsed)
+        return false
+    }
+
+    func schedule(_ deployment: Deployment, on candidates: [Candidate], keeping holdings: Holdings)
+        -> Plan
+    {
+        plans.schedule(deployment, on: candidates, keeping: holdings)
+    }
+}
+
+/// Rules about one subject. They read the situation by these short names.
+protocol Rules {
+    var situation: Situation { get }
+}
+
+extension Rules {
+    var state: ReplicatedState { situation.nodes.state }
+    var seen: Observations { situation.nodes.seen }
+    var stamp: Stamp { Stamp(situation.nodes.now) }
+    var deployment: Deployment { situation.deployment }
+    var timing: Timing { situation.deployment.policy.timing }
+
+    /// The instances about which the rules may decide. A group with an orphan waits for its adoption.
+    var supervised: [Instance] {
+        state.instances.filter { $0.isRunning && ($0.isRetired || !hasOrphan($0.name)) }
+    }
+
+    func hasOrphan(_ group: GroupName) -> Bool { seen.orphans.contains { $0.id.group == group } }
+}

@@ -1,0 +1,101 @@
+// The taints that follow from the launch gate, and the end of all taints. Failures and lost nodes set theirs when they end an
+// instance.
+
+import Base
+import Doctor
+import Planning
+import Supervision
+
+struct TaintRules: Rules {
+    let situation: Situation
+
+    init(_ situation: Situation) { self.situation = situation }
+
+    /// How long a node stays tainted after the gate has last blamed it. Nobody examines a node that the group has left.
+    private static let retention = Duration.seconds(600)
+
+    func updateTaints(_ next: inout ReplicatedState) {
+        next.removeExpiredTaints(at: stamp.time)
+        for group in state.plan?.groups ?? [] {
+            guard let found = seen[group.name].gate.examination else { continue }
+            // The findings on a node with an engine may come from that engine.
+            let idle = group.nodes.filter { !state.runsEngine(on: $0) }
+            let isUnexplained = !found.obstacles.isEmpty && found.blamedFor.isEmpty
+            if isUnexplained {
+                if let node = guess(for: group, found), idle.contains(node) {
+                    suspect(node, of: group, found.obstacles[0], isGuess: true, &next)
+                }
+                continue
+            }
+            for node in idle {
+                guard let finding = found.obstacles.obstacle(of: node, among: group.nodes) else {
+                    acquit(node, examinedFor: group, &next)
+                    continue
+                }
+                // A driver frees the devices of an ended engine sooner than this.
+                if found.blamedFor[node] ?? .zero >= timing.unresponsiveAfter {
+                    suspect(node, of: group, finding, isGuess: false, &next)
+                }
+            }
+        }
+    }
+
+    /// A group that cannot leave its own suspect may try the free nodes that only other failures speak against.
+    func retrySuspects(_ next: inout ReplicatedState) {
+        guard situation.isPlanCurrent, let engines = state.plan?.groups.filter(\.role.isEngine)
+        else { return }
+        for group in engines
+        where state.isWanted(group.name) && state.current(of: group.name) == nil {
+            let own = state.taints.filter { $0.isSuspicion && group.rank(of: $0.node) != nil }.map(
+                \.cause)
+            guard !own.isEmpty else { continue }
+            // `FailureSeries` gives the suspects of the group's own failures their next chance.
+            next.taints.removeAll { taint in
+                guard case .failures = taint.cause, !own.contains(taint.cause) else { return false }
+                return !engines.contains { $0.rank(of: taint.node) != nil }
+            }
+        }
+    }
+
+    /// A finding between nodes does not show which one is wrong. If it lasts, the group leaves one node after the other,
+    /// beginning with the one that it has had longest.
+    private func guess(for group: Assignment, _ found: Gate.Examination) -> NodeID? {
+        func blocked(_ node: NodeID) -> Duration { found.blockedFor[node] ?? .zero }
+        guard group.role.isEngine, group.nodes.allSatisfy({ blocked($0) >= timing.obstacleLimit }),
+            !state.running.contains(where: { $0.name == group.name }), state.hasServed(group.name)
+        else { return nil }
+        return group.nodes.reversed().max { blocked($0) < blocked($1) }
+    }
+
+    private func suspect(
+        _ node: NodeID, of group: Assignment, _ finding: GateFinding, isGuess: Bool,
+        _ next: inout ReplicatedState
+    ) {
+        let isRecent = state.taints.contains {
+            guard $0.node == node, case .gate(group.name, _, _) = $0.cause else { return false }
+            return $0.isInForce(at: stamp.time, margin: .zero - Self.retention / 2)
+        }
+        guard !isRecent else { return }
+        next.taint(
+            node,
+            .gate(of: group.name, evidence: finding.text.shortened(to: 500), isGuess: isGuess),
+            at: stamp.time,
+            for: Self.retention)
+    }
+
+    /// A group that has left a node does not examine it again. So the examination for another engine counts for it too,
+    /// unless the finding was between the nodes of that group.
+    private func acquit(
+        _ node: NodeID, examinedFor group: Assignment, _ next: inout ReplicatedState
+    ) {
+        func isRefuted(_ taint: Taint) -> Bool {
+            guard taint.node == node, case .gate(let other, _, let isGuess) = taint.cause else {
+                return false
+            }
+            return other == group.name
+                || !isGuess && group.role.isEngine
+                    && state.plan?.group(other)?.rank(of: node) == nil
+        }
+        if next.taints.contains(where: isRefuted) { next.taints.removeAll(where: isRefuted) }
+    }
+}

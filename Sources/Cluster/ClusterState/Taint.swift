@@ -1,0 +1,136 @@
+// Every reason to keep ranks away from a node is a taint, with one of the three effects of Kubernetes. An operator's taint
+// lasts until the operator removes it. A taint that rests on a suspicion only prefers other nodes, and it expires.
+
+public import Base
+public import Planning
+public import Supervision
+
+/// How far an operator closes a node. Each kind includes the ones before it.
+public enum Cordon: String, Codable, Hashable, Comparable, Sendable, CaseIterable {
+    /// The node gets no new rank.
+    case cordon
+    /// The node also gives its ranks to spares.
+    case drain
+    /// The node also gives up ranks that no spare can take. The groups of these ranks stop.
+    case force
+
+    public var isDraining: Bool { self != .cordon }
+
+    public static func < (left: Self, right: Self) -> Bool { left.order < right.order }
+
+    private var order: Int { Self.allCases.firstIndex(of: self) ?? 0 }
+}
+
+/// One reason to keep ranks away from a node.
+public struct Taint: Codable, Hashable, Sendable {
+    public enum Cause: Codable, Hashable, Sendable {
+        case order(Cordon, Strategy)
+        /// Its loss has ended engines so many times in a series. Each load on a node that flaps is wasted.
+        case losses(Int)
+        /// The failures of this group point to it.
+        case failures(of: GroupName)
+        /// The launch gate does not let this group start with it. It is a guess if the finding is between nodes.
+        case gate(of: GroupName, evidence: String, isGuess: Bool)
+    }
+
+    public enum Effect: String, Codable, Hashable, Sendable, CaseIterable {
+        /// The node gets a rank only if no other node can take it.
+        case preferNoSchedule = "PreferNoSchedule"
+        /// The node gets no new rank.
+        case noSchedule = "NoSchedule"
+        /// The node also gives up its ranks.
+        case noExecute = "NoExecute"
+    }
+
+    public let node: NodeID
+    public internal(set) var cause: Cause
+    /// When it was set or renewed.
+    public internal(set) var since: WallTime
+    /// Nil if it lasts until an operator removes it, or while its node is away.
+    public internal(set) var until: WallTime?
+
+    public var effect: Effect {
+        guard case .order(let cordon, _) = cause else { return .preferNoSchedule }
+        return cordon.isDraining ? .noExecute : .noSchedule
+    }
+
+    /// A node has at most one taint with this key.
+    var key: String {
+        switch cause {
+        case .order: "\(node) order"
+        case .losses: "\(node) losses"
+        case .failures(let group): "\(node) failures \(group)"
+        case .gate(let group, _, _): "\(node) gate \(group)"
+        }
+    }
+
+    /// Whether engines have failed or could not start on the node.
+    public var isSuspicion: Bool {
+        switch cause {
+        case .failures, .gate: true
+        case .order, .losses: false
+        }
+    }
+
+    /// Whether it has not expired, or not for longer than `margin`. The clock of a new leader may be behind.
+    public func isInForce(at time: WallTime, margin: Duration = .zero) -> Bool {
+        until.map { max(time - since, since - time) < $0 - since + margin } ?? true
+    }
+}
+
+extension ReplicatedState {
+    public func taints(of node: NodeID, at time: WallTime) -> [Taint] {
+        taints.filter { $0.node == node && $0.isInForce(at: time) }
+    }
+
+    public func cordon(of node: NodeID) -> Cordon? { order(for: node)?.cordon }
+
+    func order(for node: NodeID) -> (cordon: Cordon, strategy: Strategy)? {
+        for taint in taints where taint.node == node {
+            if case .order(let cordon, let strategy) = taint.cause { return (cordon, strategy) }
+        }
+        return nil
+    }
+
+    /// The first rank of a group whose node has a cordon of this kind or a stronger one.
+    public func cordonedRank(of group: Assignment, _ kind: Cordon) -> RankPlace? {
+        guard !taints.isEmpty else { return nil }
+        return group.ranks.firstIndex { cordon(of: $0.node).map { $0 >= kind } ?? false }.map {
+            RankPlace(NodeRank($0), on: group.ranks[$0].node)
+        }
+    }
+
+    /// Adds a taint, or replaces the one with its key.
+    mutating func taint(
+        _ node: NodeID, _ cause: Taint.Cause, at time: WallTime, for duration: Duration? = nil
+    ) {
+        guard roster.contains(node) || !roster.isAgreed else { return }
+        let taint = Taint(node: node, cause: cause, since: time, until: duration.map { time + $0 })
+        taints.put(taint, sortedBy: \.key)
+    }
+
+    // MARK: - Nodes that flap
+
+    /// The length of the node's series of losses. It is kept for a while after the taint has expired.
+    func losses(of node: NodeID) -> Int {
+        for taint in taints where taint.node == node {
+            if case .losses(let count) = taint.cause { return min(count, 100) }
+        }
+        return 0
+    }
+
+    /// The node must stay for some time before groups load on it again. That time begins when it is back.
+    mutating func taint(_ node: NodeID, losses: Int, at time: WallTime) {
+        let hold = present.contains(node) ? timing.returnHold(afterLosses: losses) : nil
+        taint(node, .losses(losses), at: time, for: hold)
+    }
+
+    mutating func removeExpiredTaints(at time: WallTime) {
+        // A series of losses ends when the node has stayed for longer than the longest wait.
+        let memory = timing.returnHold(afterLosses: .max)
+        func isOver(_ taint: Taint) -> Bool {
+            !taint.isInForce(at: time, margin: taint.isSuspicion ? .zero : memory)
+        }
+        if taints.contains(where: isOver) { taints.removeAll(where: isOver) }
+    }
+}

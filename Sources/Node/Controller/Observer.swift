@@ -1,0 +1,246 @@
+// Makes the input of `reconcile` from the reports of the nodes. It decides nothing.
+
+import Base
+import ClusterState
+import Consensus
+import Diagnosis
+import Membership
+import Planning
+import Supervision
+import WireProtocol
+
+/// What a leader remembers about the instances and the groups that it watches.
+struct Observer: Sendable {
+    private(set) var machines: [InstanceID: GroupMachine] = [:]
+    /// The last judgement of each running instance.
+    private(set) var judgements: [InstanceID: GroupDecision] = [:]
+    /// Since when the planned nodes of a group are free of this generation and all earlier ones.
+    private var goneSince: [InstanceID: Instant] = [:]
+    /// Since when a better diagnosis is known for the failure of this generation.
+    private var diagnosedSince: [InstanceID: Instant] = [:]
+
+    var nextDeadline: Instant? { machines.values.reduce(nil) { earlier($0, $1.nextDeadline) } }
+
+    mutating func masterProbed(of id: InstanceID, _ result: ProbeResult, at now: Instant) {
+        machines[id]?.masterProbed(result, at: now)
+    }
+
+    mutating func slept(for pause: Duration) {
+        for id in machines.keys { machines[id]?.slept(for: pause) }
+    }
+
+    mutating func observe(
+        _ cluster: ClusterKnowledge, gates: GateReconciler, canary: CanaryReconciler,
+        steps: inout StepQueue
+    ) -> Observations {
+        let reader = ReportReading(cluster: cluster)
+        judgeInstances(reader, canary, steps: &steps)
+        var seen = reader.nodes
+        for instance in cluster.state.instances where instance.isRunning || instance.isRetired {
+            var facts = reader.facts(of: instance, judged: judgements[instance.id])
+            facts.test = canary.tests[instance.id] ?? .open
+            seen.instances[instance.id] = facts
+        }
+        let (gone, diagnosed) = (goneSince, diagnosedSince)
+        (goneSince, diagnosedSince) = ([:], [:])
+        let state = cluster.state
+        for name in ((state.plan?.names ?? []) + state.groups.map(\.name)).uniqued {
+            let (record, planned) = (state.record(of: name), state.plan?.group(name))
+            var facts = GroupFacts()
+            facts.gate = planned.map { gates.gate(of: $0, cluster) } ?? .unneeded
+            facts.leftovers = cluster.leftovers(of: record)
+            if !record.hasCurrent {
+                facts.awaitedReport = reader.awaitedReport(before: record)
+                if facts.leftovers.isEmpty,
+                    !(planned.map(state.occupants) ?? []).contains(where: { $0.name == name })
+                {
+                    let since = gone[record.id] ?? cluster.now
+                    (goneSince[record.id], facts.goneFor) = (since, cluster.now - since)
+                }
+                if let better = Diagnoses(cluster: cluster).betterDiagnosis(of: record) {
+                    let since = diagnosed[record.id] ?? cluster.now
+                    (diagnosedSince[record.id], facts.betterDiagnosis) = (
+                        since, (better, cluster.now - since)
+                    )
+                }
+            }
+            seen.groups[name] = facts
+        }
+        return seen
+    }
+
+    private mutating func judgeInstances(
+        _ reader: ReportReading, _ canary: CanaryReconciler, steps: inout StepQueue
+    ) {
+        let known = machines
+        (machines, judgements) = ([:], [:])
+        for instance in reader.state.instances where instance.isRunning {
+            var machine = known[instance.id] ?? GroupMachine(policy: reader.supervision)
+            machine.policy = reader.supervision
+            // The failure of a successor undoes a change. So the leader first waits for signs that a node was lost.
+            if instance.isPending { machine.policy.collectWindow = reader.timing.stableView / 3 }
+            var view = reader.view(of: instance)
+            view.canary = canary.finding(of: instance)
+            let judgement = machine.decide(view, at: reader.now)
+            (machines[instance.id], judgements[instance.id]) = (machine, judgement)
+            if judgement.probesMaster {
+                steps.act(
+                    .probeMaster(instance.id, ProbeTarget(.liveness, of: instance.assignment)))
+            }
+        }
+    }
+}
+
+/// What the newest reports say, without any memory.
+struct ReportReading: ClusterReader {
+    let cluster: ClusterKnowledge
+
+    /// The observations that concern no single group.
+    var nodes: Observations {
+        let orphans = OrphanGenerations(cluster: cluster)
+        var seen = Observations(members: members)
+        for node in view.contacts.names {
+            if let since = absentSince(node) {
+                seen.absences[node] = Absence(for: now - since, hostAnswers: view.hostAnswers(node))
+            }
+            if reports[node] == nil { seen.unreported.insert(node) }
+            if orphans.isOccupied(node) { seen.occupied.insert(node) }
+        }
+        seen.orphans = orphans.all
+        seen.addressHolder = addressHolder
+        seen.awaitsEngines = orphans.waitBeforeFirstPlan != nil
+        seen.hasClusterNumber = view.participants.cluster != nil
+        seen.leadsFor = now - cluster.reportTimes.since
+        seen.hasSurvivor = state.instances.contains { instance in
+            instance.role.isEngine && report(of: instance)?.state == .ready
+                && instance.launchedAt.map { wall - $0 > seen.leadsFor } ?? true
+        }
+        return seen
+    }
+
+    private func report(of instance: Instance, _ rank: NodeRank = .master) -> ShardReport? {
+        reports[instance.nodes[rank.value]]?[instance.shard(rank)]
+    }
+
+    // MARK: - Instances
+
+    func view(of instance: Instance) -> GroupView {
+        var group = GroupView(
+            ranks: instance.nodes.enumerated().map { index, node in
+                RankView(
+                    node: node, rank: NodeRank(index), absentSince: absentSince(node),
+                    hostAnsweredAt: view.nodes.agentGoneReports[node],
+                    hasReported: reports[node] != nil,
+                    report: reports[node]?[instance.shard(NodeRank(index))],
+                    clockAhead: .microseconds(view.clockAhead(of: node).middle))
+            })
+        group.hasServed = instance.hasServed || !instance.role.isEngine
+        if let service = state.service.current, service.level == .notServing,
+            let cause = service.cause
+        {
+            group.isAwaited = !cause.isPlanned
+        }
+        return group
+    }
+
+    func facts(of instance: Instance, judged judgement: GroupDecision?) -> InstanceFacts {
+        var facts = InstanceFacts()
+        guard let judgement else {
+            facts.isGone = isGone(instance)
+            return facts
+        }
+        facts.answers = judgement.answers(of: instance)
+        facts.healthyFor = judgement.healthySince.map { now - $0 }
+        if let node = nodeWithOtherSoftware(instance) {
+            facts.failure = (EndCause(.softwareChanged(on: node)), nil)
+        } else if let end = judgement.end {
+            let diagnoses = Diagnoses(cluster: cluster)
+            let cause = diagnoses.diagnosed(end, instance)
+            facts.failure = (cause, diagnoses.failedAt(cause, instance))
+        }
+        if instance.role == .router {
+            facts.workers = workers(of: instance, answers: facts.answers)
+        }
+        facts.holdsAwaitedPort = (reports[instance.nodes[0]]?.shards ?? []).contains {
+            guard case .portInUse(let endpoint, _) = $0.reason else { return false }
+            return $0.shard.group != instance.name && endpoint.port == instance.assignment.http.port
+        }
+        return facts
+    }
+
+    /// A node that no longer has the software that the gate found. This is no failure. The next examination tells what has
+    /// changed.
+    private func nodeWithOtherSoftware(_ instance: Instance) -> NodeID? {
+        instance.nodes.enumerated().first {
+            report(of: instance, NodeRank($0.offset))?.reason == .softwareChanged
+        }?.element
+    }
+
+    private func isGone(_ instance: Instance) -> Bool {
+        instance.nodes.allSatisfy { node in
+            // An agent that restarts must find the row again.
+            if let since = absentSince(node) { return now - since >= timing.stableView }
+            guard let report = reports[node],
+                report.applied >= view.agreed.endings[instance.name] ?? .zero
+            else {
+                return false
+            }
+            return !report.shards.contains { $0.shard.id == instance.id && !$0.state.isOver }
+        }
+    }
+
+    // MARK: - Routers
+
+    /// A router that is being stopped counts until its successor has taken over.
+    private var addressHolder: (node: NodeID, canRedirect: Bool)? {
+        for router in state.instances.reversed()
+        where router.role == .router && absentSince(router.nodes[0]) == nil {
+            if let address = report(of: router)?.address, address.isHeld {
+                return (router.nodes[0], address == .held)
+            }
+        }
+        return nil
+    }
+
+    /// A router whose agent is away cannot be told. It is awaited as long as it may get requests.
+    private func workers(of router: Instance, answers: Answer) -> InstanceFacts.Workers {
+        let node = router.nodes[0]
+        if let since = absentSince(node) {
+            let isUnused =
+                now - since >= timing.stableView && (answers == .no || addressHolder != nil)
+            return isUnused ? .irrelevant : .untold
+        }
+        if reports[node]?.notes.contains(.fixedWorkers(router.shard(.master))) ?? false {
+            return .fixed
+        }
+        return report(of: router)?.workers.map { .listed(urls: $0) } ?? .untold
+    }
+
+    // MARK: - Launches
+
+    /// A node may still run an older generation until it reports that it knows the end of that generation. The wait for a
+    /// silent node is limited, unless the node held a rank of the last generation.
+    func awaitedReport(before record: GroupRecord) -> GroupWait? {
+        let holders = state.instance(record.id)?.nodes ?? []
+        for node in view.presentContacts {
+            if let report = reports[node] {
+                let ended = view.agreed.endings[record.name] ?? .zero
+                if holders.contains(node), report.applied < ended { return .staleReport(node) }
+            } else {
+                let since = max(
+                    cluster.reportTimes.since, view.nodes.memberships[node]?.since ?? .zero)
+                if holders.contains(node) || now < since + timing.planGrace {
+                    return .firstReport(node)
+                }
+            }
+        }
+        return nil
+    }
+}
+
+extension GroupDecision {
+    /// An instance that has never served does not answer, even if nobody has asked it.
+    func answers(of instance: Instance) -> Answer {
+        answers == .unknown && !instance.hasServed ? .no : answers
+    }
+}

@@ -1,0 +1,44 @@
+// An order is applied to the agreed state, so it waits until the transaction before it is committed.
+
+import Base
+import ClusterState
+import WireProtocol
+
+/// The accepted orders that the leader has not carried out yet, oldest first.
+struct OrderQueue: Sendable {
+    private var waiting: [(order: Order, asker: Recipient, requester: Requester)] = []
+
+    private static let limit = 1024
+
+    var askers: [Recipient] { waiting.map(\.asker) }
+
+    /// - Returns: false if too many orders wait.
+    mutating func add(_ order: Order, from asker: Recipient, by requester: Requester) -> Bool {
+        guard waiting.count < Self.limit else { return false }
+        waiting.append((order, asker, requester))
+        return true
+    }
+
+    /// Carries out the oldest order. Even one that changes nothing is committed, because a replaced leader may not know
+    /// yet that it no longer leads.
+    /// - Returns: false if there is none.
+    mutating func commitNext(_ cluster: ClusterKnowledge, steps: inout StepQueue) -> Bool {
+        guard !waiting.isEmpty else { return false }
+        let (order, asker, requester) = waiting.removeFirst()
+        var next = cluster.state
+        // An operator who stops a group also ends its orphan.
+        if case .stop(let group, _) = order, cluster.hasHeardLiveMembers {
+            for orphan in OrphanGenerations(cluster: cluster).all
+            where group == nil || group == orphan.id.group {
+                next.adopt(orphan.id, nil, of: orphan.cluster, Stamp(cluster.wall))
+            }
+        }
+        let answer: PeerAnswer =
+            switch next.apply(order, Stamp(cluster.wall, askedBy: requester)) {
+            case nil, .redundant: .accepted(cluster.state.consequence(of: order))
+            case let refusal?: .refused(.state(refusal))
+            }
+        steps.commit(next, answering: (asker, answer))
+        return true
+    }
+}

@@ -1,0 +1,289 @@
+// Tests `reconcile` by what a client gets. World/ has the cluster and its judge.
+//
+// GLM_TEST_CASE=TEXT runs only the cases whose name contains the text. A failure prints its name.
+
+import Base
+import ClusterState
+import Glibc
+import Planning
+import Profiles
+import Supervision
+import Testing
+
+private let isThorough = getenv("GLM_TEST_NIGHTLY") != nil
+private let chosenCase = getenv("GLM_TEST_CASE").map { String(cString: $0) }
+private let careful = Strategy(mayInterrupt: false)
+
+@Suite struct ReconcileTests {
+    /// - Returns: whether the client is content.
+    @discardableResult
+    private func check(
+        _ world: World, _ name: String = "", sourceLocation: SourceLocation = #_sourceLocation
+    ) -> Bool {
+        guard let complaint = world.client.complaint else { return true }
+        let replay =
+            name.isEmpty
+            ? ""
+            : "\nrepeat it: GLM_TEST_CASE='\(name)' Tests/run only ClusterStateTests.ReconcileTests"
+        Issue.record("\(complaint)\(replay)\n\(world.story)", sourceLocation: sourceLocation)
+        return false
+    }
+
+    private func serving(
+        _ shape: String, nodes: Int, memfabric: String = "1.1.3", hasFallback: Bool = false
+    ) throws -> World {
+        try Layout(shape: shape, nodes: nodes, memfabric: memfabric, hasFallback: hasFallback)
+            .world()
+    }
+
+    // MARK: - Every fault at every step
+
+    /// Every change runs one case in 53. `Tests/run thorough` runs all.
+    @Test(arguments: Layout.all, Change.allCases)
+    func `the client is served again after every fault at every step of an order`(
+        layout: Layout, change: Change
+    ) throws {
+        let start = try layout.world()
+        for strategy in change == .nothing ? [careful] : [careful, Strategy()] {
+            var (world, steps) = (start, [World]())
+            if let order = change.order(in: world, strategy) {
+                // An operator accepts an interruption only where the preview shows one. A fault may then make it necessary.
+                let seen = SchedulerInput(
+                    world.state, Observations(members: world.nodes), at: world.stamp.time)
+                guard !strategy.mayInterrupt || Preview(of: [order], in: seen).interrupts else {
+                    continue
+                }
+                world.client.acceptsInterruption = strategy.mayInterrupt
+                world.give(order)
+            }
+            steps.append(world)
+            world.run(for: .seconds(7200)) { steps.append($0) }
+            guard check(world) else { return }
+            for (index, step) in steps.enumerated() {
+                for number in Fault.all(on: step.nodes[0].node).indices {
+                    let name =
+                        "\(layout): \(change) \(strategy.mayInterrupt) step \(index) fault \(number)."
+                    // The faults of one step hit different nodes.
+                    let node = step.nodes[Int(name.utf8.fnv1a >> 32) % step.nodes.count].node
+                    guard chosenCase.map(name.contains) ?? (isThorough || name.utf8.fnv1a % 53 == 0)
+                    else { continue }
+                    var faulty = step
+                    faulty.inject(Fault.all(on: node)[number])
+                    faulty.run(for: Client.bound(in: faulty) + .seconds(1800))
+                    guard check(faulty, name) else { return }
+                }
+            }
+        }
+    }
+
+    /// The preview and the leader call the same function, so they agree as long as nothing fails.
+    @Test(arguments: Layout.all, Change.allCases.filter(\.canServe))
+    func `an order costs the loads that its preview shows`(layout: Layout, change: Change) throws {
+        var world = try layout.world()
+        guard let order = change.order(in: world, Strategy()) else { return }
+        let preview = Preview(
+            of: [order],
+            in: SchedulerInput(
+                world.state, Observations(members: world.nodes), at: world.stamp.time))
+        let loads = world.loads
+        world.client.acceptsInterruption = preview.interrupts
+        world.give(order)
+        world.run(for: .seconds(7200))
+        check(world)
+        let hasNodes =
+            world.client.soundNodes(in: world) >= world.client.wanted?.profile.leastNodes ?? 0
+        #expect(world.loads - loads == preview.loads, "\(world.story)")
+        for engine in world.engines.values where engine.role.isEngine && hasNodes {
+            #expect(world.client.wanted?.runsTheSame(engine.assignment) ?? false, "\(world.story)")
+            #expect(
+                world.client.drained.isDisjoint(with: engine.assignment.nodes), "\(world.story)")
+        }
+    }
+
+    @Test(arguments: [Change.firstRole, .restartFirst])
+    func `orders pause one group at a time`(change: Change) throws {
+        var world = try serving("4P1D", nodes: 6)
+        world.give(try #require(change.order(in: world, careful)))
+        if change == .restartFirst { world.give(.restart(Role.prefill.group(1), careful)) }
+        var least = 4
+        world.run(for: .seconds(7200)) {
+            least = min(least, $0.client.servingGroups(of: .prefill, in: $0))
+        }
+        check(world)
+        #expect(
+            least == 3 && world.client.servingGroups(of: .prefill, in: world) == 4, "\(world.story)"
+        )
+    }
+
+    // MARK: - Months
+
+    @Test(arguments: 1...(isThorough || chosenCase != nil ? 140 : 7) as ClosedRange<UInt64>)
+    func `a month with faults that stay with a node needs no operator`(seed: UInt64) throws {
+        let name = "month \(seed)."
+        guard chosenCase.map(name.contains) ?? true else { return }
+        var chance = SeededGenerator(seed: seed)
+        let layout = Layout.all[Int(seed) % Layout.all.count]
+        var world = try layout.world(load: chance.duration(in: .seconds(360)...(.seconds(2400))))
+        while world.now < .seconds(30 * 86_400), world.client.complaint == nil {
+            let node = chance.pick(world.nodes).node
+            if chance.chance(0.25) {
+                // A fallback ends only by an order that interrupts, and this test gives none.
+                if !world.state.isFallback,
+                    let order = chance.pick(Change.allCases).order(in: world, careful)
+                {
+                    world.give(order)
+                }
+                for node in world.client.drained.sorted() {
+                    world.later(.seconds(4 * 3600)) { $0.give(.uncordon(node)) }
+                }
+            } else if world.defects.count < 2 {
+                world.inject(chance.pick(Fault.all(on: node)))
+                world.later(chance.duration(in: .seconds(600)...(.seconds(3 * 86_400)))) {
+                    $0.mend(node)
+                }
+            }
+            world.run(
+                for: chance.duration(
+                    in: .seconds(10)...(.seconds(chance.chance(0.5) ? 3600 : 2 * 86_400))))
+        }
+        check(world, name)
+    }
+
+    // MARK: - The faults of 1.0.0
+
+    @Test(arguments: [60, 6 * 3600])
+    func `decode starts again when its storage is back`(seconds: Int) throws {
+        var world = try serving("1P1D", nodes: 4)
+        let prefill = world.state.current(of: Role.prefill.group(0))
+        world.inject(.storageAway(for: .seconds(seconds)))
+        world.run(for: .seconds(seconds + 1200))
+        #expect(
+            world.client.isServed
+                && world.state.current(of: Role.prefill.group(0))?.id == prefill?.id,
+            "\(world.story)")
+    }
+
+    @Test func `a minute without storage begins no fallback`() throws {
+        var world = try serving("1P1D", nodes: 4, hasFallback: true)
+        world.inject(.storageAway(for: .seconds(60)))
+        world.run(for: .seconds(1200))
+        #expect(world.client.isServed && !world.state.isFallback, "\(world.story)")
+    }
+
+    @Test func `a group leaves a node that crashes it, after one restart there`() throws {
+        var world = try serving("1P1D", nodes: 5)
+        let (loads, node) = (world.loads, NodeID("n4"))
+        world.inject(.defect(node, .crashes(after: .seconds(40))))
+        world.run(for: .seconds(3600))
+        #expect(world.client.isServed && world.loads == loads + 2, "\(world.story)")
+        #expect(
+            world.state.taints.map(\.node) == [node]
+                && world.state.taints.map(\.effect) == [.preferNoSchedule])
+        world.run(for: FailureSeries.memory)
+        #expect(world.state.taints.isEmpty && world.loads == loads + 2)
+    }
+
+    @Test func `a prefill node that cannot reach decode ends no other group`() throws {
+        var world = try serving("4P1D", nodes: 6)
+        let others = world.state.current.filter { !$0.has(NodeID("n3")) }.map(\.id)
+        world.inject(.defect(NodeID("n3"), .cutOff))
+        world.run(for: .seconds(86_400))
+        check(world)
+        #expect(others.allSatisfy(world.answers), "\(world.story)")
+    }
+
+    @Test func `the haste of one order does not spread to another`() throws {
+        var world = try serving("4P1D", nodes: 8)
+        world.give(try #require(Change.firstRole.order(in: world, Strategy())))
+        world.run(for: .seconds(60))
+        let spare = try #require(world.state.plan?.spares.last)
+        world.give(.cordon(spare, .drain, .atOnce))
+        world.run(for: .seconds(7200))
+        check(world)
+        #expect(world.state.provenRevision == 2, "\(world.story)")
+    }
+
+    // MARK: - The steps of a repair
+
+    @Test(arguments: ["2P1D", "4P1D"], [World.Defect.badDie, .otherDriver])
+    func `decode takes the node of a prefill group if the gate blocks one of its own`(
+        shape: String, defect: World.Defect
+    ) throws {
+        var world = try serving(shape, nodes: 6)
+        world.inject(.defect(NodeID("n5"), defect))
+        world.run(for: .seconds(3600))
+        #expect(world.client.isServed, "\(world.story)")
+    }
+
+    @Test(arguments: [
+        World.Defect.crashes(after: .seconds(40)), .failsLoads(isBlamed: false), .badDie,
+        .otherDriver,
+    ])
+    func `the fallback runs when no move is left`(defect: World.Defect) throws {
+        var world = try serving("1P1D", nodes: 4, hasFallback: true)
+        world.inject(.defect(NodeID("n4"), defect))
+        world.run(for: .seconds(3 * 3600))
+        #expect(world.client.isServed && world.state.isFallback, "\(world.story)")
+    }
+
+    @Test
+    func `if the fallback fails too, the wanted revision is tried again, with a growing pause`()
+        throws
+    {
+        var world = try serving("1P1D", nodes: 4, hasFallback: true)
+        let loads = world.loads
+        world.inject(.storageAway(for: .seconds(86_400)))
+        world.run(for: .seconds(86_400))
+        #expect(
+            world.state.revisions.contains { if case .retry = $0.author { true } else { false } },
+            "\(world.story)")
+        // Two groups, and a pause of at least half the limit.
+        #expect(world.loads - loads < 2 * 86_400 / 300)
+        world.run(for: .seconds(1800))
+        #expect(world.client.isServed, "\(world.story)")
+    }
+
+    @Test(arguments: [Change.brokenRole, .brokenRouter])
+    func `a change that cannot start is undone without an interruption`(change: Change) throws {
+        var world = try serving("1P1D", nodes: 6)
+        let (loads, before) = (world.loads, world.state.deployment)
+        world.give(try #require(change.order(in: world, careful)))
+        world.run(for: .seconds(3600))
+        check(world)
+        #expect(world.state.deployment == before && world.loads <= loads + 1, "\(world.story)")
+    }
+
+    @Test func `a change without its weights ends no group, and is undone if one must restart`()
+        throws
+    {
+        var world = try serving("1P1D", nodes: 4)
+        world.give(try #require(Change.missingWeights.order(in: world, Strategy())))
+        world.run(for: .seconds(3600))
+        world.inject(.kill(NodeID("n4")))
+        world.run(for: .seconds(3600))
+        check(world)
+    }
+
+    @Test func `a suspect is tried if the gate blocks the only other node`() throws {
+        var world = try serving("1P1D", nodes: 5)
+        for _ in 1...2 {
+            world.inject(.kill(NodeID("n4")))
+            world.run(for: .seconds(600))
+        }
+        world.inject(.defect(NodeID("n1"), .badDie))
+        world.run(for: .seconds(900))
+        #expect(world.client.isServed, "\(world.story)")
+    }
+
+    @Test func `a node that flaps costs no load`() throws {
+        var world = try serving("4P1D", nodes: 6)
+        let loads = world.loads
+        for _ in 1...10 {
+            world.inject(.lose(NodeID("n4"), for: .seconds(100)))
+            world.run(for: .seconds(130))
+        }
+        #expect(world.loads == loads, "\(world.story)")
+        world.run(for: .seconds(600))
+        #expect(world.loads == loads + 1)
+    }
+}

@@ -1,0 +1,139 @@
+// The judge of the world. It knows the processes, the faults and the orders that were given. It reads nothing of the agreed
+// state, so no reason of the product can excuse anything.
+
+import Base
+import ClusterState
+import Planning
+import Profiles
+import Supervision
+
+struct Client {
+    /// The first thing that went wrong.
+    private(set) var complaint: String?
+    private(set) var isServed = false
+    /// The deployment that the operator has applied last, unless that cannot load.
+    var wanted: Deployment?
+    private(set) var drained: Set<NodeID> = []
+    /// The time of the last fault, repair or order.
+    var lastChange = Duration.zero
+    /// Whether an order has accepted an interruption of the service.
+    var acceptsInterruption = false
+
+    /// Whether the wanted profile has ever lacked nodes or storage, or a node has had a defect.
+    private var hadTrouble = false
+
+    /// Only an operator ends a fallback, so it must not begin without need.
+    mutating func started(_ engine: World.Engine) {
+        if engine.role.isEngine, wanted?.profile.role(engine.role) == nil, !hadTrouble {
+            complain("a fallback begins, although the wanted profile has always had its nodes")
+        }
+    }
+
+    mutating func complain(_ text: String) { complaint = complaint ?? text }
+
+    mutating func heard(_ order: Order, at now: Duration) {
+        lastChange = now
+        switch order {
+        case .apply(let new, _) where new.canServe: wanted = new
+        case .cordon(let node, _, _): drained.insert(node)
+        case .uncordon(let node): drained.remove(node)
+        default: break
+        }
+    }
+
+    /// The prefill and decode engines that a router sends requests through together.
+    func pairs(in world: World) -> [(prefill: InstanceID, decode: InstanceID)] {
+        workers(in: world).flatMap { workers in
+            workers.filter { $0.group.role == .prefill }.flatMap { prefill in
+                workers.filter { $0.group.role == .decode }.map { (prefill, $0) }
+            }
+        }
+    }
+
+    /// For each router that answers, its workers that answer. A router serves only the layout for which it was started.
+    private func workers(in world: World) -> [[InstanceID]] {
+        world.engines.filter { $0.value.role == .router && world.answers($0.key) }.map {
+            _, router in
+            router.workers.filter {
+                world.answers($0) && $0.group.role.flatMap(router.deployment.profile.role) != nil
+            }
+        }
+    }
+
+    mutating func judge(_ world: World, isCausedByCluster: Bool) {
+        let (pairs, wasServed) = (pairs(in: world), isServed)
+        isServed =
+            pairs.contains(where: world.transfers)
+            || workers(in: world).joined().contains { $0.group.role == .mixed }
+        hadTrouble =
+            hadTrouble || !world.defects.isEmpty || world.storageReturns > .zero
+            || soundNodes(in: world) < wanted?.profile.leastNodes ?? 0
+        for (prefill, decode) in pairs {
+            if world.engines[prefill]?.deployment.modelPath
+                != world.engines[decode]?.deployment.modelPath
+            {
+                complain(
+                    "a router pairs \(prefill.group) and \(decode.group), which have different weights"
+                )
+            }
+            if world.memfabric == "1.3.0", world.engines[prefill]?.met.values.reduce(0, +) ?? 0 > 64
+            {
+                complain("\(prefill.group) meets more decode ranks than MemFabric can")
+            }
+        }
+        // A decision cannot know of an engine that has died just before it, or before the routers have followed it.
+        let isRace = world.engines.values.contains {
+            $0.death.map {
+                (.zero...Leader.noticeTime + World.routerDelay).contains(world.now - $0.time)
+            } ?? false
+        }
+        if wasServed, !isServed, isCausedByCluster, !acceptsInterruption, !isRace {
+            complain("the cluster has interrupted the service, and no order allows that")
+        }
+        if !isServed, let deadline = deadline(in: world), world.now >= deadline {
+            complain(
+                "sound nodes suffice, and the client has no answer \(Int((world.now - lastChange).inSeconds)) s after the last change"
+            )
+        }
+    }
+
+    func soundNodes(in world: World) -> Int {
+        world.nodes.map(\.node).count {
+            world.downSince[$0] == nil && world.defects[$0] == nil && !drained.contains($0)
+        }
+    }
+
+    /// The groups of a role to which a router sends requests.
+    func servingGroups(of role: Role, in world: World) -> Int {
+        Set(workers(in: world).joined().map(\.group)).count { $0.role == role }
+    }
+
+    /// From when on every request must be answered. Nil if the sound nodes do not suffice.
+    func deadline(in world: World) -> Duration? {
+        let sound = soundNodes(in: world)
+        guard let wanted, wanted.profiles.contains(where: { $0.leastNodes <= sound }) else {
+            return nil
+        }
+        return max(lastChange, world.storageReturns) + Self.bound(in: world)
+    }
+
+    /// Without a defect, a pause and two loads must do: a load may be under way in vain. A defect shows only by failures, and
+    /// its logs may blame the wrong node, so each costs some attempts.
+    static func bound(in world: World) -> Duration {
+        let attempt = world.load + Timing().backoffLimit
+        return attempt + world.load + .seconds(300) + attempt * (6 * world.defects.count)
+    }
+}
+
+extension Profile {
+    /// The nodes that one group of each role needs.
+    var leastNodes: Int { roles.map(\.nodes).reduce(0, +) }
+}
+
+extension Deployment {
+    fileprivate var canServe: Bool {
+        modelPath != World.missingPath
+            && !(profile.router?.arguments.contains(World.badArgument) ?? false)
+            && !profile.roles.contains { $0.environment.contains(World.badVariable) }
+    }
+}

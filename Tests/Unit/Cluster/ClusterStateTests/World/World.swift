@@ -1,0 +1,285 @@
+// A cluster without Raft and SWIM, for the tests of `reconcile`. It has the default timings and loads of real length. Its
+// engines follow the agreed state, as the agents do. Nobody helps it: the only orders are those of the test.
+
+import Base
+import ClusterState
+import Planning
+import Profiles
+import Supervision
+
+struct World {
+    /// What is wrong with a node until it is mended.
+    enum Defect: Hashable, Sendable {
+        /// Every engine there crashes this long after its load.
+        case crashes(after: Duration)
+        /// Every load there fails. The first error may be on another node of the group.
+        case failsLoads(isBlamed: Bool)
+        /// The launch gate finds a bad die there.
+        case badDie
+        /// The launch gate finds that it differs from the other nodes of its group, and names no node.
+        case otherDriver
+        /// A prefill engine there reaches no decode engine.
+        case cutOff
+    }
+
+    /// The processes of one launch.
+    struct Engine {
+        let assignment: Assignment
+        let deployment: Deployment
+        let loadedAt: Duration
+        /// When and where it ends by itself. Without a node, all ranks fail together.
+        var death: (time: Duration, node: NodeID?)?
+        /// Set once it was told to stop.
+        var goneAt: Duration?
+        /// For a router: the engines to which it sends requests.
+        var workers: [InstanceID] = []
+        /// For a prefill engine: the decode engines that it has met, with their ranks.
+        var met: [InstanceID: Int] = [:]
+        /// The engine whose transfer store it uses.
+        var store: InstanceID?
+
+        var role: Role { assignment.role }
+    }
+
+    let nodes: [ConfiguredNode]
+    let memfabric: String
+    let load: Duration
+    private(set) var state = ReplicatedState()
+    private(set) var now = Duration.zero
+    var engines: [InstanceID: Engine] = [:]
+    var defects: [NodeID: Defect] = [:]
+    var downSince: [NodeID: Duration] = [:]
+    /// No load succeeds before this time.
+    var storageReturns = Duration.zero
+    var leader = Leader()
+    var client = Client()
+    /// The launches of engines.
+    private(set) var loads = 0
+    /// What the test does later, in the order of time.
+    private var agenda: [(time: Duration, action: @Sendable (inout World) -> Void)] = []
+    private var reconciler = Reconciler()
+    private var decisionDue: Duration?
+    /// When the routers follow the last change of the state.
+    private var routersFollowAt: Duration?
+    private var history: [String] = []
+
+    static let routerDelay = Duration.seconds(1)
+    /// A role with this variable cannot load.
+    static let badVariable = NamedValue("BAD", "1")
+    /// A router with this argument cannot start.
+    static let badArgument = Argument("--bad", [])
+    /// No node has these weights.
+    static let missingPath = "/missing"
+
+    init(_ deployment: Deployment, nodes count: Int, memfabric: String, load: Duration) {
+        nodes = (1...count).map { ConfiguredNode(node: NodeID("n\($0)"), address: "10.0.0.\($0)") }
+        (self.memfabric, self.load) = (memfabric, load)
+        state.initializeRoster(nodes)
+        state.seed(deployment, from: nodes[0].node, stamp)
+        client.wanted = deployment
+    }
+
+    var stamp: Stamp { Stamp(WallTime(millisecondsSinceEpoch: 1_800_000_000_000) + now) }
+    var story: String { history.suffix(70).joined(separator: "\n") }
+
+    mutating func note(_ text: String) { history.append("\(Int(now.inSeconds)) s  \(text)") }
+
+    mutating func later(_ delay: Duration, _ action: @escaping @Sendable (inout World) -> Void) {
+        agenda.insert(
+            (now + delay, action),
+            at: agenda.firstIndex { $0.time > now + delay } ?? agenda.endIndex)
+    }
+
+    mutating func give(_ order: Order) {
+        var next = state
+        next.apply(order, stamp)
+        client.heard(order, at: now)
+        commit(next)
+    }
+
+    // MARK: - Time
+
+    /// Continues for this time, or until the client has a complaint. `afterStep` sees the world after each commit.
+    mutating func run(for duration: Duration, afterStep: (World) -> Void = { _ in }) {
+        let end = now + duration
+        while client.complaint == nil {
+            decide(afterStep)
+            guard now < end else { return }
+            now = min(end, nextEvent)
+            while let first = agenda.first, first.time <= now { agenda.removeFirst().action(&self) }
+            engines = engines.filter { [now] in $0.value.goneAt ?? .forever > now }
+            judge(isCausedByCluster: false)
+            if let due = routersFollowAt, due <= now { updateRouters() }
+        }
+    }
+
+    private var nextEvent: Duration {
+        var times = [
+            agenda.first?.time, decisionDue, routersFollowAt, client.deadline(in: self),
+            storageReturns,
+        ]
+        for engine in engines.values {
+            times += [engine.loadedAt, engine.loadedAt + Leader.testTime, engine.goneAt]
+            times += [engine.death?.time, engine.death.map { $0.time + Leader.noticeTime }]
+        }
+        for since in downSince.values {
+            times += [since + Leader.noticeTime, since + Leader.noticeTime + Timing().stableView]
+        }
+        // The real leader looks every two seconds. Here it looks only when a change is possible.
+        if leader.isExamining {
+            times.append(
+                now + min(max(.seconds(30), (now - client.lastChange) / 16), .seconds(290)))
+        }
+        times += state.taints.map { $0.until.map { now + ($0 - stamp.time) } }
+        times.append(now + .seconds(86_400))
+        return times.compactMap { $0 }.filter { $0 > now }.min() ?? now
+    }
+
+    private mutating func decide(_ afterStep: (World) -> Void) {
+        for _ in 0..<200 {
+            var leader = leader
+            let seen = leader.observe(self)
+            self.leader = leader
+            var next = state
+            let names = nodes.map(\.node)
+            next.notePresence(
+                joined: names.filter { seen.absences[$0] == nil && !state.present.contains($0) },
+                lost: state.present.filter { seen.absences[$0] != nil }, stamp)
+            if next == state {
+                let decision = reconciler.reconcile(state, seen, at: stamp.time)
+                decisionDue = decision.dueIn.map { now + $0 }
+                guard let decided = decision.next else { return }
+                next = decided
+            }
+            commit(next)
+            afterStep(self)
+        }
+        client.complain("the leader changes the state again and again")
+    }
+
+    // MARK: - What the agents do
+
+    private mutating func commit(_ next: ReplicatedState) {
+        for event in next.events(since: state) {
+            note("\(event.kind) \(event.group?.name ?? ""): \(event.text)")
+        }
+        if next.taints.map(\.node) != state.taints.map(\.node) {
+            note("taints: \(next.taints.map { "\($0.node) \($0.cause)" })")
+        }
+        let before = state
+        state = next
+        for id in engines.keys.sorted()
+        where engines[id]?.goneAt == nil && !(state.instance(id)?.isRunning ?? false) {
+            stop(id)
+        }
+        for instance in state.running where before.instance(instance.id) == nil { start(instance) }
+        routersFollowAt = routersFollowAt ?? now + Self.routerDelay
+        judge(isCausedByCluster: true)
+    }
+
+    private mutating func stop(_ id: InstanceID) {
+        let drains = state.instance(id)?.isDraining ?? false && answers(id)
+        if drains, !(state.instance(id)?.retirement?.strategy.isAtOnce ?? false),
+            engines.contains(where: { answers($0.key) && $0.value.workers.contains(id) })
+        {
+            client.complain("\(id.group) is stopped while a router sends requests to it")
+        }
+        let goneAt = now + .seconds(drains && id.group.role != .router ? 60 : 5)
+        engines[id]?.goneAt = goneAt
+    }
+
+    private mutating func start(_ instance: Instance) {
+        guard let deployment = state.deployment(ofRevision: instance.revision) else { return }
+        // Loads differ a little, so that groups do not always serve in the order of their names.
+        let spread = Duration.seconds(
+            ("\(instance.id.group)\(instance.generation)".utf8.fnv1a % 7) * 5)
+        let loadedAt = now + (instance.role.isEngine ? load + spread : .seconds(3))
+        var engine = Engine(
+            assignment: instance.assignment, deployment: deployment, loadedAt: loadedAt)
+        if instance.role.isEngine {
+            loads += 1
+            engine.death = fate(of: engine)
+            let owner = instance.assignment.storeOwner
+            engine.store =
+                owner == instance.name
+                ? instance.id : engines.keys.filter { $0.group == owner }.max()
+            // An agent waits for the end of an engine that it has stopped, but not for one that should run.
+            for (id, other) in engines where other.role.isEngine && isAlive(id) {
+                guard other.assignment.nodes.contains(where: instance.has) else { continue }
+                client.complain(
+                    "\(instance.name) starts on a node of \(id.group), which still runs")
+            }
+        }
+        if instance.role == .router,
+            deployment.profile.router?.arguments.contains(Self.badArgument) ?? false
+        {
+            engine.death = (now + .seconds(1), nil)
+        }
+        client.started(engine)
+        if let down = instance.nodes.first(where: { downSince[$0] != nil }) {
+            engine.death = (now, down)
+        }
+        engines[instance.id] = engine
+    }
+
+    /// How a new engine will end by itself.
+    private func fate(of engine: Engine) -> (time: Duration, node: NodeID?)? {
+        let profile = engine.deployment.profile
+        let isBad = profile.role(engine.role)?.environment.contains(Self.badVariable) ?? false
+        if isBad || now < storageReturns { return (now + .seconds(45), nil) }
+        for node in engine.assignment.nodes {
+            if case .failsLoads(let isBlamed) = defects[node] {
+                return (now + load / 2, isBlamed ? node : engine.assignment.nodes[0])
+            }
+        }
+        for node in engine.assignment.nodes {
+            if case .crashes(let time) = defects[node] { return (engine.loadedAt + time, node) }
+        }
+        return nil
+    }
+
+    /// The agent of a router gives it the engines that take traffic, and takes the others away.
+    private mutating func updateRouters() {
+        routersFollowAt = nil
+        let workers = state.instances.filter { $0.takesTraffic && $0.role.isEngine }.map(\.id)
+        for id in engines.keys where id.group.role == .router { engines[id]?.workers = workers }
+        judge(isCausedByCluster: true)
+    }
+
+    // MARK: - Engines
+
+    func isAlive(_ id: InstanceID, ignoringStop: Bool = false) -> Bool {
+        guard let engine = engines[id] else { return false }
+        return engine.death?.time ?? .forever > now && (ignoringStop || engine.goneAt == nil)
+    }
+
+    func answers(_ id: InstanceID) -> Bool {
+        isAlive(id) && engines[id]?.loadedAt ?? .forever <= now
+    }
+
+    /// The behaviour of MemFabric is written here again, so that a wrong entry in memfabric.yaml is found.
+    func transfers(from prefill: InstanceID, to decode: InstanceID) -> Bool {
+        guard let sender = engines[prefill], let receiver = engines[decode],
+            defects[sender.assignment.nodes[0]] != .cutOff
+        else { return false }
+        switch memfabric {
+        case "1.0.8":
+            return sender.store == receiver.store && sender.store.map { isAlive($0) } ?? false
+        case "1.3.0": return sender.met.values.reduce(0, +) <= 64
+        default: return true
+        }
+    }
+
+    mutating func judge(isCausedByCluster: Bool) {
+        var client = client
+        for (prefill, decode) in client.pairs(in: self) {
+            let ranks = (engines[decode]?.assignment.ranks.count ?? 0) * 16
+            engines[prefill]?.met[decode] = ranks
+        }
+        client.judge(self, isCausedByCluster: isCausedByCluster)
+        if client.isServed != self.client.isServed {
+            note(client.isServed ? "THE CLIENT IS SERVED" : "THE CLIENT GETS NO ANSWER")
+        }
+        self.client = client
+    }
+}
