@@ -150,8 +150,12 @@ struct Rollout: Rules {
     }
 
     private func cannotBeReplaced(_ old: Instance) -> Bool {
-        state.plan?.group(old.name) == nil
+        guard let planned = state.plan?.group(old.name) else { return true }
+        // A later plan may put the successor of a router at the very address on which that router listens.
+        return old.role == .router && planned.http == old.assignment.http
+            && planned.ranks == old.assignment.ranks
             || state.isOptional(old) && state.record(of: old.name).isGivenUp
+
     }
 
     /// Whether the order for which an instance retired was taken back.

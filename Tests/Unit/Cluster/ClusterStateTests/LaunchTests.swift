@@ -1,13 +1,14 @@
 // What delays the launch of a group, and when its failures are forgotten.
 
 import Base
-import ClusterState
 import Diagnosis
 import Doctor
 import Planning
 import Profiles
 import Supervision
 import Testing
+
+@testable import ClusterState
 
 @Suite struct LaunchTests {
     private static let (prefill, decode) = (GroupName("prefill-0"), GroupName("decode-0"))
@@ -109,6 +110,13 @@ import Testing
             seen.instances[state.record(of: group).id, default: InstanceFacts()].answers = .yes
         }
         #expect(wait(of: router) == nil)
+    }
+
+    @Test mutating func `a retired router stays if the plan returns to its address`() throws {
+        let router = try #require(state.current(of: GroupName("router")))
+        state.retire(router.id, for: Replacement(.planChanged), Stamp(Fixture.time))
+        #expect(wait(of: router.name) == nil)
+        #expect(state.current(of: router.name) == router)
     }
 
     @Test mutating func `a prefill group returns only when decode has noticed its end`() throws {
