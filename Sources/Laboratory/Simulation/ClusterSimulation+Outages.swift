@@ -54,6 +54,9 @@ extension ClusterSimulation {
         return noticing + stopping + waiting + (Self.longestLoad + Self.probeLimit) * 3
     }
 
+    /// Only a test request can tell that a lone restart was in vain. Two of them come before the joint restart.
+    private var repairLoads: Int { fabric.breaksLoneRestarts ? 3 : 1 }
+
     /// The next node to lose: the leader, the node of the store, of a router or of a decode group, or any. A quorum
     /// must remain.
     private func victim(using chance: inout SeededGenerator) -> Int? {
@@ -86,7 +89,8 @@ extension ClusterSimulation {
             && hosts[index].engines.values.contains { $0.group?.storeOwner == $0.group?.name }
         count("nodes stay lost")
         crashHost(index)
-        let (node, begin, limit) = (nodes[index].node, now, outageLimit(of: wanted))
+        let (node, begin, limit) = (nodes[index].node, now, outageLimit(of: wanted) * repairLoads)
+
         let left = memberIndices.count { hosts[$0].isHostUp }
         let mustServe =
             serves && !holdsStore ? "after the loss of \(node), which it did not need" : nil
@@ -113,8 +117,7 @@ extension ClusterSimulation {
     /// A group loads once at most. A group that did not run on the lost node loads only if MemFabric requires it.
     private mutating func checkLoads(since before: ReplicatedState, afterLossOf node: NodeID) {
         guard let state = newestMachine?.state else { return }
-        // Only a test request can tell that a lone restart was in vain. Two of them come before the joint restart.
-        let allowed: UInt64 = fabric.breaksLoneRestarts ? 3 : 1
+
         let engines = state.instances.filter {
             $0.role.isEngine && $0.id == state.record(of: $0.name).id
         }
@@ -123,7 +126,7 @@ extension ClusterSimulation {
             let loads =
                 state.record(of: new.name).lastGeneration.value
                 - before.record(of: new.name).lastGeneration.value
-            if loads > allowed {
+            if loads > repairLoads {
                 invariants.broken("\(new.name) loads \(loads) times after the loss of \(node)")
             }
             guard let old = before.current(of: new.name), !old.has(node),
