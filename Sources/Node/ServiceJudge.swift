@@ -71,7 +71,10 @@ struct ServiceJudge: NodePart {
         let causes = missing.joined().compactMap(cause(missing:))
         if let first = Service.Cause.allCases.first(where: causes.contains) { return first }
         // A group that loads without a cause of its own continues what is recorded, such as the loss of another one.
-        return level.isWorse(than: recorded.level) ? .change : recorded.cause ?? .change
+        guard level.isWorse(than: recorded.level) else { return recorded.cause ?? .change }
+        // A fallback may begin before the outage that led to it is recorded.
+        return state.isFallback ? .failure : .change
+
     }
 
     private func cause(missing group: GroupName) -> Service.Cause? {

@@ -139,6 +139,21 @@ import Testing
         cluster.wait(.seconds(90)) { serving($0) == ["prefill-0", "decode-0"] }
     }
 
+    @Test func `the load of a fallback after crashes counts as a failure`() throws {
+        var cluster = try withFallback()
+        for _ in 1...3 {
+            cluster.settle(within: .seconds(90))
+            try cluster.killShard("decode-0", rank: 1)
+            cluster.pass(.seconds(1))
+        }
+        var causes = Set<Service.Cause?>()
+        cluster.wait(.seconds(90)) {
+            causes.insert(try? $0.status(0).service.cause)
+            return serving($0) == ["mixed-0"]
+        }
+        #expect(causes.contains(.failure) && !causes.contains(.change), "\(cluster.story)")
+    }
+
     @Test func `after a power cut, no fallback begins for a node that boots within the grace`()
         throws
     {
