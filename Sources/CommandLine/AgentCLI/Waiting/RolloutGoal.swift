@@ -53,11 +53,30 @@ struct RestartedGoal: Goal {
     let before: ClusterStatus
 
     func progress(at status: ClusterStatus) -> GoalState {
+        if let failure = failureThatEndedOrder(in: status) {
+            let why =
+                "the successor did not start, so \(group) serves as before: \(failure.why.printable)\n"
+                + "  `glm-agent why \(group)` shows the cause. Remove it, then repeat the order."
+            return GoalState(pending: [
+                Pending(subject: "the restart", state: "is given up", obstacle: .lasting(why))
+            ])
+        }
         var progress = ServingGoal(group: group, ended: ended).progress(at: status)
+
         progress.pending += status.paused(since: before).filter { $0.name != group }
             .flatMap { ServingGoal(group: $0.name).progress(at: status).pending }
         progress.addRollout(of: status)
         return progress
+    }
+
+    /// The last failure of a successor, if the old generation then stands for the group again.
+    private func failureThatEndedOrder(in status: ClusterStatus) -> ClusterStatus.Failure? {
+        let earlier = before.allGroups.first { $0.name == group }?.lastFailure?.generation ?? 0
+        guard let now = status.allGroups.first(where: { $0.name == group }), now.state == .ready,
+            now.generation == ended, let failure = now.lastFailure,
+            failure.generation > max(earlier, now.generation)
+        else { return nil }
+        return failure
     }
 }
 

@@ -131,6 +131,14 @@ import Testing
         #expect(pending(restart, status(generation: 2)) == [])
     }
 
+    @Test func `a restart that is given up ends the wait, unless that was an earlier one`() {
+        var now = status()
+        now.groups[0].lastFailure = StatusSamples.failure
+        now.groups[0].lastFailure?.generation = 3
+        let goals = [status(), now].map { RestartedGoal(group: "decode-0", ended: 1, before: $0) }
+        #expect(goals.map { pending($0, now) } == [["the restart!"], ["decode-0"]])
+    }
+
     @Test func `a restart waits for the groups that have lent their nodes`() {
         let goal = RestartedGoal(group: "router", ended: 0, before: status())
         #expect(pending(goal, status(state: .starting)) == ["decode-0"])
