@@ -169,6 +169,6 @@ model_path: /data/glm-5.1-w4a8
 #   canary_interval: 60s     # how often a test request checks groups that serve no user; or off
 #   backoff_initial: 5s      # the pause before the first restart; each further failure doubles it
 #   backoff_limit: 10m       # the longest pause before a restart
-#   restart_budget: 5        # after so many failures in a row, the fallback runs; a deployment that has never served is given up
+#   restart_budget: 5        # the fallback runs after so many failures in a row at the latest; a deployment that has never served is given up
 #   settle_after: 5m         # how long a group must serve before its earlier failures no longer count
 #   plan_grace: 30s          # how long a new leader waits for missing nodes before the first plan

@@ -77,8 +77,8 @@ extension StatusNote {
         case .rollout(let rollout): rollout.text
         case .undone(let change): "\(change.text); more: glm-agent why \(change.group)"
         case .fallback(let profile, let wanted):
-            "the fallback \(profile) runs, because \(wanted.deployment.profile.name) did not fit or did not start on the usable nodes. "
-                + "When the nodes are back, return with `glm-agent apply --revision \(wanted.number)`; this interrupts the service"
+            "the fallback \(profile) runs, because \(wanted.deployment.profile.name) did not fit or kept failing on the usable nodes. "
+                + "`glm-agent events` shows why. When enough nodes work and have no cordon, return with `glm-agent apply --revision \(wanted.number)`; this interrupts the service"
         case .transferMismatch(let mismatch): "\(mismatch.evidence): \(mismatch.remedy)"
         case .mixedMemFabric(let sharing, let others):
             "the MemFabric of \(sharing.map(\.name).joined(separator: ", ")) shares a transfer store, and that of "

@@ -10,7 +10,7 @@ extension LedgerEvent {
         case .deployed(let revision, let profile, let atOnce):
             "deployment \(profile), revision \(revision)" + (atOnce ? ", all groups at once" : "")
         case .fellBack(let revision, let profile, let wanted):
-            "fallback \(profile), revision \(revision), because revision \(wanted) does not fit or does not start on the usable nodes"
+            "fallback \(profile), revision \(revision), because revision \(wanted) does not fit or keeps failing on the usable nodes"
         case .retried(let revision, let profile, let wanted):
             "deployment \(profile), revision \(revision): revision \(wanted) is tried again, because its fallback does not start either"
         case .undone(let revision, let proven, let id, let reason):

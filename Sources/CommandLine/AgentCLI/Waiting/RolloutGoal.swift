@@ -18,7 +18,7 @@ struct RolloutGoal: Goal {
         }
         if status.service.cause == .fallback {
             let why =
-                "the deployment does not fit or does not start on the usable nodes, so its fallback runs: see `glm-agent status`"
+                "the deployment does not fit or keeps failing on the usable nodes, so its fallback runs: see `glm-agent status`"
             return GoalState(pending: [
                 Pending(subject: "the change", state: "has ended", obstacle: .lasting(why))
             ])
