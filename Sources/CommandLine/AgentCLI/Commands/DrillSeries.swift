@@ -39,13 +39,15 @@ struct DrillSeries {
         let engines = status.groups.filter { $0.role.isEngine && !$0.ranks.isEmpty }
         let targets = try engines.filter { group in
             group.name == engines.last { $0.role == group.role }?.name
-        }.map { group -> (shard: String, cost: Cost) in
+        }.map { group -> (group: ClusterStatus.Group, cost: Cost) in
             let cost: Cost = try interrupts(group.name) ? .loadWithoutAnswer : .load
-            return ("\(group.name)/\(group.ranks.count - 1)", cost)
+            return (group, cost)
         }
-        drills += try targets.map { (try order(.killShard, $0.shard), $0.cost) }
-        if let cheapest = targets.min(by: { $0.cost < $1.cost }) {
-            drills.append((try order(.freezeShard, cheapest.shard), cheapest.cost))
+        // Two failures in a row on one node would taint it. So the kill and the freeze hit different ranks.
+        drills += try targets.map { (try order(.killShard, "\($0.group.name)/0"), $0.cost) }
+        if let (group, cost) = targets.min(by: { $0.cost < $1.cost }) {
+            drills.append((try order(.freezeShard, "\(group.name)/\(group.ranks.count - 1)"), cost))
+
         }
         self.drills = drills.sorted { $0.cost < $1.cost }
     }

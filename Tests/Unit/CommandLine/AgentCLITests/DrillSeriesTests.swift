@@ -21,8 +21,8 @@ import Testing
         #expect(
             titles(status, interrupting: ["decode-0"]) == [
                 "freeze-agent node-4", "kill-agent node-4", "kill-agent node-1",
-                "kill-shard router/0", "kill-shard prefill-1/1", "freeze-shard prefill-1/1",
-                "kill-shard decode-0/1",
+                "kill-shard router/0", "kill-shard prefill-1/0", "freeze-shard prefill-1/1",
+                "kill-shard decode-0/0",
             ])
     }
 
@@ -33,7 +33,7 @@ import Testing
         status.routers = []
         #expect(
             titles(status, interrupting: ["prefill-0"]) == [
-                "kill-agent node-1", "kill-shard prefill-0/1", "freeze-shard prefill-0/1",
+                "kill-agent node-1", "kill-shard prefill-0/0", "freeze-shard prefill-0/1",
             ])
     }
 }
