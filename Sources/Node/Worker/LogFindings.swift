@@ -82,9 +82,13 @@ extension Worker {
             else { return nil }
             let limit = EndTime(wall).microsecondsSinceEpoch - Self.errorNote.time
             let recent = (logFindings[shard]?.inLog ?? []).filter {
-                let repeats =
-                    $0.count >= Self.errorNote.count
-                    && ($0.context.phase == .ready || $0.time.latest > since)
+                // A router calls itself ready before it has workers, and until then it logs each probe as an error.
+                let isInService =
+                    latest.role == .router
+                    ? $0.time.earliest > since
+                    : $0.context.phase == .ready || $0.time.latest > since
+                let repeats = $0.count >= Self.errorNote.count && isInService
+
                 return $0.time.latest > limit && (repeats || FailureKind.named($0.kind).isSeenAlive)
             }
             func weight(_ found: LogFinding) -> (Int, Int) {
