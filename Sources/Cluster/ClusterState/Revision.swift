@@ -16,7 +16,7 @@ public struct Revision: Hashable, Sendable {
         case file(of: NodeID)
         /// An operator. Nil if the order has no name.
         case order(Requester?)
-        /// The leader, because this revision did not fit on the usable nodes, or did not start on them.
+        /// The leader, because this revision did not fit on the usable nodes, or kept failing on them.
         case fallback(of: UInt64)
         /// The leader, because the fallback of this revision did not serve either.
         case retry(of: UInt64)
