@@ -69,8 +69,8 @@ struct PromiseWatch {
     /// The Raft message if it is a vote or a confirmed entry. Nil for any other frame. A quick check excludes most
     /// frames.
     static func promise(in frame: [UInt8]) -> RaftMessage? {
-        // The format is [1, 2, [term, [4, true], …]] or [6, true, copied, …].
-        guard frame.count <= 64, frame.dropFirst().starts(with: [1, 2]),
+        // The format is [version, 2, [term, [4, true], …]] or [6, true, copied, …].
+        guard frame.count <= 64, frame.dropFirst().starts(with: [UInt8(WireMessage.version), 2]),
             zip(frame, frame.dropFirst()).contains(where: { ($0 == 4 || $0 == 6) && $1 == 0xF5 }),
             case .raft(let message)? = try? WireMessage(frame: frame)
         else { return nil }
