@@ -193,8 +193,8 @@ struct Requests: Sendable {
     mutating func committed(_ entry: LogEntry, hasEffect: Bool) -> [Output] {
         settle { proposal in
             guard proposal.index == entry.index else { return nil }
-            guard proposal.term == entry.term, hasEffect || proposal.origin != .controller(.state)
-            else {
+            let isState = proposal.origin == .controller(.state)
+            guard proposal.term == entry.term && (hasEffect || !isState) else {
                 return .refused(.deposed(mayBeAgreed: false))
             }
             return proposal.order?.answer ?? .accepted(.done)
