@@ -61,7 +61,10 @@ public struct SchedulerInput: Sendable {
             return isRecent || keeps ? closed : .unusable
         }
         // A router starts within seconds, so it does not keep the ranks of other groups on a suspect.
-        guard running.allSatisfy({ $0.role == .router }) else { return closed }
+        guard running.allSatisfy({ $0.role == .router }) else {
+            // An engine that serves there may lend the node.
+            return isOccupied || !running.allSatisfy(\.takesTraffic) ? closed : ordered
+        }
         return ordered == .eligible && !isOccupied ? .avoided : .draining
     }
 
