@@ -40,7 +40,7 @@ struct TaintRules: Rules {
         }
     }
 
-    /// A group that cannot leave its own suspect may try the free nodes that only other failures speak against.
+    /// A group that cannot leave its own suspect may try the free nodes that only a guess or other failures speak against.
     func retrySuspects(_ next: inout ReplicatedState) {
         guard situation.isPlanCurrent, let engines = state.plan?.groups.filter(\.role.isEngine)
         else { return }
@@ -49,11 +49,17 @@ struct TaintRules: Rules {
             let own = state.taints.filter { $0.isSuspicion && group.rank(of: $0.node) != nil }.map(
                 \.cause)
             guard !own.isEmpty else { continue }
-            // `FailureSeries` gives the suspects of the group's own failures their next chance.
-            next.taints.removeAll { taint in
-                guard case .failures = taint.cause, !own.contains(taint.cause) else { return false }
-                return !engines.contains { $0.rank(of: taint.node) != nil }
+            let free = state.taints.filter { taint in
+                !engines.contains { $0.nodes.contains(taint.node) }
             }
+            // A guess is weaker than a failure. `FailureSeries` gives the suspects of the group's own failures their next chance.
+            let guesses = free.filter {
+                if case .gate(group.name, _, isGuess: true) = $0.cause { true } else { false }
+            }
+            let failures = free.filter {
+                if case .failures = $0.cause { !own.contains($0.cause) } else { false }
+            }
+            next.taints.removeAll(where: (guesses.isEmpty ? failures : guesses).contains)
         }
     }
 
