@@ -100,13 +100,16 @@ struct LayoutAdvisor {
     private var prefillUtilization: Double {
         let prefill = chain.prefill
         let ranks = Double(max(1, prefill.caches))
-        return prefill[.queued] >= Self.longQueue * ranks ? 1 : prefill[.prefillSeconds] / ranks
+        let isFull = chain.isPrefillSaturated && prefill[.queued] >= Self.longQueue * ranks
+        return isFull ? 1 : prefill[.prefillSeconds] / ranks
     }
 
     /// The share in use of what limits a batch: the cache, the number of running requests, or the time per token.
     private func decodeUtilization(groups: Int) -> Double {
         let (prefill, decode) = (chain.prefill, chain.decode)
-        if let target = timePerTokenTarget, decode.figures.timePerTokenSeconds ?? 0 > target {
+        if let target = timePerTokenTarget, decode.figures.timePerTokenSeconds ?? 0 > target,
+            chain.isDecodeSaturated
+        {
             return 1
         }
         let queue = Self.longQueue * Double(max(1, decode.caches))

@@ -40,6 +40,8 @@ struct RequestChain {
     let prefill, decode: EngineMetrics
     let isMixed: Bool
     let isIdle: Bool
+    /// Whether every group of the role has all the work that it can do. Only then do more nodes help.
+    let isPrefillSaturated, isDecodeSaturated: Bool
 
     init(_ groups: [GroupMetrics]) {
         let sums = [Role.decode, .prefill].map { other in
@@ -47,6 +49,13 @@ struct RequestChain {
         }
         isMixed = groups.contains { $0.role == .mixed }
         isIdle = !groups.contains { $0.metrics?.hasUsers == true }
+        func areAll(but other: Role, _ isBusy: (EngineMetrics, _ ranks: Double) -> Bool) -> Bool {
+            groups.filter { $0.role != other }.compactMap(\.metrics).allSatisfy {
+                $0.waiting >= 0.5 || isBusy($0, Double(max(1, $0.caches)))
+            }
+        }
+        isPrefillSaturated = areAll(but: .decode) { $0[.prefillSeconds] >= 0.7 * $1 }
+        isDecodeSaturated = areAll(but: .prefill) { $0[.running] > max(1, 0.7 * $1) }
         prefill = isIdle ? EngineMetrics() : sums[0]
         decode = isIdle ? EngineMetrics() : sums[1]
     }

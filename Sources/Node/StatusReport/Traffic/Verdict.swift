@@ -29,7 +29,7 @@ struct Verdict {
         if tokenExcess > 1 {
             let count = Int(chain.link(.decode).requests.rounded())
             return found(
-                .decode, .decode, "Generating is slow at a concurrency of \(count)", add("decode"))
+                .decode, .decode, "Generating is slow at a concurrency of \(count)", add(.decode))
         }
         let isStalled = chain.decode[.firstTokens] == 0 && chain.decode[.awaitingCache] > 1
         if evidence.isEmpty || isStalled {
@@ -106,26 +106,30 @@ struct Verdict {
             let remedy = "check the network between prefill and decode with `glm-agent doctor`"
             return found(.network, stage, "Sending the cache takes \(time)", remedy)
         case .prefillQueue where !(chain.isMixed && isCacheFull):
-            return found(.prefill, stage, "Requests wait \(time) for prefill", add("prefill"))
+            return found(.prefill, stage, "Requests wait \(time) for prefill", add(.prefill))
         default:
             let percent = Int((chain.decode.meanCacheUsage * 100).rounded())
             let role = chain.isMixed ? "the engines" : "decode"
             let finding =
                 "Requests wait \(time) for room in \(role), whose cache is \(percent) % full"
             // A larger cache means larger batches, which would make slow tokens even slower.
-            if tokenExcess > 1 { return found(.decode, stage, finding, add("decode")) }
+            if tokenExcess > 1 { return found(.decode, stage, finding, add(.decode)) }
             return isCacheFull
                 ? found(.memory, stage, finding, "give \(role) a larger --mem-fraction-static")
                 : found(
                     .decode, stage, finding,
-                    (add("decode").map { "\($0), or " } ?? "") + "raise --max-running-requests")
+                    (add(.decode).map { "\($0), or " } ?? "") + "raise --max-running-requests")
         }
     }
 
     // MARK: - The sentence
 
-    private func add(_ role: String) -> String? {
-        hasLayout ? nil : chain.isMixed ? "add nodes" : "add \(role) nodes"
+    private func add(_ role: Role) -> String? {
+        guard role == .prefill ? chain.isPrefillSaturated : chain.isDecodeSaturated else {
+            return
+                "more nodes would not help, because some have room; compare the groups with `glm-agent top`"
+        }
+        return hasLayout ? nil : chain.isMixed ? "add nodes" : "add \(role) nodes"
     }
 
     private var evidence: String {
