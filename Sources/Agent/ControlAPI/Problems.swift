@@ -101,6 +101,15 @@ extension Problem {
         }
         if !status.quorum.ok { return problem(.error, "\(status.node) has no leader") }
         if status.wanted == .stopped { return problem(.warning, "The deployment is stopped") }
+        if status.service.cause == .fallback {
+            let remedy =
+                "What to do: when the nodes work, return with the command that `glm-agent status` gives."
+            return [
+                Problem(
+                    severity: .warning, title: "The fallback runs",
+                    sentences: [status.service.summary, remedy])
+            ]
+        }
         return status.groups.isEmpty ? problem(.warning, "No group is planned") : []
     }
 
