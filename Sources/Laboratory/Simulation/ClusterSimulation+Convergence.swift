@@ -17,7 +17,9 @@ extension ClusterSimulation {
         // Random launch obstacles continue after the repairs, and each delays a launch by up to ten seconds.
         let limit = configuration.convergenceLimit * (configuration.obstacleChance > 0 ? 2 : 1)
         let isSettled = { (cluster: ClusterSimulation) in
-            cluster.hasConverged || cluster.restsAsOrdered
+            // A cut may last beyond the period of the faults, and the cluster may seem well for a moment.
+            !cluster.network.pairs.contains { cluster.network[$0].isCut }
+                && cluster.hasConverged || cluster.restsAsOrdered
         }
         // A node that has flapped gets a rank only after its hold.
         guard advance(upTo: limit, until: isSettled) || advance(upTo: longestHold, until: isSettled)
