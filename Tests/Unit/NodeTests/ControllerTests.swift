@@ -1,3 +1,4 @@
+import Profiles
 import Base
 import ClusterState
 import Consensus
@@ -60,6 +61,20 @@ import WireProtocol
         report(from: log.configuration.nodes)
         settle()
         #expect(log.applied.state.plan != nil)
+    }
+
+    @Test mutating func `a launch waits until the nodes of the last generation know its end`()
+        throws
+    {
+        let group = try #require(log.plan().group(Role.decode.group(0)))
+        log.commit { $0.launch(group, $1) }
+        report(from: log.configuration.nodes)
+        log.commit { $0.end(InstanceID(group.name, Generation(1)), EndCause(.restarted), $1) }
+        settle()
+
+        #expect(
+            controller.publisher.shownView?[group.name]?.reason
+                == .waits(.staleReport(group.nodes[0])))
     }
 
     @Test mutating func `a plan with a host name is not proposed, and the status says why`() throws
