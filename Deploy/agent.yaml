@@ -165,8 +165,8 @@ model_path: /data/glm-5.1-w4a8
 #   stable_view: 15s         # how long a node must be gone before its group restarts
 #   return_hold: 60s         # how long a lost node must be back before missing groups start on it; longer if it is lost again;
 #                            # also how long a group must serve after a failure before a change goes on
-#   unresponsive_after: 60s  # how long a serving engine may fail its probes before its group restarts
-#   canary_interval: 60s     # how often a test request checks groups that serve no user; or off
+#   unresponsive_after: 60s  # how long a serving engine may fail its tests before its group restarts
+#   canary_interval: 10s     # how often a test request checks the answers of each group; or off
 #   backoff_initial: 5s      # the pause before the first restart; each further failure doubles it
 #   backoff_limit: 10m       # the longest pause before a restart
 #   restart_budget: 5        # the fallback runs after so many failures in a row at the latest; a deployment that has never served is given up

@@ -5,7 +5,7 @@ groups:
     rules:
       - alert: GlmNotServing
         expr: max by (cluster) (glm_agent_serving and on (instance) glm_agent_wanted * glm_agent_quorum == 1) == 0
-        for: 1m
+        for: 10s
         labels: {severity: critical}
         annotations:
           summary: Cluster {{ $labels.cluster }} answers no requests.
@@ -13,7 +13,7 @@ groups:
 
       - alert: GlmReduced
         expr: max by (cluster) (glm_agent_reduced{planned="false"} and on (instance) glm_agent_quorum == 1) == 1
-        for: 1m
+        for: 10s
         labels: {severity: warning}
         annotations:
           summary: Cluster {{ $labels.cluster }} serves with fewer groups than are wanted, or with a fallback.

@@ -33,6 +33,8 @@ public enum NodeInput: Sendable {
     case masterProbed(InstanceID, ProbeResult)
     /// The result of `callCanary`.
     case canaryAnswered(CanaryAnswer)
+    /// The result of `dial`: the ports to which no connection could be made.
+    case dialled(unreachable: [Endpoint])
     /// The answer of this node's router process to `callRouter`.
     case routerAnswered(ShardID, RouterAnswer)
     /// The inventory of this node. Every member gets the digest, and the leader gets the document.
@@ -119,8 +121,10 @@ public enum NodeAction: Sendable {
     case forget(ShardID)
     case probeMaster(InstanceID, ProbeTarget)
     case callCanary(CanaryCall)
+    /// Try to connect to these ports. `dialled` returns the result.
+    case dial([Endpoint])
     case callRouter(ShardID, Endpoint, RouterCall)
-    /// Read all new log lines of this shard now, including CANN's own logs. `logFound` returns the findings.
+    /// Read all new log lines of this shard now, including CANN's own logs, and save its stacks. `logFound` returns the findings.
     case readLogsNow(ShardID)
     case readLog(Recipient, shard: String, lastLines: Int, from: UInt64?)
     /// Examine this host for ``NodeMachine/hostPlan(for:)``. `found` returns the result.

@@ -1,12 +1,13 @@
 // Read access to a node for the agent and the simulator.
 
+import Supervision
 public import Base
 public import ClusterState
 public import Consensus
 import Diagnosis
 public import Membership
 public import Planning
-public import Profiles
+import Profiles
 import StateStore
 public import WireProtocol
 
@@ -39,8 +40,11 @@ extension NodeMachine {
     /// The agreed deployment. Nil if there is none, or if this node's file does not allow it.
     public var allowedDeployment: Deployment? { worker.deployment }
 
-    /// The profile of ``allowedDeployment``.
-    public func allowedProfile() -> Profile? { worker.deployment?.profile }
+    /// The floating address, if this router of this node holds it.
+    public func floatingAddress(heldBy router: ShardID) -> Endpoint? {
+        worker.shards[router]?.report.address?.isHeld ?? false
+            ? worker.deployment?.endpoint?.address : nil
+    }
 
     /// Whether other nodes reported that this node was removed from the cluster.
     public var isRemoved: Bool { directory.nodes.isRemoved }

@@ -41,7 +41,6 @@ public struct NodeMachine: Sendable {
     /// The number of messages from each peer that no correct node sends.
     public private(set) var rejectedMessages: [NodeID: Int] = [:]
 
-    // The time of the current step.
     private(set) var now: Instant
     private(set) var wall: WallTime
     private var actions: [NodeAction] = []
@@ -219,8 +218,9 @@ public struct NodeMachine: Sendable {
             controller?.examined(answer, to: id, by: configuration.local)
         case .found(let recipient, let answer):
             actions.append(requests.found(answer, for: recipient))
+        case .canaryAnswered(let answer): if controller == nil { sendToLeader(.tested(answer)) }
         case .shard, .logFound, .prepared, .routerAnswered, .inherited, .noted,
-            .measured, .loadsChanged, .masterProbed, .canaryAnswered:
+            .measured, .loadsChanged, .masterProbed, .dialled:
             break
         }
         return .other(forDirectory: nil)
@@ -293,6 +293,8 @@ public struct NodeMachine: Sendable {
             guard sender == consensus.leader else { break }
             let limit = configuration.consensus.snapshotBytesLimit
             perform(repair.receive(piece, own: agreed.digest, limitBytes: limit), with: sender)
+        case .test(let call): if sender == consensus.leader { actions.append(.callCanary(call)) }
+        case .tested(let answer): controller?.tested(answer, by: sender)
         case .revoke(let node): return .other(forDirectory: .revoke(node, by: sender))
         case .request(let id, _, _) where !directory.nodes.contacts.isMember(sender):
             answer(.peer(sender, id), .refused(.state(.notMember(sender))))
@@ -393,9 +395,7 @@ public struct NodeMachine: Sendable {
     /// The checks of orders, with the current view. Nil if another node leads.
     private var admission: OrderAdmission? { controller?.admission(seeing: view) }
 
-    private mutating func log(_ level: LogLevel, _ text: String) {
-        actions.append(.log(level, text))
-    }
+    private mutating func log(_ level: LogLevel, _ text: String) { actions += [.log(level, text)] }
 
     private mutating func send(_ message: WireMessage, to node: NodeID) {
         actions.append(.send(message.frame, to: node))
@@ -532,6 +532,7 @@ public struct NodeMachine: Sendable {
             log(.error, "the agreed state differed from that of \(leader); its snapshot is taken")
             agreed.restore(store, at: agreed.index, of: agreed.term)
             directory.compareDeployment(with: agreed.state)
+
             compact()
         case nil: break
         }

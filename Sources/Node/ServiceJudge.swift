@@ -71,16 +71,18 @@ struct ServiceJudge: NodePart {
         let causes = missing.joined().compactMap(cause(missing:))
         if let first = Service.Cause.allCases.first(where: causes.contains) { return first }
         // A group that loads without a cause of its own continues what is recorded, such as the loss of another one.
-        guard level.isWorse(than: recorded.level) else { return recorded.cause ?? .change }
-        // A fallback may begin before the outage that led to it is recorded.
-        return state.isFallback ? .failure : .change
-
+        if !level.isWorse(than: recorded.level), let cause = recorded.cause { return cause }
+        // Only an order makes it planned: a group has not ended since the revision that an operator has made.
+        guard case .order = state.revisions.last?.author,
+            missing.joined().contains(where: { restarts(of: $0).isEmpty })
+        else { return .failure }
+        return .change
     }
 
     private func cause(missing group: GroupName) -> Service.Cause? {
         let record = state.record(of: group)
         if record.isStoppedByOperator { return .stopped }
-        if let current = state.current(of: group), current.takesTraffic {
+        if let current = state.current(of: group), current.takesTraffic || current.isEjected {
             guard absences(in: current).isEmpty else { return .nodeLost }
             // After an outage, a router needs a moment to find its engines again.
             return group.role == .router && state.service.current?.level == .notServing

@@ -201,10 +201,12 @@ public final class Agent {
             shards.forget(shard)
         case .probe(let shard, let target): engines.probe(target) { .shard(shard, .probed($0)) }
         case .probeMaster(let group, let target): engines.probeMaster(of: group, target)
-        case .callCanary(let call): engines.send(call)
+        case .callCanary(let call):
+            engines.send(call, routerKey: shards.apiKey(of: call.route.generator))
+        case .dial(let endpoints): engines.dial(endpoints)
         case .callRouter(let shard, let http, let call):
             engines.send(call, to: shard, at: http, apiKey: shards.apiKey(of: shard))
-        case .readLogsNow(let shard): shards.logs.watch.readNow(shard)
+        case .readLogsNow(let shard): shards.examine(shard)
         case .readLog(let recipient, let shard, let lastLines, let from):
             shards.logs.read(shard, lastLines: lastLines, from: from) { [driver] in
                 driver.give(.found(recipient, $0))

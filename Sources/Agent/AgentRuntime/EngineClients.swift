@@ -1,6 +1,7 @@
 // The requests of the agent to engines, routers and transfer stores, on this node or on another one. Their results are
 // inputs of the node machine.
 
+import Host
 import Base
 import ClusterState
 import Engines
@@ -26,7 +27,7 @@ final class EngineClients {
         probes = EngineProbe(http, timeLimit: driver.machine.configuration.supervision.probeLimit)
         ports = PortCheck(driver.loop)
         routers = RouterClient(http)
-        canary = CanaryClient(driver.loop, http)
+        canary = CanaryClient(driver.loop, try HTTPClient(driver.loop))
         metrics = MetricsWatch(driver.loop, http)
     }
 
@@ -36,11 +37,38 @@ final class EngineClients {
             onChange: { [driver] in driver.give(.measured($0)) })
     }
 
-    func close() { metrics.close() }
+    func close() {
+        metrics.close()
+        canary.close()
+    }
 
-    func send(_ call: CanaryCall) {
-        canary.send(call, apiKey: driver.machine.allowedDeployment?.profile.engineKey) { [driver] in
-            driver.give(.canaryAnswered($0))
+    /// The addresses come from the agreed state, so a leader cannot send this node to any other server. A call about
+    /// instances that this node does not know yet is dropped, and the leader repeats it.
+    func send(_ call: CanaryCall, routerKey: String?) {
+        let machine = driver.machine
+        var addresses = CanaryClient.Addresses()
+        for shard in call.route.engines {
+            guard let instance = machine.state.instance(shard.id) else { return }
+            addresses.http[shard] = instance.assignment.http
+            addresses.bootstrap = addresses.bootstrap ?? instance.assignment.bootstrap
+            addresses.apiKey =
+                machine.state.deployment(ofRevision: instance.revision)?.profile.engineKey
+        }
+        if call.route.isEntry {
+            addresses.apiKey = routerKey ?? addresses.apiKey
+            if let address = machine.floatingAddress(heldBy: call.route.generator) {
+                addresses.http[call.route.generator] = address
+            }
+        }
+        canary.send(call, to: addresses) { [driver] in driver.give(.canaryAnswered($0)) }
+    }
+
+    /// A refused connection shows that the path works.
+    func dial(_ endpoints: [Endpoint]) {
+        endpoints.gather({ ports.dial($0, within: .seconds(2), completion: $1) }) {
+            [driver] results in
+            let lost = zip(endpoints, results).filter { [.timedOut, .unreachable].contains($1) }
+            driver.loop.soon { driver.give(.dialled(unreachable: lost.map(\.0))) }
         }
     }
 

@@ -1,6 +1,9 @@
 // The processes of the shards on this host, including those of an earlier run of the agent. Their events are inputs of
 // the node machine.
 
+import Host
+import Profiles
+import Glibc
 import Base
 import Consensus
 import Doctor
@@ -21,6 +24,8 @@ final class ShardRunner {
     private let notes: AgentNotes
     private let queue: FileQueue
     private let log = AgentLog()
+    private lazy var stacks = StackDumper(
+        driver.loop, path: getenv("PATH").map { String(cString: $0) } ?? "")
     /// Nil before ``adoptAll``.
     private var host: ShardHost?
     /// Shards from an earlier run whose state is still unknown, and what happens when none is left.
@@ -79,6 +84,15 @@ final class ShardRunner {
     }
 
     func stop(_ shard: ShardID, grace: Duration) { host?.stop(shard, grace: grace) }
+
+    /// Reads the logs of a shard that may hang, and saves its stacks.
+    func examine(_ shard: ShardID) {
+        logs.watch.readNow(shard)
+        guard shard.group.role?.isEngine ?? false else { return }
+        host?.saveStacks(of: shard, with: stacks) { [log] in
+            log(.info, "the stacks of \(shard) \($0)")
+        }
+    }
 
     func apiKey(of shard: ShardID) -> String? { host?.apiKey(of: shard) }
 

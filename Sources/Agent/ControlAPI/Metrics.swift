@@ -64,7 +64,8 @@ struct Metrics {
                 Double(time.millisecondsSinceEpoch) / 1000)
         }
         if let count = service.failedRequests {
-            gauge("failed_requests", "Server errors of the running routers.", Double(count))
+            gauge(
+                "failed_requests", "The requests that have failed or were aborted.", Double(count))
         }
     }
 

@@ -80,7 +80,10 @@ extension WhyAnswer {
         let wait = state == .failed ? " The group waits for `glm-agent restart \(group)`." : ""
         let (what, why, remedy) = failure.sentences(emphasized: emphasized)
         let rule = failure.restartRule.map { ["Restart rule: \($0)"] } ?? []
-        return [what] + failure.evidence + [why, remedy + wait] + rule
+        // The logs may mislead, so what the agent itself has seen comes first.
+        let seen = failure.diagnosis == nil ? [] : ["The agent saw: \(failure.why.printable)"]
+        let evidence = failure.evidence.filter { $0 != "Seen: \(failure.why.printable)" }
+        return seen + [what] + evidence + [why, remedy + wait] + rule
     }
 }
 

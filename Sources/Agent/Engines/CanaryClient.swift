@@ -1,8 +1,7 @@
-// Sends the canary's requests as SGLang's router does: the same body goes to the prefill and to the decode engine at
-// once, with the bootstrap server of the prefill and a random room. The loads come from `/v1/loads`, which SGLang
-// serves without --enable-metrics.
+// Sends the test requests as SGLang's router does: the same body goes to the prefill and to the decode engine at
+// once, with the bootstrap server of the prefill and a random room.
 
-import Base
+public import Base
 public import EventLoop
 public import HTTP
 import Host
@@ -11,129 +10,202 @@ public import Supervision
 
 /// Carries out the calls of the canary over HTTP.
 public final class CanaryClient {
-    private let loop: Loop
-    private let endpoints: EndpointClient
+    /// Where the engines of a route listen.
+    public struct Addresses {
+        public var http: [ShardID: Endpoint] = [:]
+        public var bootstrap: Endpoint?
+        public var apiKey: String?
 
-    public init(_ loop: Loop, _ client: HTTPClient) {
-        self.loop = loop
-        endpoints = EndpointClient(client, timeLimit: .seconds(10))
+        public init() {}
     }
 
-    /// Makes one call. The completion is called after this function has returned.
-    public func send(
-        _ call: CanaryCall, apiKey: String? = nil, completion: @escaping (CanaryAnswer) -> Void
-    ) {
-        endpoints.apiKey = apiKey
-        var answer = CanaryAnswer(to: call)
+    /// A request that has been sent. Its end closes its connections.
+    private final class OpenRequest {
+        let number: Int64
+        var replies: [ShardID: CanaryAnswer.Reply] = [:]
         var cancellations: [() -> Void] = []
-        let replies = Join()
-        for route in call.routes {
-            let body = TestRequest(bootstrap: route.prefill?.bootstrap).json
-            for engine in route.engines {
-                let take: HTTPClient.Completion = replies.awaiting {
-                    answer.replies[route, default: [:]][engine] = Self.reply($0)
-                }
-                let cancel = endpoints.send(
-                    { .json(.post, $0, body, timeout: nil) }, to: SGLang.Endpoint.generate.paths,
-                    of: engine.http, completion: take)
-                cancellations.append(cancel)
-            }
+        var onReply: () -> Void = {}
+        var timers: [LoopTimer] = []
+
+        init(_ number: Int64) { self.number = number }
+
+        func close() {
+            (onReply, timers) = ({}, [])
+            while let cancel = cancellations.popLast() { cancel() }
         }
-        var limit: LoopTimer?
-        // Read the loads first: they show where the request waits. SGLang aborts a request whose client is gone.
+    }
+
+    /// How long the other side may take to report an error too.
+    private static let errorDelay = Duration.seconds(1)
+    /// A request is cancelled if no leader has asked about it for this time.
+    private static let lifetime = Duration.seconds(20)
+
+    private let loop: Loop
+    private let client: HTTPClient
+    private var open: [CanaryRoute: OpenRequest] = [:]
+
+    /// No other user may share `client`, because a connection that it keeps would hide a blocked path.
+    public init(_ loop: Loop, _ client: HTTPClient) { (self.loop, self.client) = (loop, client) }
+
+    public func close() {
+        for request in open.values { request.close() }
+        open = [:]
+    }
+
+    /// Makes one call. The completion is called after this function has returned, unless another call about the route comes
+    /// first.
+    public func send(
+        _ call: CanaryCall, to addresses: Addresses, completion: @escaping (CanaryAnswer) -> Void
+    ) {
+        let request =
+            open[call.route].flatMap { $0.number == call.request ? $0 : nil }
+            ?? begin(call, addresses)
+        var answer = CanaryAnswer(to: call)
+        let engines = call.route.isEntry ? [] : call.route.engines
         let finish = { [self] in
-            guard let timer = limit.take() else { return }
-            timer.cancel()
-            call.engines.gather(readLoad) { loads in
-                for (engine, load) in zip(call.engines, loads) { answer.loads[engine] = load }
-                for cancel in cancellations { cancel() }
+            (request.onReply, request.timers) = ({}, [])
+            // The signs show where the request waits, so it stays open until they are read.
+            let isLate = request.replies.count < call.route.engines.count
+            let reachable = engines.filter {
+                if case .unreachable = request.replies[$0] { false } else { true }
+            }
+            reachable.gather({ readSigns(of: $0, addresses, withOutput: isLate, completion: $1) }) {
+                for (engine, signs) in zip(reachable, $0) { answer[engine].signs = signs }
+                for engine in call.route.engines { answer[engine].reply = request.replies[engine] }
+                self.keep(request, of: call.route)
                 completion(answer)
             }
         }
-        limit = loop.after(call.limit, finish)
-        replies.then(finish)
+        let readEarlier = { [self] in
+            for engine in engines {
+                readSigns(of: engine, addresses, withOutput: true) { answer[engine].earlier = $0 }
+            }
+        }
+        request.timers = [
+            loop.after(call.wait - CanaryCall.readingGap, readEarlier),
+            loop.after(call.wait, finish),
+        ]
+        request.onReply = { [loop] in
+            if request.replies.count == call.route.engines.count {
+                request.timers = [loop.after(.zero, finish)]
+            } else if request.replies.values.contains(where: \.isError) {
+                request.timers = [loop.after(Self.errorDelay, finish)]
+            }
+        }
+        request.onReply()
     }
 
-    private static func reply(_ result: Result<HTTPResponse, HTTPClientError>) -> CanaryAnswer.Reply
-    {
-        switch result {
-        case .success(let response) where response.status == .ok: .answered
-        case .success(let response) where response.status == .internalServerError:
-            .failed(EngineProbe.text(response))
-        case .success(let response): .refused(EngineProbe.text(response))
-        case .failure(let error): .refused(error.description)
+    /// Keeps a request open for the next call about it, if it may still succeed.
+    private func keep(_ request: OpenRequest, of route: CanaryRoute) {
+        let close = { [weak self] in
+            request.close()
+            if self?.open[route] === request { self?.open[route] = nil }
+        }
+        guard request.replies.count < route.engines.count,
+            !request.replies.values.contains(where: \.isError)
+        else { return close() }
+        if request.timers.isEmpty { request.timers = [loop.after(Self.lifetime, close)] }
+    }
+
+    private func begin(_ call: CanaryCall, _ addresses: Addresses) -> OpenRequest {
+        let request = OpenRequest(call.request)
+        open.updateValue(request, forKey: call.route)?.close()
+        var body = TestRequest(call, bootstrap: addresses.bootstrap)
+        for engine in call.route.engines {
+            body.routedDpRank = engine == call.route.generator ? call.rank : nil
+            let cancel = ask(.generate, of: engine, addresses, body: body.json) {
+                request.replies[engine] = CanaryAnswer.Reply($0)
+                request.onReply()
+            }
+            request.cancellations.append(cancel)
+        }
+        return request
+    }
+
+    private func readSigns(
+        of engine: ShardID, _ addresses: Addresses, withOutput: Bool,
+        completion: @escaping (EngineSigns?) -> Void
+    ) {
+        let endpoints: [SGLang.Endpoint] = withOutput ? [.queues, .metrics] : [.queues]
+        endpoints.gather({ ask($0, of: engine, addresses, completion: $1) }) { results in
+            let bodies = results.map {
+                (try? $0.get()).flatMap { $0.status == .ok ? $0.body : nil }
+            }
+            var signs = bodies[0].flatMap(EngineSigns.init(loads:))
+            if withOutput, let page = bodies[1] {
+                signs?.output = MetricsPage(page).output(isPrefill: engine.group.role == .prefill)
+            }
+            completion(signs)
         }
     }
 
-    /// The load is nil if the engine does not report it in a known form. The canary then restarts nothing, and says so.
-    private func readLoad(_ engine: CanaryEngine, completion: @escaping (EngineLoad?) -> Void) {
-        endpoints.get(SGLang.Endpoint.queues.paths, of: engine.http) {
-            completion(try? LoadsAnswer(json: JSONValue(parsing: $0.get().body)).sum)
+    /// - Returns: a function that cancels the request.
+    @discardableResult
+    private func ask(
+        _ endpoint: SGLang.Endpoint, of engine: ShardID, _ addresses: Addresses,
+        body: JSONValue? = .none, completion: @escaping HTTPClient.Completion
+    ) -> () -> Void {
+        guard let server = addresses.http[engine] else { return {} }
+        let endpoints = EndpointClient(client, timeLimit: CanaryCall.readingGap)
+        endpoints.apiKey = addresses.apiKey
+        func request(_ url: String) -> HTTPClientRequest {
+            var request =
+                body.map { HTTPClientRequest.json(.post, url, $0, timeout: nil) }
+                ?? HTTPClientRequest(.get, url, timeout: CanaryCall.readingGap)
+            request.headers.append("Connection", "close")
+            request.connectTimeout = .seconds(3)
+            return request
         }
+        return endpoints.send(request, to: endpoint.paths, of: server, completion: completion)
     }
 }
 
-/// The body of `POST /generate`. It has tokens instead of a text, so that it needs no tokenizer.
+/// The body of `POST /generate`.
 private struct TestRequest: Encodable {
-    let inputIds = [10, 11, 12, 13]
-    let samplingParams: JSONValue = ["max_new_tokens": 1, "temperature": 0]
+    let text: String
+    let samplingParams: JSONValue = [
+        "max_new_tokens": JSONValue(TestQuestion.tokens), "temperature": 0, "ignore_eos": true,
+    ]
     /// The engine's metrics must not count this request as a user's request.
     let logMetrics = false
     let bootstrapHost: String?
     let bootstrapPort: UInt16?
     let bootstrapRoom: Int64?
+    var routedDpRank: Int?
 
     enum CodingKeys: SparseKey {
-        case inputIds, samplingParams, logMetrics, bootstrapHost, bootstrapPort, bootstrapRoom
+        case text, samplingParams, logMetrics, bootstrapHost, bootstrapPort, bootstrapRoom
+        case routedDpRank
     }
 
-    init(bootstrap: Endpoint?) {
-        bootstrapHost = bootstrap?.host
-        bootstrapPort = bootstrap?.port
-        bootstrapRoom = bootstrap == nil ? nil : Int64.random(in: 1...Int64.max)
+    init(_ call: CanaryCall, bootstrap: Endpoint?) {
+        text = TestQuestion.all[call.question].prompt
+        (bootstrapHost, bootstrapPort) = (bootstrap?.host, bootstrap?.port)
+        bootstrapRoom = bootstrap.map { _ in
+            Int64.random(in: 1..<1 << 52) << 10 | Int64(call.slot % 1024)
+        }
     }
 }
 
-/// The answer to `GET /v1/loads`, with one entry for each data parallel rank.
-public struct LoadsAnswer: Decodable {
-    struct Rank: Decodable {
-        let numRunningReqs, numWaitingReqs, numUsedTokens: Int
-        let queues: Queues
-        let disaggregation: Transfers?
-        /// SGLang 0.5.12 has neither of these counters. The first element of `decodeMoments` is the number of steps.
-        let totalPrefillUncachedTokens: Int?
-        let decodeMoments: [Double]?
-    }
-
-    struct Queues: Decodable {
-        let waiting: Int
-        /// Decode requests that have finished their handshake and wait for KV cache space. Nil in older versions.
-        let preallocReady: Int?
-    }
-
-    struct Transfers: Decodable {
-        let prefillInflightQueueReqs, decodeTransferQueueReqs: Int
-        let decodePreallocQueueReqs: Int?
-    }
-
-    let loads: [Rank]
-
-    var sum: EngineLoad? {
-        guard !loads.isEmpty else { return nil }
-        // An absurd number gives an absurd load, and no overflow.
-        return loads.reduce(into: EngineLoad()) { sum, rank in
-            let expected = rank.disaggregation?.decodeTransferQueueReqs ?? 0
-            let steps = rank.decodeMoments?.first.flatMap { Int(exactly: $0) }
-            sum.computing &+= rank.numRunningReqs &+ rank.queues.waiting
-            sum.waiting &+= rank.numWaitingReqs &- expected
-            sum.transferring &+= expected &+ (rank.disaggregation?.prefillInflightQueueReqs ?? 0)
-            if let all = rank.disaggregation?.decodePreallocQueueReqs,
-                rank.queues.preallocReady == 0
-            {
-                sum.inHandshake &+= all
+extension CanaryAnswer.Reply {
+    fileprivate init(_ result: Result<HTTPResponse, HTTPClientError>) {
+        switch result {
+        case .success(let response) where response.status == .ok:
+            let document = try? JSONValue(parsing: response.body)
+            // SGLang may report an aborted request with the status 200.
+            let end = document?["meta_info"]?["finish_reason"]
+            if end?["type"]?.stringValue == "abort" {
+                self = .failed("HTTP 200 \(end?["message"]?.stringValue?.prefix(200) ?? "aborted")")
+            } else {
+                let text = document?["text"]?.stringValue?.shortened(to: 200)
+                self = text.map(Self.answered) ?? .refused(EngineProbe.text(response))
             }
-            sum.usedTokens &+= rank.numUsedTokens
-            sum.work &+= (rank.totalPrefillUncachedTokens ?? 0) &+ (steps ?? 0)
+        case .success(let response) where response.status == .internalServerError:
+            self = .failed(EngineProbe.text(response))
+        case .success(let response): self = .refused(EngineProbe.text(response))
+        case .failure(let error): self = .unreachable(error.reason)
         }
     }
+
+    fileprivate var isError: Bool { if case .answered = self { false } else { true } }
 }

@@ -80,6 +80,27 @@ extension MetricsPage {
         }
         return UInt64(exactly: failed.map(\.value).reduce(0, +)) ?? 0
     }
+
+    /// The failed transfers of each DP rank. Its tensor ranks repeat them.
+    var failedTransfers: [Int: UInt64] {
+        let counts = self[.failedTransfers].map {
+            ($0["dp_rank"].flatMap { Int($0) } ?? 0, UInt64(exactly: $0.value) ?? 0)
+        }
+        return Dictionary(counts, uniquingKeysWith: max)
+    }
+
+    func total(of metric: SGLang.Metric) -> UInt64 {
+        UInt64(exactly: self[metric].map(\.value).reduce(0, +)) ?? 0
+    }
+
+    /// A number that rises when answers leave the engine. SGLang counts every end as a request.
+    func output(isPrefill: Bool) -> Int {
+        let count =
+            isPrefill
+            ? total(of: .requests) &- failedTransfers.values.reduce(total(of: .aborted), &+)
+            : total(of: .firstTokens) &+ total(of: .tokenGaps)
+        return Int(truncatingIfNeeded: count)
+    }
 }
 
 extension MetricsPage.Sample {

@@ -10,6 +10,8 @@ public final class MetricsWatch {
     private struct Watched {
         var window = MetricsWindow()
         var reading: ShardMetrics.Reading?
+        var failures = ShardMetrics.Failures()
+        var failedTransfers: [Int: UInt64]?
         /// The readings without a page. After each of them, the next address is tried.
         var misses = 0
     }
@@ -46,7 +48,9 @@ public final class MetricsWatch {
         for (shard, addresses) in engines {
             let known = watched[shard] ?? Watched()
             watched[shard] = known
-            guard known.reading != .off, known.window.isDue(at: loop.now) else { continue }
+            guard known.reading != .off || shard.group.role == .router,
+                known.window.isDue(at: loop.now)
+            else { continue }
             let endpoint = addresses[known.misses % addresses.count]
             client.get(SGLang.Endpoint.metrics.paths, of: endpoint) { [weak self] in
                 self?.take($0, of: shard)
@@ -59,10 +63,14 @@ public final class MetricsWatch {
         let isRouter = shard.group.role == .router
         switch result {
         case .success(let response) where response.status == .ok && isRouter:
-            known.reading = .failedRequests(MetricsPage(response.body).failedRequests)
+            (known.reading, known.failures.errors) = (
+                .off, MetricsPage(response.body).failedRequests
+            )
         case _ where isRouter: (known.reading, known.misses) = (nil, known.misses + 1)
         case .success(let response) where response.status == .ok:
-            known.window.add(EngineMetrics(MetricsPage(response.body)), at: loop.now)
+            let page = MetricsPage(response.body)
+            if shard.group.role != .prefill { Self.countFailures(on: page, &known) }
+            known.window.add(EngineMetrics(page), at: loop.now)
             known.reading = known.window.summary.map { .summary($0) }
         case .success(let response) where response.status == .notFound: known.reading = .off
         case .success(let response): known.reading = .failed(EngineProbe.text(response))
@@ -72,9 +80,22 @@ public final class MetricsWatch {
         publish()
     }
 
+    private static func countFailures(on page: MetricsPage, _ known: inout Watched) {
+        let transfers = page.failedTransfers
+        let before = known.failedTransfers ?? transfers
+        known.failures.aborted = page.total(of: .aborted)
+        known.failures.transfers = transfers.values.reduce(0, &+)
+        known.failures.ranks = transfers.filter { $1 > before[$0] ?? 0 }.keys.sorted()
+        known.failedTransfers = transfers
+    }
+
     private func publish() {
         let current = watched.keys.sorted().compactMap { shard in
-            watched[shard]?.reading.map { ShardMetrics(shard: shard, reading: $0) }
+            watched[shard].flatMap { known in
+                known.reading.map {
+                    ShardMetrics(shard: shard, reading: $0, failures: known.failures)
+                }
+            }
         }
         guard current != published else { return }
         published = current

@@ -44,10 +44,10 @@ public final class PortCheck {
     /// this call has returned.
     public func dial(
         _ endpoint: Endpoint, from address: String? = nil, within limit: Duration,
-        completion: @escaping (String?) -> Void
+        completion: @escaping (StreamCloseReason?) -> Void
     ) {
         lastDial += 1
-        let finish = { [weak self, lastDial] (failure: String?) in
+        let finish = { [weak self, lastDial] (failure: StreamCloseReason?) in
             guard let connection = self?.dials.removeValue(forKey: lastDial) else { return }
             connection.close()
             completion(failure)
@@ -57,10 +57,10 @@ public final class PortCheck {
                 loop, to: .tcp(endpoint), from: address, within: limit
             ) { event in
                 if case .opened = event { finish(nil) }
-                if case .closed(let reason) = event { finish("\(reason)") }
+                if case .closed(let reason) = event { finish(reason) }
             }
         } catch {
-            loop.soon { completion(error.description) }
+            loop.soon { completion(.failed(error)) }
         }
     }
 

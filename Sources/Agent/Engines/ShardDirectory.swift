@@ -28,6 +28,8 @@ public struct ShardDirectory: Hashable, Sendable {
     var statusFile: String { path + "/status.json" }
     /// The schedulers that were found: ``SchedulerRecord``.
     var schedulerFile: String { path + "/schedulers.json" }
+    /// The stacks of the engine when it last seemed to hang. They are kept as long as the log.
+    var stacksFile: String { logDirectory + "/stacks.txt" }
     var socketFile: String { path + "/shim.sock" }
     /// The messages of the shim itself, normally empty.
     var shimLogFile: String { path + "/shim.log" }

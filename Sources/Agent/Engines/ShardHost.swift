@@ -15,7 +15,7 @@ public final class ShardHost {
     private static let recordLimit = Duration.seconds(3)
 
     private let loop: Loop
-    private let stateDirectory: String
+    let stateDirectory: String
     private let launcher: [String]
     /// The time between SIGTERM and SIGKILL if somebody else stops a shim that starts from now on.
     public var grace: Duration

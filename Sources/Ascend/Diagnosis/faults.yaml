@@ -2164,12 +2164,12 @@ not-started:
   source: glm-agent
 
 not-serving:
-  title: the group passes its health checks, but serves no request
+  title: the processes of the group run, but it fails its test requests
   role: unknown
-  meaning: a part of the engine hangs, or the KV cache does not get from the prefill group to the decode group
+  meaning: a part of the engine hangs or is slow, the KV cache does not reach decode, or the weights or a device give wrong results
   remedy: >-
-    nothing, if the restart has helped. Otherwise read the logs of the named groups (`glm-agent logs`), and check the fabric
-    and the bootstrap port (`glm-agent doctor`)
+    nothing, if the restart has helped. Otherwise read the logs of the named groups (`glm-agent logs`), and stacks.txt beside
+    them. Check the fabric (`glm-agent doctor`), and for wrong text the weights
   source: glm-agent; sg#6624, sg#19900
 
 scheduler-lost:

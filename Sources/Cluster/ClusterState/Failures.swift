@@ -48,7 +48,8 @@ extension ReplicatedState {
         update(old.name) { $0.failures += 1 }
         // A request may end an engine before the leader has seen that it serves.
         let hadRequests =
-            old.takesTraffic || old.isAdmitted && cause.diagnosis?.context.phase == .ready
+            old.takesTraffic || old.isEjected
+            || old.isAdmitted && cause.diagnosis?.context.phase == .ready
         // The failed start of a revision that was replaced or undone says nothing about the next one.
         guard hadRequests || old.revision == revision else { return }
         let failure = FailureSeries.Failure(cause, on: old.nodes, isStart: !hadRequests, at: time)

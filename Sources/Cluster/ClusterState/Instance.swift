@@ -9,6 +9,9 @@
 //                   ended ◀──────────────────────────────────────────────────────────────
 //                          a failure, a lost node, or an order that does not wait
 //
+// A serving instance that fails its tests is *ejected* if its role has another sound group. It returns to `serving` when it
+// passes them, or it ends.
+//
 // A serving instance *retires* when its turn in a rollout has come. It keeps its stage, but its group launches a successor.
 // If the successor fails or the order is taken back, the instance is reinstated. Lifecycle.swift makes these transitions.
 
@@ -41,6 +44,8 @@ public enum Stage: Hashable, Sendable {
     /// It has loaded. It gets requests when it has passed a test request, and when partners of its revision have.
     case testing
     case serving
+    /// It has failed these tests, and gets no requests until it passes.
+    case ejected(CanaryFinding)
     /// The routers must drop it.
     case withdrawn
     /// It finishes its requests, and then ends.
@@ -82,6 +87,8 @@ public struct Instance: Hashable, Sendable {
     /// The generation of the store's owner at its launch. Nil if the group shares no store.
     public internal(set) var storeGeneration: Generation?
     public internal(set) var pairing = Pairing()
+    /// How often it was ejected.
+    public internal(set) var ejections = 0
 
     public var name: GroupName { id.group }
     public var generation: Generation { id.generation }
@@ -92,12 +99,13 @@ public struct Instance: Hashable, Sendable {
     public var endReason: EndReason? {
         switch stage {
         case .draining(let reason), .ended(let reason): reason
-        case .loading, .testing, .serving, .withdrawn: nil
+        case .loading, .testing, .serving, .ejected, .withdrawn: nil
         }
     }
 
     public var isRunning: Bool { endReason == nil }
     public var isDraining: Bool { if case .draining = stage { true } else { false } }
+    public var isEjected: Bool { if case .ejected = stage { true } else { false } }
     public var isRetired: Bool { retirement != nil }
     public var isCurrent: Bool { !isRetired && isRunning }
 

@@ -21,6 +21,7 @@ public struct LedgerEvent: Codable, Hashable, Sendable {
         /// The generation continues until its successor serves or its requests have finished.
         case retired(InstanceID, EndReason)
         case admitted(InstanceID)
+        case ejected(InstanceID, CanaryFinding)
         case withdrawn(InstanceID)
         case reinstated(InstanceID)
         case planned(Epoch, [GroupNodes])
@@ -68,6 +69,8 @@ public struct LedgerEvent: Codable, Hashable, Sendable {
         case deployed, planned, launched, ended, failed, settled, stopped, started, restarted
         /// A generation is being replaced, gets its first requests, gets no more, or stays after all. A change is undone.
         case retired, admitted, withdrawn, reinstated, undone
+        /// A generation fails its tests, and gets no requests until it is admitted again.
+        case ejected
         /// A leader was elected.
         case elected
         /// The leader gained or lost contact with nodes.
@@ -95,8 +98,11 @@ public struct LedgerEvent: Codable, Hashable, Sendable {
 
         /// Whether events of this kind may repeat often without an operator's action.
         var isFrequent: Bool {
-            [.elected, .joined, .lost, .notServing, .serving, .reduced, .restored]
-                .contains(self)
+            [
+                .elected, .joined, .lost, .ejected, .admitted, .notServing, .serving, .reduced,
+                .restored,
+            ]
+            .contains(self)
         }
     }
 
@@ -113,6 +119,7 @@ public struct LedgerEvent: Codable, Hashable, Sendable {
         case .undone: .undone
         case .retired: .retired
         case .admitted: .admitted
+        case .ejected: .ejected
         case .withdrawn: .withdrawn
         case .reinstated: .reinstated
         case .planned: .planned
@@ -174,6 +181,7 @@ public struct LedgerEvent: Codable, Hashable, Sendable {
             .ready(let group, let generation, _, _), .settled(let group, let generation):
             (group, generation)
         case .retired(let id, _), .admitted(let id), .withdrawn(let id), .reinstated(let id),
+            .ejected(let id, _),
             .undone(_, _, let id, _), .gaveUp(let id, _, _):
             (id.group, id.generation)
         case .wanted(let group, _): (group, nil)

@@ -11,10 +11,10 @@ extension ReplicatedState {
     // MARK: - Beginnings
 
     /// Launches the next generation of a group that has no current instance.
-    /// `stoppedAt` is when the last process of the previous generation ended.
+    /// `stoppedAt` is when the last process of the previous generation ended. With `mustPass`, it gets requests only after a test.
     public mutating func launch(
         _ group: Assignment, sglang: Version? = nil, transfer: TransferRule? = nil,
-        stoppedAt: WallTime? = nil, _ stamp: Stamp
+        stoppedAt: WallTime? = nil, mustPass: Bool = false, _ stamp: Stamp
     ) {
         let record = record(of: group.name)
         let id = InstanceID(group.name, record.nextGeneration)
@@ -33,6 +33,7 @@ extension ReplicatedState {
         update(id) { $0.storeGeneration = store }
         pairLaunched(id)
         let needsTest = instance(id)?.isPending ?? false
+        if mustPass { update(id) { $0.stage = .loading(needsTest: true) } }
         let isRestart = record.lastEnd.map { $0.kind != .byOperator && $0 != .removed } ?? false
         update(group.name) {
             $0.needsTest = needsTest
@@ -79,7 +80,8 @@ extension ReplicatedState {
     /// The workers with which a router starts. It waits for those that still load. During a rollout it gets only those that
     /// may have requests.
     private var initialWorkers: [PlannedWorker] {
-        instances.contains { $0.isRetired || $0.isPending } ? lastingWorkers : plan?.workers ?? []
+        instances.contains { $0.isRetired || $0.isPending || $0.isEjected }
+            ? lastingWorkers : plan?.workers ?? []
     }
 
     /// The engines that take traffic, except retired ones whose successors do too. A router with fixed workers gets these,
@@ -114,6 +116,11 @@ extension ReplicatedState {
             $0.series.noteService()
         }
         note(stamp, .admitted(id))
+    }
+
+    mutating func eject(_ id: InstanceID, _ finding: CanaryFinding, _ stamp: Stamp) {
+        update(id) { ($0.stage, $0.ejections) = (.ejected(finding), min($0.ejections, 100) + 1) }
+        note(stamp, .ejected(id, finding))
     }
 
     // MARK: - Making way

@@ -38,8 +38,6 @@ public struct Pairing: Hashable, Sendable {
     public var partners: [GroupName] = []
     /// For a prefill group: the ranks of all decode instances that it has met, one for each device.
     public var decodeRanks = 0
-    /// Whether it is a successor or has restarted alone, and no test request has checked its pairs yet.
-    public var isUnchecked = false
     /// For a prefill group: whether it must not meet the decode instance that was launched last.
     public var isAtRankLimit = false
 }
@@ -78,8 +76,7 @@ extension ReplicatedState {
         }
     }
 
-    /// An instance was launched. It needs a test if it cannot pair with a group that gets requests. If a partner knows an
-    /// earlier instance, this is a lone restart, and its pairs are checked.
+    /// An instance was launched. It needs a test if it cannot pair with a group that gets requests.
     mutating func pairLaunched(_ id: InstanceID) {
         guard var new = instance(id) else { return }
         if new.role == .decode, markPrefillGroupsAtTheirLimit(for: new) {
@@ -88,10 +85,6 @@ extension ReplicatedState {
         if instances.contains(where: { $0.isAdmitted && !canPair(new, $0) }) {
             new.stage = .loading(needsTest: true)
         }
-        let isAlone = partners(of: new).contains {
-            !$0.pairing.isAtRankLimit && $0.pairing.partners.contains(new.name)
-        }
-        new.pairing.isUnchecked = new.isPending || isAlone && new.pairing.rule != nil
         update(id) { $0 = new }
     }
 

@@ -20,7 +20,7 @@ extension ReplicatedState {
                 number: revision.number, time: revision.time,
                 author: .undo(of: failed, id, reason.withoutEngineText),
                 deployment: revision.deployment, strategy: revision.strategy,
-                isProven: revision.isProven)
+                isProven: revision.isProven, rightAnswers: revision.rightAnswers)
         }
         return state
     }
@@ -41,7 +41,11 @@ extension Instance {
     fileprivate var withoutEngineText: Instance {
         var instance = self
         if case .ended(let reason) = stage { instance.stage = .ended(reason.withoutEngineText) }
+        if case .ejected(let finding) = stage {
+            instance.stage = .ejected(finding.withoutEngineText)
+        }
         return instance
+
     }
 }
 
@@ -60,6 +64,7 @@ extension LedgerEvent {
             case .undone(let revision, let proven, let id, let reason):
                 .undone(revision: revision, returnsTo: proven, id, reason.withoutEngineText)
             case .retired(let id, let reason): .retired(id, reason.withoutEngineText)
+            case .ejected(let id, let finding): .ejected(id, finding.withoutEngineText)
             case .launched(let group, let generation, let end):
                 .launched(group, generation, after: end?.withoutEngineText)
             case .ended(let group, let generation, let cause):

@@ -33,6 +33,8 @@ public struct Revision: Hashable, Sendable {
     /// How the groups change to it.
     public internal(set) var strategy = Strategy()
     public internal(set) var isProven = false
+    /// Its answer to each ``TestQuestion``, which is empty while it is not known. Nil until it has passed a test.
+    public internal(set) var rightAnswers: [TestQuestion.Gist]?
 }
 
 extension ReplicatedState {
@@ -66,6 +68,27 @@ extension ReplicatedState {
     /// The deployment of a revision. Nil if the state does not keep it.
     public func deployment(ofRevision number: UInt64) -> Deployment? {
         revisions.last { $0.number == number }?.deployment
+    }
+
+    /// The answers that the engines of a revision must give. Nil if no revision up to this one has passed a test. A new
+    /// revision must give those of the last one. With other weights, it must give only the known ones.
+    public func rightAnswers(ofRevision number: UInt64) -> [TestQuestion.Gist]? {
+        guard let last = revisions.last(where: { $0.number <= number && $0.rightAnswers != nil }),
+            let answers = last.rightAnswers
+        else { return nil }
+        if last.deployment.modelPath == deployment(ofRevision: number)?.modelPath { return answers }
+        return zip(answers, TestQuestion.all).map { $0 == $1.knownAnswer ? $0 : [] }
+    }
+
+    /// Whether test requests have shown that they suit the launch of an instance. A fallback of the same weights counts too,
+    /// because no operator watches its first start.
+    public func isTestable(_ instance: Instance) -> Bool {
+        let own = deployment(ofRevision: instance.revision)
+        return revisions.reversed().contains {
+            $0.rightAnswers != nil
+                && ($0.number == instance.revision || $0.deployment.runsTheSame(instance.assignment)
+                    || isOwnRevision && $0.deployment.modelPath == own?.modelPath)
+        }
     }
 
     /// The newest revision that has served with all its roles. 0 if there is none.

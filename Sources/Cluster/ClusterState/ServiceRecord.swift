@@ -81,6 +81,8 @@ public struct ServiceRecord: Hashable, Sendable {
     var reducedSince: WallTime?
     /// Without the time since `causeSince`.
     var downtimes: [Downtime] = []
+    /// The requests that have failed or were aborted, since the first start of the cluster.
+    public internal(set) var failedRequests: UInt64 = 0
 
     /// The time without service in the last ``days``, including an outage that still lasts.
     public func downtime(by cause: Service.Cause, at now: WallTime) -> Duration {
@@ -119,6 +121,10 @@ extension ReplicatedState {
     public func expectedLoad(of group: GroupName) -> Duration? {
         record(of: group).lastLoad
             ?? groups.filter { $0.name.role == group.role }.compactMap(\.lastLoad).max()
+    }
+
+    public mutating func countFailedRequests(_ count: UInt64) {
+        service.failedRequests = min(service.failedRequests, 1 << 52) + min(count, 1 << 32)
     }
 
     /// Records another level or cause. Only another level is an event.

@@ -1,6 +1,7 @@
 // A note of a node for operators about something that does not prevent a launch. The receiver uses the kind of the note
 // and makes the sentence for people.
 
+public import Supervision
 public import Base
 import CBOR
 public import ClusterState
@@ -41,6 +42,10 @@ public enum NodeNote: WireDocument, Hashable, Sendable {
     case settingsDifference([SettingDifference], from: NodeID)
     /// This node leads, and these nodes reach other nodes but not this one.
     case unreachable([NodeID])
+    /// This node leads, and its test requests show this.
+    case canary(CanaryWarning)
+    /// This node cannot connect to that group, so its router does not use it.
+    case unreachableWorker(GroupName)
     /// The node's file does not allow the agreed deployment.
     case notAllowed(Objection)
     /// The router cannot change its workers, so the leader restarts it for that.

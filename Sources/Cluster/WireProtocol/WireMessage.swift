@@ -40,6 +40,9 @@ public enum WireMessage: Hashable, Sendable {
     /// A node whose state differs from the leader's asks for the leader's snapshot, from this byte on.
     case snapshotWanted(offset: Int)
     case snapshot(StatePiece)
+    /// From the leader to the node at the beginning of a route. The reply is `tested`.
+    case test(CanaryCall)
+    case tested(CanaryAnswer)
 }
 
 /// What a node's store contains after an entry of the log.
@@ -85,7 +88,7 @@ public struct NodeReport: Hashable, Sendable {
     public var shards: [ShardReport]
     /// Notes for operators about problems that do not prevent a launch.
     public var notes: [NodeNote]
-    /// The metrics of the shards that serve, sorted by shard. They are only for people.
+    /// The metrics of the shards that serve, sorted by shard.
     public var metrics: [ShardMetrics]
     public var loads = LoadReport()
 
@@ -323,6 +326,8 @@ extension WireMessage: CBORRecord {
         case .revoke(let node): output.record(Self.version, 13, node)
         case .snapshotWanted(let offset): output.record(Self.version, 14, offset)
         case .snapshot(let piece): output.record(Self.version, 15, piece)
+        case .test(let call): output.record(Self.version, 16, call)
+        case .tested(let answer): output.record(Self.version, 17, answer)
         }
     }
 
@@ -347,6 +352,8 @@ extension WireMessage: CBORRecord {
         case 13: self = try .revoke(fields.next())
         case 14: self = try .snapshotWanted(offset: fields.next())
         case 15: self = try .snapshot(fields.next())
+        case 16: self = try .test(fields.next())
+        case 17: self = try .tested(fields.next())
         default: throw fields.invalid(Self.self)
         }
     }

@@ -12,7 +12,7 @@ public indirect enum EndReason: Codable, Hashable, Sendable {
     case rankFailed(RankProblem, silentRank: RankProblem? = nil, absent: [AbsentRank] = [])
     /// No rank made progress for this time. The rank has blocked processes, or else the least progress.
     case loadStalled(RankPlace, LoadingProgress?, BlockedProcesses?, for: Duration)
-    /// Test requests failed. The rank is rank 0.
+    /// Test requests failed. The rank is the one with blocked processes, or else rank 0.
     case canaryFailed(RankPlace, CanaryFinding)
     /// The rank that was seen to fail only reports that another one failed before it, and this one is absent.
     case accused(RankPlace, seen: EndReason)
@@ -64,6 +64,16 @@ public indirect enum EndReason: Codable, Hashable, Sendable {
         switch kind {
         case .failure, .nodeLost: false
         case .planChanged, .byOperator, .dependency: true
+        }
+    }
+
+    /// Whether the leader has ended an engine that had served, and whose processes all still ran.
+    public var isHang: Bool {
+        switch self {
+        case .canaryFailed: true
+        case .rankFailed(let problem, let silent, _):
+            if case .probesFail = (silent ?? problem).reason { true } else { false }
+        default: false
         }
     }
 

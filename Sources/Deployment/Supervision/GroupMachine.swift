@@ -67,6 +67,7 @@ public struct GroupMachine: Hashable, Sendable {
         if view.ranks.contains(where: \.hasFailed) {
             return decideFailed(view, absent: absent, at: now)
         }
+        let view = view.withoutOverruledProbe
         if let stuck = view.ranks.first(where: { $0.report?.state == .unresponsive }) {
             return awaitNextProbe(of: stuck, view, at: now)
                 ?? end(cause(ofHang: stuck, in: view, absent: absent, at: now))
@@ -147,16 +148,18 @@ public struct GroupMachine: Hashable, Sendable {
     private mutating func decideServing(_ view: GroupView, _ master: RankView, at now: Instant)
         -> GroupDecision
     {
+        if let finding = view.health.finding {
+            servingSince = nil
+            var decision = GroupDecision(.degraded, .failsTests(finding, isEjected: false))
+            decision.answers = finding.isSlow ? .yes : .no
+            return decision
+        }
         let since = servingSince ?? now
         servingSince = since
-        if let finding = view.canary, finding.endsGeneration {
-            return end(EndCause(.canaryFailed(master.place, finding)))
-        }
         guard master.report?.isHealthy == true else {
             return GroupDecision(.degraded, reason(ofSilent: master, in: view))
         }
-        var decision = GroupDecision(
-            .ready, view.canary.map { .serving(heldBack: nil, canary: $0) })
+        var decision = GroupDecision(.ready)
         (decision.answers, decision.healthySince) = (.yes, since)
         return decision
     }

@@ -21,8 +21,10 @@ public indirect enum GroupReason: Codable, Hashable, Sendable {
     case agentsAbsent([NodeID], master: ShardReason? = nil)
     /// The generation ends if this node does not return in time.
     case nodeAbsent(NodeID, AbsenceWait)
-    /// The group serves. Its change waits, or a test request has failed.
-    case serving(heldBack: GroupWait?, canary: CanaryFinding?)
+    /// The group serves, and its change waits.
+    case heldBack(GroupWait)
+    /// `isEjected`: it gets no requests until it passes.
+    case failsTests(CanaryFinding, isEjected: Bool)
     /// A rank has ended, and the reports of the others may show an earlier end.
     case collectingEnds
     case ending(EndReason)

@@ -1,5 +1,6 @@
 // What the leader knows about one running generation, and its judgement.
 
+import Profiles
 public import Base
 
 /// A running generation as its leader sees it at one moment.
@@ -8,12 +9,32 @@ public struct GroupView: Hashable, Sendable {
     public var hasServed = false
     /// Whether no request is answered until this group serves.
     public var isAwaited = false
-    /// What the test requests say about it. Nil if none has failed.
-    public var canary: CanaryFinding?
+    public var health = Health.unknown
     /// The ranks in order.
     public var ranks: [RankView]
 
     public init(ranks: [RankView]) { self.ranks = ranks }
+
+    /// The probe of a busy engine fails too. So it counts only if the test requests say nothing.
+    var withoutOverruledProbe: GroupView {
+        guard health != .unknown, let report = ranks.first?.report,
+            report.shard.group.role != .router, case .probesFail = report.reason
+        else { return self }
+        var view = self
+        view.ranks[0].report?.state = .ready
+        view.ranks[0].report?.reason = nil
+        return view
+    }
+
+    /// Whether a rank has failed, or its host is gone.
+    public func isBroken(at now: Instant) -> Bool {
+        ranks.contains { $0.hasFailed || $0.absentSince != nil && !$0.hostAnswers(at: now) }
+    }
+
+    /// The rank whose processes are stopped or hang in the kernel.
+    public var blockage: CanaryFinding.Evidence? {
+        ranks.blocked.flatMap { rank in rank.report?.blocked.map { .blocked(rank.place, $0) } }
+    }
 }
 
 /// One rank of a group as its leader sees it.
@@ -28,7 +49,7 @@ public struct RankView: Hashable, Sendable {
     /// Whether its node has reported to this leader.
     public let hasReported: Bool
     /// The node's report about its shard of the newest generation.
-    public let report: ShardReport?
+    public fileprivate(set) var report: ShardReport?
     /// How far the clock of its node is ahead of the leader's clock.
     public let clockAhead: Duration
 

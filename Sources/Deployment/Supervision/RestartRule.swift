@@ -53,7 +53,10 @@ public struct FailureSeries: Codable, Hashable, Sendable {
             (self.nodes, self.isStart, self.time) = (nodes, isStart, time)
             isTest = if case .canaryFailed = cause.reason { true } else { false }
             outlook = cause.diagnosis?.outlook ?? .mayHeal
-            (firstNode, faultyNode) = (cause.diagnosis?.node ?? cause.node, cause.faultyNode)
+            // Test requests name a group, and no node. Only a log or a blocked process does that.
+            let namesNode = cause.diagnosis?.kind != FailureKind.notServing.id || nodes.count == 1
+            firstNode = namesNode ? cause.diagnosis?.node ?? cause.node : nil
+            faultyNode = namesNode ? cause.faultyNode : nil
             // Two loads that stall without a log line count as the same failure.
             signature = cause.diagnosis.map { $0.isAccident ? nil : $0.signature } ?? String()
         }
@@ -106,10 +109,8 @@ public struct FailureSeries: Codable, Hashable, Sendable {
         (count, failedStarts) = (max(count - 1, 0), max(failedStarts - 1, 0))
     }
 
-    /// Whether the last two generations have both failed their test requests, without steady service between them.
-    public var hasFailedTestsTwice: Bool {
-        count >= 2 && failures.suffix(2).count(where: \.isTest) == 2
-    }
+    /// How many of the last generations have failed their test requests, without steady service between them.
+    public var failedTests: Int { failures.suffix(count).reversed().prefix(while: \.isTest).count }
 
     // MARK: - The next start
 
@@ -153,7 +154,8 @@ public struct FailureSeries: Codable, Hashable, Sendable {
                 (blamed, guessed) = (blamed.filter(stuck.contains), guessed.filter(stuck.contains))
             } else if let node = blamedNode(at: index) {
                 (blamed, guessed) = ((blamed + [node]).uniqued, [])
-            } else if index > 0, failure.isStart, failures[index - 1].isStart {
+            } else if index > 0, failures[index - 1...index].allSatisfy({ $0.isStart || $0.isTest })
+            {
                 guessed = steadiestNode(at: index).map { [$0] } ?? []
             }
         }

@@ -16,7 +16,7 @@ public struct Timing: Hashable, Sendable {
     /// How long a node must be unreachable before its group counts as broken, if there is no other evidence. A short
     /// network problem or a restart of the agent must not restart the group.
     public var stableView: Duration = .seconds(15)
-    /// How long liveness probes may fail without interruption.
+    /// How long test requests or probes may fail without interruption.
     public var unresponsiveAfter: Duration = .seconds(60)
     /// How long dies and ports may prevent a launch before an operator is called. A driver needs some seconds to free
     /// memory.
@@ -31,8 +31,8 @@ public struct Timing: Hashable, Sendable {
     /// How long a node that was lost must be back before it gets a rank that the service can do without. A group
     /// must serve as long after a failure before a rollout goes on.
     public var returnHold: Duration = .seconds(60)
-    /// How often to send a test request through groups that serve no user. Nil turns this off.
-    public var canaryInterval: Duration? = .seconds(60)
+    /// How often to send a test request along each route. Nil turns this off.
+    public var canaryInterval: Duration? = .seconds(10)
     /// After this number of failures in a row, the fallback runs. A revision that has never served is given up then.
     public var restartBudget = 5
 

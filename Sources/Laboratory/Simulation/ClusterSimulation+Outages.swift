@@ -137,7 +137,9 @@ extension ClusterSimulation {
             let isForStore = fabric.sharesStore && new.assignment.store != old.assignment.store
             // A group that MemFabric ends may leave its nodes to one that has lost its own.
             let isForPeer = before.current.contains {
-                $0.role == new.role && invariants.endReason(of: $0)?.kind == .dependency
+                let end = invariants.endReason(of: $0)
+                return $0.role == new.role
+                    && (end?.kind == .dependency || end == .preempted(by: new.name))
                     && state.plan?.unplaced($0.name) != nil
             }
             // Invariants+Ends.swift checks these ends: a transfer has really failed, or another role needs the nodes.

@@ -142,33 +142,41 @@ extension ClusterSimulation {
         }
     }
 
-    /// Answers the test requests of a leader. No user sends requests meanwhile, so every load is zero.
+    /// Answers the test requests of a leader. No user sends requests meanwhile, so every queue is empty. A cut separates only
+    /// the agents, so it stops no request.
     mutating func callCanary(_ call: CanaryCall, from index: Int) {
-        let reached = answeringMasters.filter { isReachable(index, $0.host) }
-        let master = { (engine: CanaryEngine) in
-            reached.first { $0.group.http == engine.http && $0.group.role == engine.role }
-        }
+        count("test requests")
+        let route = call.route
+        let sides = route.engines.compactMap { shard in masters.first { $0.shard == shard } }
         var answer = CanaryAnswer(to: call)
-        for engine in call.engines where master(engine) != nil {
-            answer.loads[engine] = EngineLoad()
-        }
-        for route in call.routes {
-            count("test requests")
-            // One side waits for the other, so a request to a pair with a silent side gets no reply at all.
-            let sides = route.engines.compactMap(master)
-            guard sides.count == route.engines.count else { continue }
-            let works = sides.count == 1 || transfers(sides[0], sides[1])
-            if works, sides.count == 2 { meet(sides[0], sides[1]) }
-            for engine in route.engines {
-                answer.replies[route, default: [:]][engine] =
-                    works ? .answered : .failed("the transfer failed")
+        let live = sides.filter { self.answer(of: $0.shard) == .answers }
+        for side in sides {
+            let isLive = live.contains { $0.shard == side.shard }
+            func signs(before time: Duration) -> EngineSigns {
+                var rank = EngineSigns.Rank()
+                rank.timestamp = isLive ? Int((now.nanoseconds - time.nanoseconds) / 1_000_000) : 0
+                (rank.prefill, rank.held) = (.init(steps: 1, units: 1), 1)
+                return EngineSigns([rank])
             }
-            guard !works else { continue }
-            count("failed transfers")
-            note("\(sides[0].shard) cannot transfer to \(sides[1].shard)")
-            invariants.transferFailed(between: sides.map(\.shard))
+            answer[side.shard].signs = signs(before: .zero)
+            if live.count < route.engines.count {
+                answer[side.shard].earlier = signs(before: CanaryCall.readingGap)
+            }
         }
-        let isComplete = answer.replies.count == call.routes.count
-        later(.canaryAnswered(answer), index, after: isComplete ? nil : call.limit)
+        // One side waits for the other, so a request to a pair with a silent side gets no reply at all.
+        guard live.count == route.engines.count else {
+            return later(.canaryAnswered(answer), index, after: call.wait)
+        }
+        var reply = CanaryAnswer.Reply.answered(TestQuestion.all[call.question].prompt)
+        if live.count == 2, transfers(live[0], live[1]) {
+            meet(live[0], live[1])
+        } else if live.count == 2 {
+            reply = .failed("the transfer failed")
+            count("failed transfers")
+            note("\(live[0].shard) cannot transfer to \(live[1].shard)")
+            invariants.transferFailed(between: live.map(\.shard))
+        }
+        for side in live { answer[side.shard].reply = reply }
+        later(.canaryAnswered(answer), index)
     }
 }

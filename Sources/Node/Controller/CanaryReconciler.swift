@@ -1,106 +1,114 @@
-// The leader's test requests. `Canary` decides. This file collects its input. It needs no deadline of its own, because
-// the controller decides at least once in each report interval.
+// The leader's test requests. `Canary` plans them, and `Verdicts` judges them. This file collects their input. It needs no
+// deadline of its own, because the controller decides at least once in each report interval.
 
 import Base
 import ClusterState
-import Diagnosis
 import Planning
 import Profiles
 import Supervision
 import WireProtocol
 
-/// Sends test requests to the ready engines.
+/// Tests the engines and the routers that have served.
 struct CanaryReconciler: Sendable {
-    private var canary = Canary()
+    private(set) var canary = Canary()
+    private(set) var verdicts = Verdicts()
+    private(set) var notes: [NodeNote] = []
+    /// By revision and role. A profile needs long to tell them.
+    private var shapes: [UInt64: [Role: Passes]] = [:]
 
-    /// The results for the instances whose pairs are not checked yet in the agreed state.
-    private(set) var tests: [InstanceID: InstanceFacts.Test] = [:]
+    private typealias Passes = (chunkTokens: Int, pipelineStages: Int)
 
-    var findings: [CanaryEngine: CanaryFinding] { canary.findings }
+    /// Without `--chunked-prefill-size`, a pass may have the whole context.
+    private static let contextTokens = 200_000
 
-    mutating func reconcile(
-        _ cluster: ClusterKnowledge, conditions: Conditions, steps: inout StepQueue
-    ) {
-        guard let interval = cluster.timing.canaryInterval else { return }
-        let engines = engines(cluster, conditions)
-        let unchecked = engines.filter { cluster.state.instance($0.id).map(\.awaitsTest) ?? false }
-        tests = tests.filter { cluster.state.instance($0.key).map(\.awaitsTest) ?? false }
-        func canPair(_ prefill: CanaryEngine, _ decode: CanaryEngine) -> Bool {
-            let pair = [prefill.id, decode.id].compactMap(cluster.state.instance)
-            return pair.count == 2 && cluster.state.canPair(pair[0], pair[1])
+    mutating func reconcile(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
+        guard let interval = cluster.timing.canaryInterval else { return self = Self() }
+        let (state, reader) = (cluster.state, ReportReading(cluster: cluster))
+        let tested = state.running.compactMap { engine($0, reader) }
+        shapes = shapes.filter { number, _ in tested.contains { $0.revision == number } }
+        canary.isPrefillDraining = state.retired.contains {
+            $0.role == .prefill && !$0.takesTraffic
         }
-        if let call = canary.tick(
-            engines, unchecked: unchecked, canPair: canPair, every: interval, at: cluster.now)
-        {
-            steps.act(.callCanary(call))
-        }
+        canary.watch(
+            tested,
+            canPair: { prefill, decode in
+                let pair = [prefill.id, decode.id].compactMap(state.instance)
+                return pair.count == 2 && state.canPair(pair[0], pair[1])
+            }, at: cluster.now)
+        for call in canary.calls(every: interval, at: cluster.now) { send(call, cluster, &steps) }
+        verdicts.judge(canary, cluster.timing, at: cluster.now, wall: cluster.wall)
+        notes = (verdicts.warnings + warnings(cluster)).map { .canary($0) }
     }
 
     mutating func answered(
-        _ answer: CanaryAnswer, _ cluster: ClusterKnowledge, conditions: Conditions,
-        steps: inout StepQueue
+        _ answer: CanaryAnswer, by node: NodeID, _ cluster: ClusterKnowledge, steps: inout StepQueue
     ) {
-        let suspects = suspectsInLogs(among: engines(cluster, conditions), cluster)
-        if let call = canary.answered(answer, suspects: suspects) { steps.act(.callCanary(call)) }
-        for check in canary.checks {
-            tests[check.engine.id] = check.failure.map { .failed($0) } ?? .passed
+        guard cluster.state.instance(answer.call.route.sender.id)?.nodes.first == node,
+            let call = canary.answered(answer, at: cluster.now, wall: cluster.wall)
+        else { return }
+        send(call, cluster, &steps)
+    }
+
+    private func send(_ call: CanaryCall, _ cluster: ClusterKnowledge, _ steps: inout StepQueue) {
+        guard let node = cluster.state.instance(call.route.sender.id)?.nodes.first else { return }
+        steps.act(
+            node == cluster.local
+                ? .callCanary(call) : .send(WireMessage.test(call).frame, to: node))
+    }
+
+    /// Nil if the instance is not tested: it does not serve yet, or its end is being decided for another reason.
+    private mutating func engine(_ instance: Instance, _ reader: ReportReading) -> CanaryEngine? {
+        guard instance.hasServed, instance.stage != .withdrawn, instance.role != .store else {
+            return nil
         }
-    }
-
-    func finding(of instance: Instance) -> CanaryFinding? {
-        CanaryEngine(instance).flatMap { canary.findings[$0] }
-    }
-
-    /// The engines that answer. There are none while an engine has stopped answering, because its requests may block the others.
-    private func engines(_ cluster: ClusterKnowledge, _ conditions: Conditions)
-        -> [CanaryEngine]
-    {
-        let instances = cluster.state.running.filter {
-            $0.role.isEngine && $0.stage != .withdrawn
+        let (state, group) = (reader.state, reader.view(of: instance))
+        let master = group.ranks.first?.report
+        guard !group.isBroken(at: reader.now),
+            instance.role.isEngine || instance.isCurrent && master?.isHealthy ?? false
+        else { return nil }
+        var engine = CanaryEngine(instance.shard(.master))
+        engine.revision = instance.revision
+        engine.rightAnswers = state.rightAnswers(ofRevision: instance.revision) ?? []
+        engine.isTestable = state.isTestable(instance)
+        engine.awaitsTest = instance.isPending || instance.isEjected
+        (engine.chunkTokens, engine.pipelineStages) = passes(of: instance, state)
+        engine.blocked = group.blockage
+        if case .probesFail = master?.reason { engine.failsProbe = true }
+        engine.failingRanks = instance.nodes.flatMap { reader.reports[$0]?.metrics ?? [] }
+            .filter { $0.shard.id == instance.id }.flatMap(\.failures.ranks)
+        if case .ejected(let finding) = instance.stage, let rank = finding.rank,
+            finding.route.last == instance.name
+        {
+            engine.failingRanks = [rank]
         }
-        let isDisturbed = instances.contains {
-            [.degraded, .down].contains(conditions[$0]?.condition)
-                && conditions[$0]?.answers != .yes
+        return engine
+    }
+
+    private mutating func passes(of instance: Instance, _ state: ReplicatedState) -> Passes {
+        if let known = shapes[instance.revision]?[instance.role] { return known }
+        let profile = state.deployment(ofRevision: instance.revision)?.profile
+        let arguments = profile?.role(instance.role).flatMap { profile?.arguments(of: $0) } ?? []
+        let chunk = arguments.number(["--chunked-prefill-size"]) ?? 0
+        let stages = arguments.number(["--pp-size", "--pipeline-parallel-size"]) ?? 1
+        let passes = (chunk > 0 ? chunk : Self.contextTokens, stages)
+        shapes[instance.revision, default: [:]][instance.role] = passes
+        return passes
+    }
+
+    private func warnings(_ cluster: ClusterKnowledge) -> [CanaryWarning] {
+        let state = cluster.state
+        let unmeasured = state.current.filter { instance in
+            instance.role.isEngine
+                && cluster.reports[instance.nodes[0]]?.metrics.contains {
+                    $0.shard.id == instance.id && $0.reading == .off
+                } ?? false
         }
-        return isDisturbed
-            ? []
-            : instances.filter { conditions[$0]?.answers == .yes }.compactMap { CanaryEngine($0) }
+        // A published profile runs a trained model. Others may have random weights, for a trial.
+        let answers = state.revisions.last?.rightAnswers ?? []
+        let isIgnorant =
+            state.deployment?.profile.published != nil && answers.contains { !$0.isEmpty }
+            && !zip(answers, TestQuestion.all).contains { $0 == $1.knownAnswer }
+        return (unmeasured.isEmpty ? [] : [.noMetrics(unmeasured.prefix(8).map(\.name))])
+            + (isIgnorant ? [.unknownAnswers(areStable: true)] : [])
     }
-
-    /// The groups that the log lines of the last five minutes blame for failed requests.
-    private func suspectsInLogs(among engines: [CanaryEngine], _ cluster: ClusterKnowledge) -> Set<
-        GroupName
-    > {
-        let limit = EndTime(cluster.wall).microsecondsSinceEpoch - 300_000_000
-        let diagnoses = Diagnoses(cluster: cluster)
-        var suspects: Set<GroupName> = []
-        for engine in engines {
-            for seen in cluster.state.latest(of: engine.group).map(diagnoses.rankFindings) ?? []
-            where seen.time.latest > limit {
-                let kind = FailureKind.named(seen.finding.kind)
-                if kind.isSeenAlive, kind.role == .cause { suspects.insert(engine.group) }
-                if kind == .bootstrapUnreachable {
-                    suspects.formUnion(engines.filter { $0.role == .prefill }.map(\.group))
-                }
-            }
-        }
-        return suspects
-    }
-}
-
-extension CanaryEngine {
-    /// Nil unless it is an engine.
-    fileprivate init?(_ instance: Instance) {
-        let group = instance.assignment
-        guard group.role.isEngine else { return nil }
-        self.init(
-            group.name, instance.generation, role: group.role, http: group.http,
-            bootstrap: group.bootstrap)
-    }
-
-    fileprivate var id: InstanceID { InstanceID(group, generation) }
-}
-
-extension Instance {
-    fileprivate var awaitsTest: Bool { isCurrent && pairing.isUnchecked && !pairing.isAtRankLimit }
 }

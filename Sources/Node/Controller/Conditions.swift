@@ -78,18 +78,19 @@ struct Conditions: Sendable {
         of instance: Instance, _ judgement: GroupDecision, _ gates: GateReconciler,
         _ cluster: ClusterKnowledge
     ) -> GroupSummary {
-        var reason = judgement.reason
-        if judgement.condition == .ready, instance.isCurrent,
+        var (condition, reason) = (judgement.condition, judgement.reason)
+        if case .ejected(let finding) = instance.stage, [.ready, .degraded].contains(condition) {
+            let newest = if case .failsTests(let new, _) = reason { new } else { finding }
+            (condition, reason) = (.degraded, .failsTests(newest, isEjected: true))
+        } else if condition == .ready, instance.isCurrent,
             let wait = held[instance.name] ?? (instance.isPending ? .admission : nil)
         {
-            let canary: CanaryFinding? =
-                if case .serving(_, let finding) = reason { finding } else { nil }
-            reason = .serving(heldBack: wait, canary: canary)
+            reason = .heldBack(wait)
         }
         var summary = GroupSummary(
-            group: instance.name, condition: judgement.condition, reason: reason,
+            group: instance.name, condition: condition, reason: reason,
             gate: instance.isCurrent ? gates[instance.name]?.findings ?? [] : [],
-            answers: judgement.answers(of: instance))
+            answers: instance.isEjected ? .no : judgement.answers(of: instance))
         summary.until = judgement.until.map { cluster.wall.second(of: $0, at: cluster.now) }
         summary.generation = instance.generation
         return summary

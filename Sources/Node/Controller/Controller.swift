@@ -26,6 +26,7 @@ struct Controller: Sendable {
     private var conditions = Conditions()
     private var canary = CanaryReconciler()
     private var service = ServiceReconciler()
+    private var failures = FailureCount()
     private(set) var publisher: ViewPublisher
     private var generator: SeededGenerator
     private var basis: Basis?
@@ -50,8 +51,7 @@ struct Controller: Sendable {
         switch input {
         case .masterProbed(let group, let result):
             observer.masterProbed(of: group, result, at: view.now)
-        case .canaryAnswered(let answer):
-            canary.answered(answer, cluster, conditions: conditions, steps: &steps)
+        case .canaryAnswered(let answer): tested(answer, by: cluster.local)
         case .streamOpened(let node): gates.reconnected(to: node)
         default: break
         }
@@ -65,6 +65,7 @@ struct Controller: Sendable {
         handover.reconcile(cluster, unreachable: unreachable, steps: &steps)
         roster.reconcileParticipants(cluster, steps: &steps)
         gates.reconcile(cluster, steps: &steps, using: &generator)
+        canary.reconcile(cluster, steps: &steps)
         let seen = observer.observe(cluster, gates: gates, canary: canary, steps: &steps)
         let decision = reconciler.reconcile(cluster.state, seen, at: cluster.wall)
         (instanceFacts, planWait) = (seen.instances, planWait(decision, seen))
@@ -72,7 +73,7 @@ struct Controller: Sendable {
         gates.examine(
             for: decision, cluster, conditions: conditions, steps: &steps, using: &generator)
         conditions.update(cluster, decision, observer, gates, steps: &steps)
-        canary.reconcile(cluster, conditions: conditions, steps: &steps)
+        failures.update(cluster)
         let record = service.reconcile(cluster, conditions: conditions)
         if !steps.inFlight.contains(.state), !handover.awaitsNewerLeader(cluster) {
             commit(decision.next, record)
@@ -93,11 +94,12 @@ struct Controller: Sendable {
         if let record {
             next.recordService(record.service, record.capacity, since: record.since, stamp)
         }
-        let hasChange = decided != nil || record != nil
+        next.countFailedRequests(failures.unrecorded)
+        let hasChange = decided != nil || record != nil || failures.unrecorded > 0
         if isOrdersTurn || !hasChange, orders.commitNext(cluster, steps: &steps) {
             isOrdersTurn = false
         } else if hasChange {
-            isOrdersTurn = true
+            (isOrdersTurn, failures.unrecorded) = (true, 0)
             steps.commit(next)
             logNewSuspects(in: next)
         }
@@ -151,9 +153,9 @@ struct Controller: Sendable {
         let findings: [NodeID: NodeLogFindings]
         let machines: [InstanceID: GroupMachine]
         let askers: [Recipient]
-        let tests: [InstanceID: InstanceFacts.Test]
+        let testChanges: Int
         let gates: [GroupName: LaunchGate]
-        let canaryFindings: [CanaryEngine: CanaryFinding]
+
         let inFlight: Set<ProposalSubject>
 
         init(_ controller: Controller) {
@@ -167,9 +169,9 @@ struct Controller: Sendable {
             findings = controller.cluster.findings
             machines = controller.observer.machines
             askers = controller.orders.askers
-            tests = controller.canary.tests
+            testChanges = controller.canary.canary.changes
             gates = controller.gates.gates
-            canaryFindings = controller.canary.findings
+
             inFlight = controller.steps.inFlight
         }
     }
@@ -180,7 +182,7 @@ struct Controller: Sendable {
         return [
             planWait.map { .planWaits($0) },
             unreachable.isEmpty ? nil : .unreachable(unreachable),
-        ].compactMap { $0 }
+        ].compactMap { $0 } + canary.notes
     }
 
     // MARK: - Events and orders between steps
@@ -200,6 +202,10 @@ struct Controller: Sendable {
     /// Handles the answer of a node to a question of the gate.
     mutating func examined(_ answer: PeerAnswer, to request: RequestID, by node: NodeID) {
         gates.examined(answer, to: request, by: node)
+    }
+
+    mutating func tested(_ answer: CanaryAnswer, by node: NodeID) {
+        canary.answered(answer, by: node, cluster, steps: &steps)
     }
 
     /// The checks of an operator's orders, with a view that is newer than that of the last step.

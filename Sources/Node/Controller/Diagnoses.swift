@@ -25,23 +25,47 @@ struct Diagnoses: ClusterReader {
         }
     }
 
-    private func diagnosis(of instance: Instance) -> FailureDiagnosis? {
+    private func diagnosis(
+        of instance: Instance, among isSelected: (RankFinding) -> Bool = { _ in true }
+    )
+        -> FailureDiagnosis?
+    {
         let ranks = instance.assignment.ranks
         let addresses = ranks.enumerated().map { ($1.address, NodeRank($0)) }
         return Diagnoser.diagnose(
-            rankFindings(instance), nodes: ranks.map(\.node),
+            rankFindings(instance).filter(isSelected), nodes: ranks.map(\.node),
             addresses: Dictionary(addresses, uniquingKeysWith: { first, _ in first }),
             hasServed: instance.servesSince != nil)
     }
 
-    /// The cause with its diagnosis. The logs decide, unless test requests have ended the generation.
+    /// The cause of a hang that began at that time. Blocked processes come before any log line. A line counts only if it was
+    /// written since then, and if its kind can explain a hang: failed requests only follow from one.
+    private func diagnosis(of instance: Instance, hangingSince since: WallTime) -> FailureDiagnosis?
+    {
+        let limit = EndTime(since + .seconds(-10)).microsecondsSinceEpoch
+        return diagnosis(of: instance) { $0.finding.kind == FailureKind.stopped.id }
+            ?? diagnosis(of: instance) {
+                $0.finding.kind == FailureKind.inKernel.id
+                    || $0.time.earliest >= limit
+                        && [.cause, .witness].contains(FailureKind.named($0.finding.kind).role)
+            }
+    }
+
+    /// The tests themselves explain an error or a wrong text better than a log does.
+    func diagnosis(of instance: Instance, failing finding: CanaryFinding) -> FailureDiagnosis? {
+        guard finding.symptom == .timeout else { return nil }
+        return diagnosis(of: instance, hangingSince: finding.since)
+    }
+
+    /// The cause with its diagnosis.
     func diagnosed(_ cause: EndCause, _ instance: Instance) -> EndCause {
         var cause = cause
-        if case .canaryFailed(let place, _) = cause.reason {
-            cause.diagnosis = FailureDiagnosis(.notServing, of: place, at: wall)
+        if cause.reason.isHang, let since = failedAt(cause, instance) {
+            cause.diagnosis = diagnosis(of: instance, hangingSince: since)
         } else {
-            cause.diagnosis = diagnosis(of: instance) ?? lossDiagnosis(cause)
+            cause.diagnosis = diagnosis(of: instance)
         }
+        cause.diagnosis = cause.diagnosis ?? lossDiagnosis(cause)
         return blamed(cause, instance)
     }
 
@@ -71,9 +95,10 @@ struct Diagnoses: ClusterReader {
     /// members, because a missing node may be the cause.
     func betterDiagnosis(of record: GroupRecord) -> FailureDiagnosis? {
         guard let failure = record.failureOfLatest,
-            failure.cause.diagnosis?.kind != FailureKind.notServing.id,
+            // After a hang, the logs show only what the signals of the agents have caused.
+            !failure.cause.reason.isHang,
             members.allSatisfy({ cluster.findings[$0.node] != nil }),
-            let found = state.instance(record.id).flatMap(diagnosis(of:)),
+            let found = state.instance(record.id).flatMap({ diagnosis(of: $0) }),
             found.says(moreThan: failure.cause.diagnosis)
         else { return nil }
         return found

@@ -36,9 +36,13 @@ struct Observer: Sendable {
         let reader = ReportReading(cluster: cluster)
         judgeInstances(reader, canary, steps: &steps)
         var seen = reader.nodes
+        seen.rightAnswers = canary.canary.rightAnswers
         for instance in cluster.state.instances where instance.isRunning || instance.isRetired {
             var facts = reader.facts(of: instance, judged: judgements[instance.id])
-            facts.test = canary.tests[instance.id] ?? .open
+            facts.health = canary.verdicts[instance.shard(.master)]
+            facts.diagnosis = facts.health.finding.flatMap {
+                Diagnoses(cluster: cluster).diagnosis(of: instance, failing: $0)
+            }
             seen.instances[instance.id] = facts
         }
         let (gone, diagnosed) = (goneSince, diagnosedSince)
@@ -80,7 +84,7 @@ struct Observer: Sendable {
             // The failure of a successor undoes a change. So the leader first waits for signs that a node was lost.
             if instance.isPending { machine.policy.collectWindow = reader.timing.stableView / 3 }
             var view = reader.view(of: instance)
-            view.canary = canary.finding(of: instance)
+            view.health = canary.verdicts[instance.shard(.master)]
             let judgement = machine.decide(view, at: reader.now)
             (machines[instance.id], judgements[instance.id]) = (machine, judgement)
             if judgement.probesMaster {

@@ -48,6 +48,13 @@ struct ServiceReconciler: Sendable {
             let earliest = confirmedAt.map { cluster.wall + ($0 - now - cluster.timing.stableView) }
             since = min(since, max(failedAt, earliest ?? failedAt))
         }
+        if service.level.isWorse(than: level) {
+            for summary in conditions.all where judge.missing.joined().contains(summary.group) {
+                if case .failsTests(let finding, _) = summary.reason, !finding.isSlow {
+                    since = min(since, finding.since)
+                }
+            }
+        }
         return (service, judge.capacity, since)
     }
 }

@@ -44,7 +44,7 @@ extension StatusReport {
         let pending = (plan.names + changing).uniqued.filter(changing.contains)
         guard !pending.isEmpty else { return nil }
         let held = pending.compactMap { name -> (group: GroupName, wait: GroupWait)? in
-            guard case .serving(let wait?, _) = summary(of: state.record(of: name))?.reason else {
+            guard case .heldBack(let wait) = summary(of: state.record(of: name))?.reason else {
                 return nil
             }
             return (name, wait)
@@ -118,7 +118,7 @@ extension ClusterStatus.Predecessor {
         let state: State =
             switch old.stage {
             case .serving: .serving
-            case .withdrawn, .draining: .finishing
+            case .ejected, .withdrawn, .draining: .finishing
             case .loading, .testing, .ended: .stopping
             }
         self.init(

@@ -31,7 +31,7 @@ public struct ServiceStatus: Codable, Hashable, Sendable {
     /// When the next better level is expected, or else why this is not known.
     public var expectedAt: WallTime?
     public var waitsFor: Wait?
-    /// The sum of the running routers, each since its start. Nil if no router tells it.
+    /// The requests that routers have answered with a server error, or that engines have aborted. Nil before the first plan.
     public var failedRequests: UInt64?
     /// The time without service in the last 30 days, by cause.
     public var downtimeSeconds = NamedValues<Double>([])
@@ -54,7 +54,8 @@ extension StatusReport {
         var status = ServiceStatus(
             level: service?.level, cause: service?.cause,
             since: service?.level == record.current?.level ? record.since : nil,
-            capacity: judge.capacity, failedRequests: failedRequests,
+            capacity: judge.capacity,
+            failedRequests: record.current.map { _ in record.failedRequests },
             downtimeSeconds: NamedValues(
                 Service.Cause.allCases.map {
                     ($0.rawValue, record.downtime(by: $0, at: wall).inSeconds)
@@ -69,19 +70,6 @@ extension StatusReport {
         }
         status.describe(at: wall)
         return status
-    }
-
-    private var failedRequests: UInt64? {
-        let counts = state.current.compactMap { instance -> UInt64? in
-            guard let node = instance.nodes.first, hasCurrentReport(of: node),
-                let own = report(of: node)?.metrics.first(where: {
-                    $0.shard == instance.shard(.master)
-                }),
-                case .failedRequests(let count) = own.reading
-            else { return nil }
-            return count
-        }
-        return counts.isEmpty ? nil : counts.reduce(0, &+)
     }
 
     /// When a group that does not serve will serve.

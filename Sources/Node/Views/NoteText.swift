@@ -57,6 +57,8 @@ extension NodeNote {
         case .unreachable(let nodes):
             "\(nodes.names) \(nodes.count == 1 ? "does" : "do") not reach \(node), which "
                 + "leads, though other nodes hear them: look at the network between them and the leader"
+        case .canary(let warning): warning.text
+        case .unreachableWorker(let group): "its router cannot reach \(group); check the network"
         case .notAllowed(let objection): "no engine can start: \(objection.text)"
         case .fixedWorkers(let shard): "\(shard.group) restarts when its workers change"
         case .openBreaker(let router, let worker, let http):
@@ -108,8 +110,7 @@ extension NodeNote {
         case .unusableRows(let count, let key, let error):
             "this agent cannot use \(count) of the agreed rows, such as \(key): \(error.text). If it is older than "
                 + "the leader, upgrade it. Otherwise the leader that wrote the row is faulty or was taken over"
-        case .differingState:
-            "the agreed state on this node differs from the leader's; it is fetching the leader's snapshot"
+        case .differingState: "its agreed state differs from the leader's; it fetches a snapshot"
         }
     }
 

@@ -20,7 +20,7 @@ extension ServiceStatus {
         history = [
             "\(unplanned.isEmpty ? "none unplanned" : unplanned) in \(ServiceRecord.days) days",
             planned.isEmpty ? nil : "planned: \(planned)",
-            failedRequests.map { "failed requests since the routers started: \($0)" },
+            failedRequests.map { "failed or aborted requests: \($0)" },
         ].compactMap { $0 }.joined(separator: "; ")
     }
 

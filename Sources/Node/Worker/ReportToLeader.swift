@@ -127,6 +127,7 @@ extension Worker {
         if let objection = checked?.objection {
             notes.append(.notAllowed(objection))
         }
+        notes += unreachableWorkers.prefix(8).map { .unreachableWorker($0.name) }
         notes += routers.sorted { $0.key < $1.key }.flatMap(\.value.notes)
         return notes
     }

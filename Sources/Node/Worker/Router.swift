@@ -15,6 +15,27 @@ struct RunningRouter: Sendable {
     var notes: [NodeNote] = []
 }
 
+/// Finds the workers that this node cannot connect to, although the leader may reach them.
+struct WorkerReach: Sendable {
+    private static let interval = Duration.seconds(3)
+
+    private var due: Instant? = .zero
+    /// The failed attempts in a row.
+    private(set) var misses: [Endpoint: Int] = [:]
+
+    /// Whether to try the connections now.
+    mutating func isDue(at now: Instant) -> Bool {
+        guard let time = due, time <= now else { return false }
+        due = nil
+        return true
+    }
+
+    mutating func dialled(unreachable new: [Endpoint], at now: Instant) {
+        misses = Dictionary(new.map { ($0, misses[$0, default: 0] + 1) }) { first, _ in first }
+        due = new.isEmpty ? now + Self.interval : now
+    }
+}
+
 extension Worker {
     /// Updates the workers of the router. A group whose generation has ended gets no more requests. A group that serves
     /// according to the leader gets requests again. For a group that is starting, the router uses its own health
@@ -28,10 +49,15 @@ extension Worker {
         let engines = state.instances.filter(\.role.isEngine)
         let admitted = engines.filter(\.isAdmitted)
         // The last group of a role stays in the list, because the leader may be wrong about it.
-        let kept = admitted.filter { instance in
+        var kept = admitted.filter { instance in
             summary(of: instance)?.condition != .down
                 || !admitted.contains { $0.role == instance.role && isServing($0) }
         }
+        if reach.isDue(at: now) {
+            actions.append(.dial(kept.filter(isServing).map(\.assignment.http)))
+        }
+        let unreachable = unreachableWorkers.map(\.id)
+        kept.removeAll { unreachable.contains($0.id) }
         func urls(_ instances: [Instance]) -> Set<String> {
             Set(instances.map(\.assignment).map { PlannedWorker($0).url })
         }
@@ -52,6 +78,20 @@ extension Worker {
                 actions.append(.callRouter(shard, http, call))
             }
             routers[shard] = router
+        }
+    }
+
+    /// The serving groups that the router here must not use. Without any group of a role it gives up the floating address,
+    /// which helps only if there is another router.
+    var unreachableWorkers: [Instance] {
+        guard !reach.misses.isEmpty, !routers.isEmpty else { return [] }
+        let serving = state.instances.filter { $0.takesTraffic && summary(of: $0)?.answers == .yes }
+        let reached = serving.filter { reach.misses[$0.assignment.http] == nil }
+        let hasOtherRouter = reached.contains { $0.role == .router && !$0.has(local) }
+        return serving.filter { worker in
+            let misses = reach.misses[worker.assignment.http] ?? 0
+            return reached.contains { $0.role == worker.role }
+                ? misses >= 2 : misses >= 5 && hasOtherRouter
         }
     }
 

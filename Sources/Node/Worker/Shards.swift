@@ -44,8 +44,8 @@ extension Worker {
         }
     }
 
-    /// How long a shard may take to end. Only rank 0 of a predecessor that ends as planned finishes its requests. After the
-    /// loss of a node, an engine would wait in vain for its requests, and the next load waits for its devices.
+    /// How long a shard may take to end. Only rank 0 of a predecessor that ends as planned finishes its requests. After a
+    /// failure, an engine would wait in vain for its requests, and the next load waits for its devices.
     func grace(of shard: ShardID) -> Duration {
         guard let instance = state.instance(shard.id), let cause = instance.endReason else {
             return timing.stopGrace
@@ -58,7 +58,9 @@ extension Worker {
                 ? short : timing.drainTimeout
         }
         let givesWay = [.planChanged, .dependency].contains(cause.kind) && isDown
-        return cause.kind == .nodeLost || givesWay ? short : timing.stopGrace
+        let isBroken =
+            !cause.leavesEngineSound && (cause.kind == .nodeLost || instance.servesSince != nil)
+        return isBroken || givesWay ? short : timing.stopGrace
     }
 
     private func hasLostNode(_ instance: Instance) -> Bool {

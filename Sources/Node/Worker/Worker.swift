@@ -23,6 +23,7 @@ struct Worker: NodePart, Sendable {
     /// Until when each outdated shard waits for the end of rank 0.
     var stopLimits: [ShardID: Instant] = [:]
     var routers: [ShardID: RunningRouter] = [:]
+    var reach = WorkerReach()
 
     /// The log findings of the shards. They are kept until a newer generation is launched.
     var logFindings: [ShardID: ShardFindings] = [:]
@@ -101,6 +102,7 @@ struct Worker: NodePart, Sendable {
         case .logFound(let shard, let found): logFound(found, in: shard)
         case .prepared(let shard, let result): prepared(shard, result)
         case .routerAnswered(let shard, let answer): routerAnswered(shard, answer)
+        case .dialled(let unreachable): reach.dialled(unreachable: unreachable, at: now)
         case .inventoried(let digest, let document): inventoried(digest, document)
         case .measured(let measured): metrics = measured
         case .loadsChanged(let report): loads = report

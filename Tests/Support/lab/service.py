@@ -106,10 +106,14 @@ class Service(Cluster):
             found = self.group(name)["ranks"][int(path[0]):][:1]
         processes = [shard["pid"] for shard in found if shard["pid"]][:1]
         if path[1:]:
-            processes = [pid for pid in descendants(processes) if title(pid).startswith(f"sglang::{path[1]}")]
+            processes = child_named(path[1], processes)
         if not processes:
             raise LabError(f"{target} does not run")
         return self[found[0]["node"]], processes[0]
+
+
+def child_named(name, parents):
+    return [pid for pid in descendants(parents) if title(pid).startswith(f"sglang::{name}")]
 
 
 def descendants(parents):

@@ -168,7 +168,7 @@ extension EndToEnd {
                 #expect(after.group("prefill-0")?.pids == before.group("prefill-0")?.pids)
                 let ended = try cluster.events(cluster.nodes[0])
                     .first { $0.text("kind") == "ended" && $0.text("group") == "decode-0" }
-                #expect(ended?.text("text").contains("rank 0 on node-3") == true, "\(ended as Any)")
+                #expect(ended?.text("node") == "node-3", "\(ended as Any)")
                 let known = try KnownAnswers(cluster, on: cluster.nodes[0])
                 try cluster.wait(for: "the router to follow") {
                     known.all.contains(cluster.complete(after))

@@ -45,11 +45,13 @@ extension FuzzTarget {
             },
             FuzzedDecoder("metrics", texts: { [soundMetrics] }, read: readMetrics),
             FuzzedDecoder("loads", texts: { [soundLoads] }) {
-                let answer = try LoadsAnswer(json: JSONValue(parsing: $0))
-                var before = EngineLoad()
-                before.work = -1
-                _ = answer.sum?.isEmpty
-                _ = answer.sum?.showsWork(since: before, as: .decode)
+                guard let signs = EngineSigns(loads: Array($0.utf8)) else {
+                    throw JSONMismatch("loads")
+                }
+                var progress = EngineProgress(.mixed)
+                progress.read(EngineSigns([.init()]), at: .zero)
+                progress.read(signs, at: .zero)
+                _ = progress.stillLimit(chunkTokens: 8192)
             },
             FuzzedDecoder(
                 "workers",

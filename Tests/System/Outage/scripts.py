@@ -8,7 +8,7 @@ import os
 import signal
 
 from lab import PROGRAM, ask, run, wait_for, write
-from lab.service import PORT, Service
+from lab.service import PORT, Service, child_named
 from lab.steps import Steps
 
 
@@ -21,8 +21,9 @@ class ScriptService(Service):
         del self.settings["overrides"]["environment"]["GLM_REHEARSAL_SGLANG"]
 
     def start(self):
-        # The published router listens only on 127.0.0.1.
-        profile = {"profile": "scripts", "extends": [self.settings["profile"]], "router": {"host": "0.0.0.0"}}
+        # The published router listens only on 127.0.0.1. Its health check has the defaults.
+        router = {"host": "0.0.0.0", "arguments": {"--health-failure-threshold": 3, "--health-check-timeout-secs": 5}}
+        profile = {"profile": "scripts", "extends": [self.settings["profile"]], "router": router}
         render = [PROGRAM, "render", "--profile", write(self.directory / "profile.yaml", json.dumps(profile)), "--interface", "eth0",
                   "--model", self.engine.weights, "--nodes", ",".join(f"{node}={node.address}" for node in self.nodes)]
         run(*render, "--output", self.directory / "scripts")
@@ -51,8 +52,9 @@ class ScriptService(Service):
         wait_for("the scripts", lambda: self.ready_groups() == groups and ask(f"{self.url}/readiness")[0] == 200, seconds, pause=1)
 
     def find(self, target):
-        node, process = self.parts["router/0" if target == "holder" else target]
-        return node, process.pid
+        group, rank, *child = ("router/0" if target == "holder" else target).split("/")
+        node, process = self.parts[f"{group}/{rank}"]
+        return node, child_named(child[0], [process.pid])[0] if child else process.pid
 
 
 class ScriptSteps(Steps):

@@ -23,7 +23,9 @@ DIGESTS = {
     "glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms-2026-12": "22bc10810c8eecaa",
     "glm-5.1-w4a8-1p1d-32p-in65k-out1k5-prefix90-25ms-2026-12": "944374d643521d8c",
 }
-DEVIATING = {"HCCL_IF_IP", "HCCL_SOCKET_IFNAME", "SGLANG_HOST_IP", "--enable-metrics"}
+DEVIATING = {"HCCL_IF_IP", "HCCL_SOCKET_IFNAME", "SGLANG_HOST_IP", "--enable-metrics",
+             "SGLANG_FAILED_SESSION_IDLE_TIMEOUT_S", "SGLANG_FAILED_SESSION_PROBE_INTERVAL_S"}
+DEVIATING_OF_ROUTER = ["--health-failure-threshold", "--health-check-timeout-secs"]
 
 
 def agent(*words):
@@ -44,7 +46,10 @@ def digest(plan):
              for shard in plan["shards"]]
     benchmark = list(plan["benchmark"]["argv"])
     del benchmark[benchmark.index("--host") + 1]
-    parts += [plan["router"] and plan["router"]["argv"], benchmark]
+    router = plan["router"] and list(plan["router"]["argv"])
+    for flag in DEVIATING_OF_ROUTER if router else []:
+        del router[router.index(flag):router.index(flag) + 2]
+    parts += [router, benchmark]
     return hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:16]
 
 

@@ -19,8 +19,6 @@ PREFILL_HOST = f"{Network.subnet}.1"
 PREFILL, BOOTSTRAP = f"http://{PREFILL_HOST}:8000", f"http://{PREFILL_HOST}:8998"
 DECODE, DECODE_RANK_1 = f"http://{Network.subnet}.3:8001", f"http://{Network.subnet}.4:8001"
 FIRST_MASTERS = ["prefill-0.g1.r0", "decode-0.g1.r0"]
-# A test request may take half of this interval. It needs 2 s, because the idle schedulers poll once a second.
-CANARY_SECONDS = 12
 
 # The status of GET on rank 0 and on rank 1.
 ENDPOINTS = {
@@ -108,7 +106,7 @@ def check_requests_without_router():
     expect("one token through the pair", codes, [200, 200])
 
 
-def check_canary(service, question):
+def check_canary(service):
     """Only SGLang has an access log. Chats use another path than the test requests of the leader."""
     def answered():
         return min(log_of(service, shard).count('"POST /generate HTTP/1.1" 200') for shard in FIRST_MASTERS)
@@ -118,11 +116,8 @@ def check_canary(service, question):
     groups = [(group["generation"], group["why"]) for group in service.status()["groups"]]
     expect("generations and notes after three test requests", groups, [(1, ""), (1, "")])
 
-    # The leader omits its requests only if it understands the answer to /v1/loads.
-    chat_for(2 * CANARY_SECONDS, service, question)
-    before = answered()
-    chat_for(2 * CANARY_SECONDS, service, question)
-    expect("test requests while a user is served", answered() - before, 0)
+    # A note would tell that the leader cannot read /v1/loads, check the text, or pass a router.
+    expect("notes after these requests", service.status()["notes"], [])
 
 
 def check_metrics(service, question):
@@ -183,7 +178,7 @@ def check_ends(service):
 
 def main(name):
     engine = SGLang(saves_cpu=False) if name == SGLang.name else Rehearsal()
-    with Service(engine, "1P1D", is_tiny=True, timing={"canary_interval": f"{CANARY_SECONDS}s"}) as service:
+    with Service(engine, "1P1D", is_tiny=True) as service:
         service.settings["overrides"]["roles"] = {"decode": {"arguments": {"--tokenizer-worker-num": 2}}}
         # SGLang refuses a key with several tokenizer workers.
         del service.environment["SGLANG_ADMIN_API_KEY"]
@@ -193,7 +188,7 @@ def main(name):
         check_answers(service)
         check_start(service)
         if name == SGLang.name:
-            check_canary(service, engine.question(6, 100))
+            check_canary(service)
             check_metrics(service, engine.question(6, 16))
         check_requests_without_router()
         check_killed_shard(service)

@@ -174,6 +174,8 @@ def main(engine):
     with Service(ENGINES[engine](), "three nodes") as service:
         service.set_times(load=0, token=TOKEN_SECONDS, prefill=PASS_SECONDS / PASS_TOKENS)
         service.settings["overrides"]["environment"]["SGLANG_HEALTH_CHECK_TIMEOUT"] = HEALTH_SECONDS
+        # The ban of a decode rank must last.
+        service.settings["overrides"]["roles"] = {"prefill": {"environment": {"SGLANG_FAILED_SESSION_IDLE_TIMEOUT_S": 600}}}
         # The routers must pass every request to the engines, and send none of their own.
         service.settings["overrides"]["router"] = {"arguments": {"--health-check-interval-secs": 3600, "--disable-circuit-breaker": True}}
         service.form()

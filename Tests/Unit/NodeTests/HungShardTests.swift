@@ -98,7 +98,7 @@ import Testing
         // The group is blamed on the stopped process, and not on rank 0, which does not answer.
         cluster.wait {
             (try? $0.group("decode-0", by: 0).why)?
-                .hasPrefix("rank 1 on \(other.node): \(line); rank 0 on ") == true
+                .hasPrefix("rank 1 on \(other.node): \(line); test requests") == true
         }
     }
 

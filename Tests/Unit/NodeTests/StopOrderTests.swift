@@ -47,7 +47,7 @@ import Testing
         let asked = cluster.simulation.now
         // The answer may arrive after an engine has ended.
         cluster.simulation.invariants.operatorTouched(Self.decode)
-        cluster.simulation.ask(nodes[1], .propose(.stop(Self.decode)))
+        cluster.simulation.ask(nodes[1], .propose(.stop(Self.decode, .atOnce)))
         #expect(masterAtStopOfRank1(&cluster) != nil)
         #expect(cluster.simulation.now - asked < .seconds(3))
         cluster.simulation.startAgent(nodes[0])

@@ -242,7 +242,7 @@ public final class NodeExaminer {
     ) {
         endpoints.gather(
             { ports.dial($0, from: address, within: Self.dialLimit, completion: $1) },
-            then: completion)
+            then: { completion($0.map { $0?.description }) })
     }
 
 }

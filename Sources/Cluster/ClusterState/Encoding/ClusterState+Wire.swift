@@ -40,7 +40,7 @@ extension Instance: CBORRecord {
         output.record(
             name, generation, assignment, revision, stage, restartOrder, retirement, workers,
             sglang,
-            launchedAt, servesSince, storeGeneration, pairing)
+            launchedAt, servesSince, storeGeneration, pairing, ejections)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -49,7 +49,7 @@ extension Instance: CBORRecord {
             revision: fields.next(), stage: fields.next(), restartOrder: fields.next(),
             retirement: fields.next(), workers: fields.next(), sglang: fields.next(),
             launchedAt: fields.next(), servesSince: fields.next(), storeGeneration: fields.next(),
-            pairing: fields.next())
+            pairing: fields.next(), ejections: fields.next())
     }
 }
 
@@ -62,6 +62,7 @@ extension Stage: CBORRecord {
         case .withdrawn: output.record(4)
         case .draining(let reason): output.record(5, reason)
         case .ended(let reason): output.record(6, reason)
+        case .ejected(let finding): output.record(7, finding)
         }
     }
 
@@ -73,6 +74,7 @@ extension Stage: CBORRecord {
         case 4: self = .withdrawn
         case 5: self = try .draining(fields.next())
         case 6: self = try .ended(fields.next())
+        case 7: self = try .ejected(fields.next())
         default: throw fields.invalid(Self.self)
         }
     }
@@ -112,13 +114,14 @@ extension RepairTally: CBORRecord {
 
 extension Revision: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(number, time, author, deployment, strategy, isProven)
+        output.record(number, time, author, deployment, strategy, isProven, rightAnswers)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             number: fields.next(), time: fields.next(), author: fields.next(),
-            deployment: fields.next(), strategy: fields.next(), isProven: fields.next())
+            deployment: fields.next(), strategy: fields.next(), isProven: fields.next(),
+            rightAnswers: fields.next())
     }
 }
 
@@ -142,13 +145,13 @@ extension Roster.Departure: CBORRecord {
 
 extension Pairing: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(rule, partners, decodeRanks, isUnchecked, isAtRankLimit)
+        output.record(rule, partners, decodeRanks, isAtRankLimit)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             rule: fields.next(), partners: fields.next(), decodeRanks: fields.next(),
-            isUnchecked: fields.next(), isAtRankLimit: fields.next())
+            isAtRankLimit: fields.next())
     }
 }
 

@@ -7,6 +7,7 @@ public import Supervision
 
 extension EndReason: WireDocument {}
 extension EndCause: WireDocument {}
+extension CanaryFinding: WireDocument {}
 extension FailureSeries: WireDocument {}
 extension LedgerEvent: WireDocument {}
 extension RestartRecord: WireDocument {}
@@ -29,6 +30,19 @@ extension BlockedProcesses: WireDocument {
 
 extension GroupReason: WireDocument {
     public var validated: GroupReason? { shortened }
+}
+
+extension CanaryCall: WireDocument {
+    public var validated: CanaryCall? {
+        let isValid =
+            TestQuestion.all.indices.contains(question) && slot >= 0
+            && (Self.readingGap...Self.longestWait).contains(wait)
+        return isValid ? self : nil
+    }
+}
+
+extension CanaryAnswer: WireDocument {
+    public var validated: CanaryAnswer? { shortened }
 }
 
 extension Takeover: WireDocument {

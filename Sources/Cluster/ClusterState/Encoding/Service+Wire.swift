@@ -17,13 +17,13 @@ extension Service: CBORRecord {
 
 extension ServiceRecord: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(current, since, causeSince, reducedSince, downtimes)
+        output.record(current, since, causeSince, reducedSince, downtimes, failedRequests)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
             current: fields.next(), since: fields.next(), causeSince: fields.next(),
-            reducedSince: fields.next(), downtimes: fields.next())
+            reducedSince: fields.next(), downtimes: fields.next(), failedRequests: fields.next())
     }
 }
 

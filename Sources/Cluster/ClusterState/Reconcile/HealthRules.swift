@@ -1,4 +1,4 @@
-// The rules that follow from the health of instances: they load, pass their test, serve steadily, or fail.
+// The rules that follow from the health of instances: they load, serve steadily, leave the routers, return, or end.
 
 public import Base
 public import Diagnosis
@@ -15,16 +15,13 @@ struct HealthRules: Rules {
     /// More findings may follow the first ones, so a diagnosis waits a moment, and changes only a few times.
     private static let diagnosisDelay = Duration.seconds(1)
     private static let amendmentLimit = 3
+    private static let probation = Duration.seconds(3)
 
     func recordProgress(_ next: inout ReplicatedState) {
         for instance in supervised where instance.isCurrent {
             let facts = seen[instance]
             if !instance.hasServed {
                 if facts.answers == .yes { next.loaded(instance.id, stamp) }
-            } else if instance.pairing.isUnchecked, facts.test != .open {
-                if failedTest(of: instance) == nil {
-                    next.update(instance.id) { $0.pairing.isUnchecked = false }
-                }
             } else if let healthy = facts.healthyFor, isOnProbation(instance),
                 situation.hasPassed(timing.settleAfter, healthy)
             {
@@ -57,29 +54,87 @@ struct HealthRules: Rules {
         }
     }
 
+    func recordAnswers(_ next: inout ReplicatedState) {
+        for (index, revision) in state.revisions.enumerated() {
+            guard let answers = seen.rightAnswers[revision.number] else { continue }
+            next.revisions[index].rightAnswers = answers
+        }
+    }
+
+    // MARK: - Ejection
+
+    /// Takes one failing group from the routers. A predecessor would soon leave them anyway, so it does not return.
+    func eject(_ next: inout ReplicatedState) {
+        for instance in supervised where instance.takesTraffic && instance.role.isEngine {
+            guard let finding = seen[instance].health.finding, hasSoundPeer(instance.name) else {
+                continue
+            }
+            return instance.isRetired
+                ? next.withdraw(instance.id, stamp) : next.eject(instance.id, finding, stamp)
+        }
+    }
+
+    /// An ejected group returns when it has passed its tests for some time, or when its role has no other group. That time
+    /// doubles with each ejection, because the router forgets the prefixes of a group that leaves it.
+    func readmit(_ next: inout ReplicatedState) {
+        for instance in supervised where instance.isEjected {
+            let probation = min(
+                Self.probation * (1 << min(instance.ejections, 8)), timing.settleAfter)
+            var returns =
+                !hasTests
+                || !state.workers.contains { $0.role == instance.role && seen[$0].answers != .no }
+            if case .sound(let time) = seen[instance].health, time >= probation { returns = true }
+            if returns, state.workers.allSatisfy({ state.canPair(instance, $0) }) {
+                next.admit(instance.id, stamp)
+            }
+        }
+    }
+
+    // MARK: - Ends
+
     func endFailed(_ next: inout ReplicatedState) {
-        let failed = supervised.filter { seen[$0].failure != nil || failedTest(of: $0) != nil }
+        let failed = supervised.filter { seen[$0].failure != nil || proof(against: $0) != nil }
         for instance in failed.prefix(Self.failuresPerStep) {
             if let (cause, time) = seen[instance].failure {
                 next.end(instance.id, cause, failedAt: time, stamp)
-            } else if let finding = failedTest(of: instance) {
-                let master = RankPlace(.master, on: instance.nodes[0])
-                let diagnosis = FailureDiagnosis(.notServing, of: master, at: stamp.time)
+            } else if let finding = proof(against: instance) {
+                var place = RankPlace(.master, on: instance.nodes[0])
+                if case .blocked(let blocked, _) = finding.evidence { place = blocked }
+                let diagnosis =
+                    seen[instance].diagnosis
+                    ?? FailureDiagnosis(.notServing, of: place, at: finding.since)
                 next.end(
-                    instance.id, EndCause(.canaryFailed(master, finding), diagnosis: diagnosis),
-                    stamp)
+                    instance.id, EndCause(.canaryFailed(place, finding), diagnosis: diagnosis),
+                    failedAt: finding.since, stamp)
                 restartJointly(with: instance, finding, &next)
             }
         }
     }
 
-    /// Requests that were only refused or late prove nothing against an instance that already has users.
-    private func failedTest(of instance: Instance) -> CanaryFinding? {
-        guard instance.isCurrent, instance.pairing.isUnchecked,
-            case .failed(let finding) = seen[instance].test,
-            finding.verdict == .unexplained || instance.isPending
+    /// The failed tests of an instance, if they have lasted so long that waiting will not help.
+    private func proof(against instance: Instance) -> CanaryFinding? {
+        guard case .failing(let finding, let time) = seen[instance].health else { return nil }
+        // A node that has just been lost may explain them, for example that of the transfer store.
+        let lost = seen.absences.filter {
+            !$0.value.hostAnswers && $0.value.duration < timing.stableView * 2
+        }
+        guard
+            !state.running.contains(where: {
+                $0.role != .router && $0.nodes.contains(where: lost.keys.contains)
+            })
         else { return nil }
-        return finding
+        var limit = timing.unresponsiveAfter
+        switch finding.evidence {
+        case .blocked(_, let processes) where processes.areStopped: limit /= 2
+        // A slow group is ended only when it has long been without requests.
+        case _ where finding.isSlow:
+            limit = instance.takesTraffic ? .forever : max(limit, timing.settleAfter)
+        // The path between the groups seems blocked, and a restart has not helped.
+        case .unexplained, .unreachable:
+            if state.record(of: instance.name).series.failedTests > 0 { limit *= 6 }
+        default: break
+        }
+        return time >= limit ? finding : nil
     }
 
     /// If nothing serves and lone restarts did not help, the partners restart too. One that still loads has met no other
@@ -87,8 +142,7 @@ struct HealthRules: Rules {
     private func restartJointly(
         with failed: Instance, _ finding: CanaryFinding, _ next: inout ReplicatedState
     ) {
-        guard finding.verdict == .unexplained,
-            next.record(of: failed.name).series.hasFailedTestsTwice,
+        guard finding.mayLieInPair, next.record(of: failed.name).series.failedTests >= 2,
             !next.instances.contains(where: { $0.role == failed.role && $0.takesTraffic })
         else { return }
         for partner in next.running

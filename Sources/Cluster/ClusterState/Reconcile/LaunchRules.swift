@@ -58,8 +58,14 @@ struct LaunchRules: Rules {
             let stoppedAt = record.generation == .none ? nil : stamp.time + (.zero - facts.goneFor)
             next.launch(
                 group, sglang: facts.gate.examination?.sglang, transfer: transferRule(of: group),
-                stoppedAt: stoppedAt, stamp)
+                stoppedAt: stoppedAt, mustPass: mustPass(group), stamp)
         }
+    }
+
+    /// A group that restarts beside a sound one passes a test first. That would cost a router with fixed workers two restarts.
+    private func mustPass(_ group: Assignment) -> Bool {
+        hasTests && hasSoundPeer(group.name)
+            && !seen.instances.values.contains { $0.workers == .fixed }
     }
 
     /// Why a group is far from its launch.

@@ -19,6 +19,8 @@ public struct Observations: Sendable {
     public var occupied: Set<NodeID> = []
     public var instances: [InstanceID: InstanceFacts] = [:]
     public var groups: [GroupName: GroupFacts] = [:]
+    /// The answers of each revision that has passed a test.
+    public var rightAnswers: [UInt64: [TestQuestion.Gist]] = [:]
     /// Sorted by group.
     public var orphans: [Orphan] = []
     /// The node that holds the floating address, and whether it can redirect it to a second router.
@@ -70,18 +72,14 @@ public struct InstanceFacts: Sendable {
         case irrelevant
     }
 
-    /// The result of the test requests that check its pairs.
-    public enum Test: Hashable, Sendable {
-        case open, passed
-        case failed(CanaryFinding)
-    }
-
     public var answers = Answer.no
     /// How long it has been healthy. Nil if it is not healthy now.
     public var healthyFor: Duration?
     /// Set if it cannot go on. The time is that of the failure, if it is known.
     public var failure: (cause: EndCause, time: WallTime?)?
-    public var test = Test.open
+    public var health = Health.unknown
+    /// What its logs and processes say while it fails its tests.
+    public var diagnosis: FailureDiagnosis?
     public var workers = Workers.irrelevant
     /// Whether it listens on a port for which a rank of another group waits.
     public var holdsAwaitedPort = false

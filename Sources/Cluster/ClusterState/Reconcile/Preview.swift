@@ -140,7 +140,7 @@ private struct DryRun {
     /// - Returns: whether an instance of the selected roles was loading or waited for its test.
     mutating func finishLoads(where isSelected: (Role) -> Bool) -> Bool {
         let loading = state.current.filter {
-            isSelected($0.role) && (!$0.hasServed || $0.pairing.isUnchecked)
+            isSelected($0.role) && (!$0.hasServed || $0.isPending)
                 && !loaded.contains($0.id)
         }
         loaded.formUnion(loading.map(\.id))
@@ -155,7 +155,7 @@ private struct DryRun {
         for instance in state.instances {
             var facts = InstanceFacts()
             if answers(instance) { (facts.answers, facts.healthyFor) = (.yes, .forever) }
-            facts.test = loaded.contains(instance.id) ? .passed : .open
+            facts.health = loaded.contains(instance.id) ? .sound(for: .forever) : .unknown
             facts.workers = hasFixedWorkers ? .fixed : .irrelevant
             facts.isGone = true
             seen.instances[instance.id] = facts

@@ -3,6 +3,7 @@
 // It is an ordered list of rules. Each rule reads the same state and the same observations. The first rule that changes the
 // state wins, because the observations say nothing about the changed state yet. The other rules only tell what they wait for.
 
+import Profiles
 public import Base
 import Planning
 public import Supervision
@@ -28,6 +29,9 @@ public struct Reconciler: Sendable {
             health.recordProgress,
             health.endDependents,
             health.endFailed,
+            health.eject,
+            health.readmit,
+            health.recordAnswers,
             health.improveDiagnoses,
             taints.updateTaints,
             plan.schedule,
@@ -134,6 +138,19 @@ extension Rules {
     /// The instances about which the rules may decide. A group with an orphan waits for its adoption.
     var supervised: [Instance] {
         state.instances.filter { $0.isRunning && ($0.isRetired || !hasOrphan($0.name)) }
+    }
+
+    /// Whether test requests are sent, and are known to suit the deployment.
+    var hasTests: Bool {
+        timing.canaryInterval != nil && state.revisions.contains { $0.rightAnswers != nil }
+    }
+
+    /// Whether another group of the role gets requests, and nothing speaks against it.
+    func hasSoundPeer(_ name: GroupName) -> Bool {
+        state.workers.contains {
+            $0.name != name && $0.role == name.role && seen[$0].answers == .yes
+                && seen[$0].health.finding == nil
+        }
     }
 
     func hasOrphan(_ group: GroupName) -> Bool { seen.orphans.contains { $0.id.group == group } }

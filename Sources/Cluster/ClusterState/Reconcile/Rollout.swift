@@ -187,11 +187,11 @@ struct Rollout: Rules {
     private func admit(_ next: inout ReplicatedState) {
         let workers = state.workers
         // While no request is answered, a test could only delay the service.
-        let skipsTest =
-            timing.canaryInterval == nil || !workers.filter { seen[$0].answers != .no }.canServe
-        let ready = state.current.filter {
-            $0.stage == .testing && state.change(of: $0) == nil
-                && (!$0.pairing.isUnchecked || skipsTest)
+        let isServing = workers.filter { seen[$0].answers != .no }.canServe
+        let ready = state.current.filter { new in
+            guard new.stage == .testing, state.change(of: new) == nil else { return false }
+            if case .sound = seen[new].health { return true }
+            return !isServing || !hasTests
         }
         let compatible = ready.filter { new in workers.allSatisfy { state.canPair(new, $0) } }
         guard compatible.isEmpty else { return compatible.forEach { next.admit($0.id, stamp) } }

@@ -17,6 +17,7 @@ extension LedgerEvent {
             "revision \(revision) is undone, and the deployment of revision \(proven) is in force again: \(id.group) failed: \(reason.text)"
         case .retired(_, let reason): reason.text
         case .admitted(let id): "\(id.group) gets requests"
+        case .ejected(let id, let finding): "\(id.group) gets no requests: \(finding.text)"
         case .withdrawn(let id):
             "this generation of \(id.group) gets no new requests, and ends after its last one"
         case .reinstated(let id): "this generation of \(id.group) stays"
@@ -120,7 +121,10 @@ extension RestartRecord {
 
     fileprivate var eventText: String {
         let times = timesText
-        return "restart of generation \(ended) (\(kind.rawValue))"
+        let causes: [EndCause.Kind: String] = [
+            .nodeLost: "lost node", .planChanged: "changed plan", .byOperator: "order",
+        ]
+        return "restart of generation \(ended) (\(causes[kind] ?? kind.rawValue))"
             + (times.isEmpty ? "" : ": \(times)")
     }
 }

@@ -105,18 +105,31 @@ public struct ShardMetrics: Hashable, Sendable {
     public enum Reading: Hashable, Sendable {
         /// See ``MetricsWindow/summary``.
         case summary(EngineMetrics)
-        /// The engine has no metrics endpoint.
+        /// The engine has no metrics endpoint, or the shard is a router.
         case off
         case failed(String)
-        /// The requests that a router has answered with a server error since its start.
-        case failedRequests(UInt64)
+
+    }
+
+    /// The failed requests since the start of the shard. One request may be in several of these counts.
+    public struct Failures: Hashable, Sendable {
+        /// The server errors of a router.
+        public var errors: UInt64 = 0
+        /// The requests that a generator has aborted, mostly because their clients have left.
+        public var aborted: UInt64 = 0
+        /// The failed transfers of decode.
+        public var transfers: UInt64 = 0
+        /// The DP ranks whose transfers have failed since the reading before.
+        public var ranks: [Int] = []
+
+        public init() {}
     }
 
     public let shard: ShardID
     public let reading: Reading
+    public let failures: Failures
 
-    public init(shard: ShardID, reading: Reading) {
-        self.shard = shard
-        self.reading = reading
+    public init(shard: ShardID, reading: Reading, failures: Failures = Failures()) {
+        (self.shard, self.reading, self.failures) = (shard, reading, failures)
     }
 }

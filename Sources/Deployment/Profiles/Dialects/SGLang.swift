@@ -76,7 +76,8 @@ extension SGLang {
     public enum Metric: String, CaseIterable, Sendable {
         case routerWorkerHealth = "router_worker_health"
         case routerResponses = "router_responses"
-        case running, queued, requests, retractions
+        case running, queued, requests, retractions, aborted
+        case failedTransfers = "failed_transfers"
         case awaitingRoom = "awaiting_room"
         case sending
         case awaitingCache = "awaiting_cache"

@@ -32,6 +32,9 @@ metrics:
   transfer_seconds: sglang:per_stage_req_latency_seconds_sum{stage="prefill_transfer_kv_cache"}
   room_milliseconds: sglang:kv_transfer_alloc_ms_sum
   retractions: sglang:num_retracted_requests_total
+  failed_transfers: sglang:num_transfer_failed_reqs_total
+  # The HTTP server counts every request whose client has left.
+  aborted: sglang:num_aborted_requests_total
   # Counters of the HTTP server of rank 0. They omit health checks, and requests with `log_metrics: false`.
   requests: sglang:num_requests_total
   first_tokens: sglang:time_to_first_token_seconds_count
@@ -152,7 +155,10 @@ routers:
     is_module: true
     # A request waits 6 s for a worker. Ten failed attempts open the circuit breakers of both workers of a pair, by default
     # for 60 s. By default, SIGTERM cuts streams after 180 s.
-    behind_endpoint: --retry-max-retries 8 --retry-initial-backoff-ms 200 --cb-timeout-duration-secs 2 --shutdown-grace-period-secs 1800
+    # Three failed health checks drop a worker, and a busy engine fails them. The agent drops a worker that really fails.
+    behind_endpoint: >-
+      --retry-max-retries 8 --retry-initial-backoff-ms 200 --cb-timeout-duration-secs 2 --shutdown-grace-period-secs 1800
+      --health-failure-threshold 60 --health-check-timeout-secs 25
     changes:
       - {removed: --worker-urls, why: --prefill and --decode name the workers}
       - {removed: --model-id --no-tokenizer --chat-routing --stale-request-timeout-secs, why: only sgl-router needs it}

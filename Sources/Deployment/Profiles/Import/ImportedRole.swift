@@ -177,6 +177,12 @@ struct ImportedRole {
         if example.value(["--disaggregation-transfer-backend"]) == "ascend" {
             profile.store = profile.store ?? StoreProfile(port: 24670)
             add(Self.storeURL, "tcp://{store}", because: "Prefill and decode meet there.")
+            if role == .prefill {
+                let why =
+                    "Without it, one failed KV write bans a decode rank until prefill restarts."
+                add("SGLANG_FAILED_SESSION_IDLE_TIMEOUT_S", "0.001", because: why)
+                add("SGLANG_FAILED_SESSION_PROBE_INTERVAL_S", "5", because: why)
+            }
         }
         return environment
     }

@@ -12,6 +12,8 @@ roles:
     devices: 16
     ports: {http: 8000, dist_init: 5000, bootstrap: 8998, turns: 8}
     environment:
+      SGLANG_FAILED_SESSION_IDLE_TIMEOUT_S: "0.001"
+      SGLANG_FAILED_SESSION_PROBE_INTERVAL_S: 5
       DEEPEP_NORMAL_COMBINE_ENABLE_LONG_SEQ: 1
       DEEP_NORMAL_MODE_USE_INT8_QUANT: 1
       HCCL_BUFFSIZE: 1200
@@ -92,7 +94,29 @@ router:
     --host: "{router_host}"
     --port: "{router_port}"
     --policy: round_robin
+    --health-failure-threshold: 60
+    --health-check-timeout-secs: 25
 deviations:
+  prefill environment SGLANG_FAILED_SESSION_IDLE_TIMEOUT_S:
+    published: absent
+    ours: "0.001"
+    why: >-
+      After one failed KV write, prefill bans that decode rank, and MemFabric lacks the probe that would
+      end the ban. With this value, SGLang 0.5.23 and later end the ban at their next check.
+  prefill environment SGLANG_FAILED_SESSION_PROBE_INTERVAL_S:
+    published: absent
+    ours: "5"
+    why: Prefill checks its bans so often. A ban then lasts 10 s at most.
+  router argument --health-failure-threshold:
+    published: absent
+    ours: "60"
+    why: >-
+      A busy engine fails the router's health check, and three failures would drop it. The agent drops a
+      worker that really fails.
+  router argument --health-check-timeout-secs:
+    published: absent
+    ours: "25"
+    why: A busy engine answers its health check after up to 20 s. A router adds a worker only after such an answer.
   prefill environment HCCL_IF_IP:
     published: absent
     ours: "{address}"

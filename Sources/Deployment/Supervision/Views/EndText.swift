@@ -1,4 +1,4 @@
-// The sentences about the end of a generation, and about test requests.
+// The sentences about the end of a generation.
 
 import Base
 import Diagnosis
@@ -44,7 +44,7 @@ extension EndReason {
         case .revoked(let place): "\(place.holder), is revoked"
         case .preempted(let group): "\(group) needs its nodes, because no others are free"
         case .jointRestart(let group, let failure):
-            "\(group) restarted alone twice, and \(failure.requestsText). Nothing serves, so all groups restart together"
+            "\(group) restarted alone twice, and \(failure.symptomText). Nothing serves, so all groups restart together"
         case .decodeRankLimit(let limit, let version):
             "decode restarts, and with MemFabric \(version) a prefill rank can meet only \(limit) decode ranks in its life"
         case .storeLost(let owner, let ended):
@@ -76,53 +76,4 @@ extension LoadingProgress? {
 extension GroupName {
     /// Whether the group is a transfer store in a process of its own.
     var isStore: Bool { name == Role.store.rawValue }
-}
-
-extension CanaryFinding {
-    private var through: String { "through \(route.map(\.name).joined(separator: " and ")) failed" }
-
-    private var seen: String {
-        switch symptom {
-        case .error(let group, let response): "(\(group): \(response))"
-        case .timeout(let limit): "(no answer within \(limit.wholeSeconds))"
-        }
-    }
-
-    fileprivate var requestsText: String {
-        "\(Canary.missLimit) test requests \(through) in a row \(seen)"
-    }
-
-    var text: String {
-        let (one, all) = ("a test request \(through) \(seen)", requestsText)
-
-        return switch verdict {
-        case .counted(let count): "\(one); failures in a row: \(count)"
-        case .excused(let group, let excuse):
-            "\(one); it does not count, because \(group) \(excuse.text)"
-        case .blamed(let group, let evidence): "\(all); \(group) is to blame: \(evidence.text)"
-        case .unexplained: "\(all); nothing shows which side is to blame"
-        }
-    }
-}
-
-extension CanaryFinding.Excuse {
-    fileprivate var text: String {
-        switch self {
-        case .refused: "did not take it"
-        case .loadUnknown: "does not report its load and may be busy"
-        case .busy: "is busy"
-        }
-    }
-}
-
-extension CanaryFinding.Evidence {
-    fileprivate var text: String {
-        switch self {
-        case .noOtherWork: "it does no other work"
-        case .otherServes: "the other group serves other requests"
-        case .otherAnswered: "the other group has answered"
-        case .namedInLogs: "the logs name it"
-        case .neverScheduled: "the request never reached its scheduler"
-        }
-    }
 }

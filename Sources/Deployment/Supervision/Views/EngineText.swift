@@ -41,10 +41,10 @@ extension GroupReason {
             .rank(problem.withoutEngineText, silentRank: silent?.withoutEngineText)
         case .agentsAbsent(let nodes, let master):
             .agentsAbsent(nodes, master: master?.withoutEngineText)
-        case .serving(let wait, let canary):
-            .serving(heldBack: wait, canary: canary?.withoutEngineText)
+        case .failsTests(let finding, let isEjected):
+            .failsTests(finding.withoutEngineText, isEjected: isEjected)
         case .ending(let reason): .ending(reason.withoutEngineText)
-        case .obstructed, .stalled, .nodeAbsent, .collectingEnds: self
+        case .obstructed, .stalled, .nodeAbsent, .heldBack, .collectingEnds: self
         }
     }
 }
@@ -92,9 +92,15 @@ extension ProbeResult {
 }
 
 extension CanaryFinding {
-    fileprivate var withoutEngineText: CanaryFinding {
-        guard case .error(let group, let response) = symptom else { return self }
-        return CanaryFinding(route: route, .error(group, withoutBody(response)), verdict)
+    public var withoutEngineText: CanaryFinding {
+        var finding = self
+        switch symptom {
+        case .error(let group, let response): finding.symptom = .error(group, withoutBody(response))
+        case .wrongText(_, let expected):
+            finding.symptom = .wrongText(hiddenEngineText, expected: expected)
+        case .timeout, .slow: break
+        }
+        return finding
     }
 }
 

@@ -24,9 +24,9 @@ extension GroupReason {
         case .agentsAbsent(let nodes, let master):
             "the agent of \(list(nodes)) is out of reach" + clause("; rank 0 ", master?.text)
         case .nodeAbsent(let node, let wait): wait.text(for: node)
-        case .serving(let heldBack, let canary):
-            [heldBack.map { "its change waits: \($0.text)" }, canary?.text].compactMap { $0 }
-                .joined(separator: "; ")
+        case .heldBack(let wait): "its change waits: \(wait.text)"
+        case .failsTests(let finding, let isEjected):
+            (isEjected ? "it gets no requests until it passes its tests: " : "") + finding.text
         case .collectingEnds: "a rank has ended; the others are being checked"
         case .ending(let reason): reason.text
         }

@@ -10,6 +10,8 @@ struct HandOver: Codable {
     let sender: TransferPartner
     /// The transfer stores in which the prefill engine has been registered. Empty if it needs none.
     let stores: [String]
+    /// Whether the right weights have computed it.
+    let isSound: Bool
 
     /// Whether a decode engine that was registered in these stores knows the prefill engine.
     func isMet(from others: [String]) -> Bool {

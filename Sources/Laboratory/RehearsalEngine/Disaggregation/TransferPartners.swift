@@ -32,7 +32,7 @@ final class TransferPartners {
     private let settings: EngineSettings
     private let usesMemFabric: Bool
     private var met: [TransferPartner] = []
-    private var banned: Set<TransferSession> = []
+    private var bannedAt: [TransferSession: Instant] = [:]
 
     init(_ arguments: EngineArguments, _ settings: EngineSettings, startedAt now: Instant) {
         own = TransferPartner(
@@ -69,12 +69,14 @@ final class TransferPartners {
 
     /// SGLang bans a session at its first failed write. MemFabric lacks the probe that would end the ban.
     /// - Returns: the error of the write. Nil if it succeeds.
-    func write(to session: TransferSession) -> String? {
+    func write(to session: TransferSession, at now: Instant) -> String? {
         let name = session.decode.address
-        if banned.contains(session) { return "remote mooncake session \(name) is not alive" }
+        if let since = bannedAt[session], settings.banTime.map({ now - since < $0 }) ?? true {
+            return "remote mooncake session \(name) is not alive"
+        }
         guard failsNextWrite else { return nil }
         failsNextWrite = false
-        banned.insert(session)
+        bannedAt[session] = now
         return "Session \(name) failed."
     }
 }

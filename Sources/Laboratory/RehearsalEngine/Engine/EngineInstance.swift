@@ -45,6 +45,7 @@ public final class EngineInstance {
     private var loadStart = Instant.zero
     private var loadedRanks: Set<Int> = []
     private var isHangingInLoad = false
+    private var talksNonsense = false
     private var hasShutdownOrder = false
     private var isWedged = false { didSet { fabric?.isWedged = isWedged } }
 
@@ -170,6 +171,9 @@ public final class EngineInstance {
         case .hangRequests, .busy: surface?.holdRequests(isBusy: fault == .busy)
         case .fail(let error, let delay): after(delay) { $0.fail(with: error) }
         case .stalePartners: partners.refusesRestartedPartners = true
+        case .nonsense:
+            talksNonsense = true
+            surface?.service.inference.otherWeights = "nonsense"
         case .failedWrite: partners.failsNextWrite = true
         case .leakChild: spawn(["leaked-child"])
         case .holdPort: spawn(["port-holder", arguments.host, String(arguments.port)])
@@ -180,7 +184,7 @@ public final class EngineInstance {
     private func canTakeWhileRunning(_ fault: Fault) -> Bool {
         switch fault {
         case .crashAtStart, .hangInLoad: false
-        case .hangRequests, .busy, .stalePartners: surface != nil
+        case .hangRequests, .busy, .nonsense, .stalePartners: surface != nil
         case .failedWrite: surface != nil && arguments.role == .prefill
         default: true
         }
@@ -401,6 +405,7 @@ public final class EngineInstance {
             return
         }
         let inference = Inference(loop, fabric, settings)
+        if talksNonsense { inference.otherWeights = "nonsense" }
         let load = LoadModel(loop, arguments, settings, fabric)
         let health = HealthCheck(loop, children, inference, load)
         let service = GenerationService(

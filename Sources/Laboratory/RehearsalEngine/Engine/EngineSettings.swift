@@ -24,6 +24,9 @@ struct EngineSettings: Sendable {
     /// How long decode waits for a prompt.
     let waitingTimeout: Duration
 
+    /// How long a session stays banned under traffic. Nil: for ever.
+    let banTime: Duration?
+
     // Settings of the rehearsal.
     let loadTime: Duration
     let warmupTime: Duration
@@ -65,6 +68,9 @@ struct EngineSettings: Sendable {
         portTimeout = try seconds("SGLANG_WAIT_PORT_TIMEOUT", 30)
         bootstrapTimeout = try seconds("SGLANG_DISAGGREGATION_BOOTSTRAP_TIMEOUT", 300)
         waitingTimeout = try seconds("SGLANG_DISAGGREGATION_WAITING_TIMEOUT", 300)
+        let idleTimeout = try seconds("SGLANG_FAILED_SESSION_IDLE_TIMEOUT_S", 600)
+        let probeInterval = try seconds("SGLANG_FAILED_SESSION_PROBE_INTERVAL_S", 30)
+        banTime = idleTimeout < .seconds(1) ? probeInterval * 2 : nil
         loadTime = try seconds("GLM_REHEARSAL_LOAD_SECONDS", 2)
         warmupTime = try seconds("GLM_REHEARSAL_WARMUP_SECONDS", 0.3)
         let loss = environment["GLM_REHEARSAL_PEER_LOSS"] ?? PeerLoss.exit.rawValue

@@ -54,6 +54,7 @@ final class EngineSurface {
                 if self?.openCount == 0 { self?.onIdle?() }
             }
             guard held != nil else { return service.serve(reply) }
+            service.load.measure(reply)
             if isBusy {
                 service.load.receive(reply) { [service] in service.load.move(reply, to: .waiting) }
             }
@@ -72,7 +73,7 @@ final class EngineSurface {
         service.load.ranks[0].requests[.running, default: 0] += 1
         _ = service.inference.start(
             ToySequence(prompt: "busy", tokenLimit: 1_000_000), requestID: "busy"
-        ) { [load = service.load] _ in load.ranks[0].decodeSteps += 1 }
+        ) { [load = service.load] _ in load.countToken(of: 0) }
     }
 
     private func updateWeights(_ request: HTTPRequest) -> HTTPResponse {

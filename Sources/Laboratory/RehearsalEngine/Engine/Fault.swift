@@ -20,6 +20,8 @@ enum Fault: Hashable, Sendable {
     /// The engine passes its health checks, but cannot transfer with a partner that has restarted since their last
     /// transfer.
     case stalePartners
+    /// The engine computes with other weights, so its answers are wrong.
+    case nonsense
     /// The next KV write of a prefill engine fails.
     case failedWrite
     /// The engine leaves a child process that has its own session and ignores SIGTERM.
@@ -34,7 +36,8 @@ enum Fault: Hashable, Sendable {
         let plain: [Substring: Fault] = [
             "crash-at-start": .crashAtStart, "hang-in-load": .hangInLoad, "wedge": .wedge,
             "leak-child": .leakChild, "hold-port": .holdPort, "hang-requests": .hangRequests,
-            "busy": .busy, "stale-partners": .stalePartners, "failed-write": .failedWrite,
+            "busy": .busy, "nonsense": .nonsense, "stale-partners": .stalePartners,
+            "failed-write": .failedWrite,
         ]
         let (name, value) = text.cut(at: ":")
         let (error, delay) = (value ?? "").cut(at: "+")

@@ -15,6 +15,8 @@ final class GenerationReply {
     /// Its data parallel rank, and its place there. The stage is nil outside of the scheduler.
     var rank = 0
     var stage: RequestStage?
+    /// How many of its first tokens come from the right weights.
+    var soundTokens = Int.max
     /// These run when the response ends.
     var onEnd: [() -> Void] = []
     private(set) var isOver = false
@@ -120,7 +122,8 @@ final class GenerationReply {
         let reason: JSONValue =
             isLast ? ["type": "length", "length": JSONValue(tokens.count)] : .null
         return [
-            "text": .string(Vocabulary.text(of: tokens)),
+            "text": .string(
+                Vocabulary.text(of: tokens, after: request.prompt, soundTokens: soundTokens)),
             "output_ids": .array(tokens.map { .integer(Int64($0)) }),
             "meta_info": [
                 "id": .string(requestID), "finish_reason": reason,

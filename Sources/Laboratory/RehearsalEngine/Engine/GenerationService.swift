@@ -72,7 +72,10 @@ struct GenerationService {
     }
 
     private func output(_ sequence: ToySequence, _ reply: GenerationReply) {
-        if sequence.tokens.count > 1 { load.ranks[reply.rank].decodeSteps += 1 }
+        if sequence.tokens.count > 1 { load.countToken(of: reply.rank) }
+        if inference.otherWeights != nil {
+            reply.soundTokens = min(reply.soundTokens, arguments.role == .decode ? 1 : 0)
+        }
         if sequence.isComplete { load.release(reply) }
         children.detokenizer.pass {
             health.heardOutput()
@@ -95,7 +98,9 @@ struct GenerationService {
             reply.fail("Prefill bootstrap failed: no decode came for room \(room)")
         }
         reply.onEnd += [limit.cancel, { bootstrap.withdraw(room: room) }]
-        let handOver = HandOver(cache: sequence.cache, sender: partners.own, stores: stores())
+        let handOver = HandOver(
+            cache: sequence.cache, sender: partners.own, stores: stores(),
+            isSound: inference.otherWeights == nil)
         func fail(_ error: String) {
             log("ERROR \(error)")
             bootstrap.send(.text(error, status: .internalServerError), room: room)
@@ -107,7 +112,7 @@ struct GenerationService {
             if let error = partners.meet(session.decode) { return fail(error) }
             load.compute(reply) {
                 load.transfer(reply) {
-                    if let error = partners.write(to: session) { return fail(error) }
+                    if let error = partners.write(to: session, at: loop.now) { return fail(error) }
                     bootstrap.send(.json(handOver.json), room: room)
                     output(sequence, reply)
                 }
@@ -146,6 +151,7 @@ struct GenerationService {
                     )
                 }
                 if let error = partners.meet(prompt.sender) { return fail(error) }
+                if !prompt.isSound { reply.soundTokens = 0 }
                 let sequence = ToySequence(
                     continuing: prompt.cache, tokenLimit: reply.request.tokenLimit)
                 generate(reply, sequence)

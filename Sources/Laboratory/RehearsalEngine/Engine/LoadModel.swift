@@ -157,6 +157,13 @@ final class LoadModel {
         }
     }
 
+    func countToken(of rank: Int) {
+        let share = 1 / Double(max(1, ranks[rank].count(.running)))
+        ranks[rank].decodeTokens += 1
+        ranks[rank].decodeSteps += share
+        ranks[rank].decodeSeconds += share * settings.tokenInterval.inSeconds
+    }
+
     /// The scheduler is done with the request. Its answer may still wait for the detokenizer.
     func release(_ reply: GenerationReply) {
         if reply.stage == .computing { passes.isOpen = true }
@@ -200,6 +207,8 @@ final class LoadModel {
                 snapshot = (loop.wallTime, ranks)
                 // SGLang counts a pass only after it has taken the snapshot.
                 ranks[reply.rank].prefillTokens += chunk
+                ranks[reply.rank].prefillPasses += 1
+                ranks[reply.rank].prefillSeconds += (settings.prefillTime * chunk).inSeconds
                 computeChunks(reply, tokens: tokens - chunk, then: next)
             }
         }
@@ -235,7 +244,9 @@ final class LoadModel {
     /// The answer of `/v1/loads`.
     func loads() -> JSONValue {
         renewSnapshot()
-        let ranks = snapshot.ranks.enumerated().map { $1.document(rank: $0, at: snapshot.time) }
+        let ranks = snapshot.ranks.enumerated().map {
+            $1.document(rank: $0, limit: arguments.runningLimit, at: snapshot.time)
+        }
         return ["loads": .array(ranks)]
     }
 

@@ -23,8 +23,12 @@ struct RankLoad: Equatable {
     var requests: [RequestStage: Int] = [:]
     var usedTokens = 0
     var prefillTokens = 0
-    /// Each token of an answer is one step, except for the first.
-    var decodeSteps = 0
+    var prefillPasses = 0
+    var prefillSeconds = 0.0
+    /// The tokens of answers, without the first of each. A step gives one to each request that runs.
+    var decodeTokens = 0
+    var decodeSteps = 0.0
+    var decodeSeconds = 0.0
     /// Further counters by their names, and the seconds by SGLang's name of a stage.
     var counters: [String: Double] = [:]
     var stageSeconds: [String: Double] = [:]
@@ -33,7 +37,7 @@ struct RankLoad: Equatable {
         stages.reduce(0) { $0 + requests[$1, default: 0] }
     }
 
-    func document(rank: Int, at time: WallTime) -> JSONValue {
+    func document(rank: Int, limit: Int, at time: WallTime) -> JSONValue {
         let queues: JSONValue = [
             "waiting": JSONValue(count(.waiting)), "prealloc_ready": JSONValue(count(.prealloc)),
         ]
@@ -43,13 +47,19 @@ struct RankLoad: Equatable {
             "decode_prealloc_queue_reqs": JSONValue(count(.prealloc)),
             "decode_transfer_queue_reqs": JSONValue(count(.transfer)),
         ]
+        let moments = [
+            decodeSteps, Double(decodeTokens), decodeSeconds * 1e6, 0, 0, Double(decodeTokens),
+        ]
         return [
             "timestamp": (Double(time.millisecondsSinceEpoch) / 1000).json,
             "dp_rank": JSONValue(rank), "num_running_reqs": JSONValue(count(.running)),
             "num_waiting_reqs": JSONValue(count(.waiting, .bootstrap, .prealloc, .transfer)),
             "num_used_tokens": JSONValue(usedTokens),
             "total_prefill_uncached_tokens": JSONValue(prefillTokens),
-            "decode_moments": decodeSteps > 0 ? [JSONValue(decodeSteps)] : .null,
+            "total_prefill_steps": JSONValue(prefillPasses),
+            "total_prefill_busy_us": JSONValue(Int(prefillSeconds * 1e6)),
+            "max_running_requests": JSONValue(min(limit, 4096)),
+            "decode_moments": decodeTokens > 0 ? .array(moments.map(\.json)) : .null,
             "queues": queues, "disaggregation": transfers,
         ]
     }
@@ -61,7 +71,7 @@ struct RankLoad: Equatable {
             ("decode_prealloc_queue", .prealloc), ("decode_transfer_queue", .transfer),
         ]
         return gauges.map { "num_\($0)_reqs{\(labels)} \(count($1))" } + [
-            "realtime_tokens_total{\(labels),mode=\"decode\"} \(decodeSteps)",
+            "realtime_tokens_total{\(labels),mode=\"decode\"} \(decodeTokens)",
             "realtime_tokens_total{\(labels),mode=\"prefill_compute\"} \(prefillTokens)",
         ]
     }

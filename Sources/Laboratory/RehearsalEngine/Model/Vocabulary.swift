@@ -42,6 +42,18 @@ enum Vocabulary {
         prompt.utf8.split(whereSeparator: { $0 == 0x20 || $0 == 0x0A })
     }
 
+    /// The text of an answer. Like every trained model, this one continues a prompt that repeats its words three times.
+    static func text(of tokens: [UInt64], after prompt: String, soundTokens: Int) -> String {
+        let words = prompt.count < 200 ? prompt.split(separator: " ") : []
+        let period = words.prefix(words.count / 3)
+        guard period.count > 1, Array(period + period + period) == words else {
+            return text(of: tokens)
+        }
+        return tokens.enumerated().map { index, token in
+            index < soundTokens ? String(period[index % period.count]) : text(of: [token])
+        }.joined(separator: " ")
+    }
+
     /// The text of some tokens.
     static func text(of tokens: some Sequence<UInt64>) -> String {
         tokens.map { words[Int($0 % UInt64(words.count))] }.joined(separator: " ")

@@ -62,7 +62,7 @@ extension StatusReport {
             case .summary(let metrics): shards.append(metrics)
             case .off: return .failure(.off)
             case .failed(let why): return .failure(.unreadable(node, why))
-            case nil, .failedRequests: return .failure(.notYet)
+            case nil: return .failure(.notYet)
             }
         }
         let sum = EngineMetrics(shards: shards)

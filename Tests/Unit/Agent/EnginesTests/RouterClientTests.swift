@@ -41,19 +41,16 @@ extension EnginesTests {
                 $1.respond(HTTPResponse(.ok))
             }
             defer { server.close() }
-            let engine = CanaryEngine(
-                GroupName("mixed-0"), Generation(1), role: .mixed,
-                http: try #require(server.boundEndpoint), bootstrap: nil)
+            let shard = ShardID(
+                group: GroupName("mixed-0"), generation: Generation(1), rank: .master)
+            var addresses = CanaryClient.Addresses()
+            (addresses.http[shard], addresses.apiKey) = (server.boundEndpoint, "key")
             let client = CanaryClient(loop, try HTTPClient(loop))
-            var canary = Canary()
-            _ = canary.tick([engine], every: .seconds(60), at: .zero)
-            var next = canary.tick([engine], every: .seconds(60), at: .zero + .seconds(60))
-            while let call = next {
-                var answer: CanaryAnswer?
-                client.send(call, apiKey: "key") { answer = $0 }
-                #expect(loop.run(within: timeout) { answer != nil })
-                next = answer.flatMap { canary.answered($0, suspects: []) }
-            }
+            let call = CanaryCall(
+                CanaryRoute(shard), request: 1, question: 0, slot: 0, rank: nil, wait: .seconds(30))
+            var answer: CanaryAnswer?
+            client.send(call, to: addresses) { answer = $0 }
+            #expect(loop.run(within: timeout) { answer != nil })
             #expect(seen == ["/v1/loads Bearer key", "/generate Bearer key"])
         }
 

@@ -60,33 +60,4 @@ import Testing
         cluster.restart("decode-0")
         #expect(cluster.names(where: \.pairing.isAtRankLimit) == ending)
     }
-
-    @Test(
-        arguments: [
-            (.passed, ["decode-0", "prefill-0", "prefill-1"]),
-            (
-                .failed(CanaryFinding(route: [], .timeout(.seconds(30)), .unexplained)),
-                ["decode-0", "prefill-0"]
-            ),
-        ] as [(InstanceFacts.Test, [String])])
-    func
-        `only a group that restarts beside its partners is checked, and only it ends if the check fails`(
-            result: InstanceFacts.Test, left: [String]
-        ) throws
-    {
-        var cluster = try Serving("1.1.4")
-        cluster.restart("prefill-0", "prefill-1", "decode-0")
-        #expect(cluster.names(where: \.pairing.isUnchecked) == [])
-        cluster.restart("prefill-1")
-        #expect(cluster.names(where: \.pairing.isUnchecked) == ["prefill-1"])
-        var (seen, reconciler) = (Observations(members: Fixture.nodes), Reconciler())
-        for instance in cluster.state.current {
-            seen.instances[instance.id, default: InstanceFacts()].test = result
-        }
-        let next = reconciler.reconcile(cluster.state, seen, at: Fixture.time).next
-        cluster.state = try #require(next)
-        #expect(
-            cluster.names { _ in true } == left && cluster.names(where: \.pairing.isUnchecked) == []
-        )
-    }
 }

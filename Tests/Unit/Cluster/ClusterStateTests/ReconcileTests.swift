@@ -203,6 +203,73 @@ private let careful = Strategy(mayInterrupt: false)
         #expect(world.state.provenRevision == 2, "\(world.story)")
     }
 
+    // MARK: - Engines that run and serve badly
+
+    @Test
+    func `a group that hangs leaves the routers, restarts alone, and passes before it returns`()
+        throws
+    {
+        var world = try serving("4P1D", nodes: 6)
+        let (loads, name) = (world.loads, Role.prefill.group(2))
+        world.inject(.hang(try #require(world.state.current(of: name)).nodes[0]))
+        world.run(for: .seconds(30))
+        #expect(world.client.servingGroups(of: .prefill, in: world) == 3 && world.loads == loads)
+        world.run(for: .seconds(3600))
+        let kinds = world.state.ledger.filter { $0.group == name }.suffix(6).map(\.kind)
+        #expect(
+            kinds == [.ejected, .ended, .launched, .ready, .admitted, .settled], "\(world.story)")
+        #expect(world.loads == loads + 1)
+    }
+
+    @Test func `a group that recovers returns without a load`() throws {
+        var world = try serving("4P1D", nodes: 6)
+        let (loads, old) = (
+            world.loads, try #require(world.state.current(of: Role.prefill.group(2)))
+        )
+        world.inject(.hang(old.nodes[0]))
+        world.run(for: .seconds(40))
+        world.engines[old.id]?.hangsSince = nil
+        world.run(for: .seconds(40))
+        #expect(
+            world.client.servingGroups(of: .prefill, in: world) == 4 && world.loads == loads,
+            "\(world.story)")
+    }
+
+    @Test func `the last group of a role is never ejected`() throws {
+        var world = try serving("4P1D", nodes: 6)
+        for group in world.state.current where group.role.isEngine {
+            world.inject(.hang(group.nodes[0]))
+        }
+        world.run(for: .seconds(60))
+        #expect(
+            world.state.isServing && !world.state.ledger.contains { $0.kind == .ejected },
+            "\(world.story)")
+    }
+
+    @Test(arguments: [World.Defect.nonsense, .slow, .cutOff])
+    func `a group moves to a spare if its fault returns`(defect: World.Defect) throws {
+        var world = try serving("4P1D", nodes: 7)
+        let node = try #require(world.state.current(of: Role.prefill.group(2))).nodes[0]
+        world.inject(.defect(node, defect))
+        world.run(for: .seconds(3600))
+        check(world)
+        #expect(
+            world.client.servingGroups(of: .prefill, in: world) == 4
+                && !world.state.runsEngine(on: node), "\(world.story)")
+    }
+
+    @Test func `a successor that talks nonsense never replaces a sound group`() throws {
+        var world = try serving("1P1D", nodes: 6)
+        let (before, engines) = (world.state.deployment, world.state.current.map(\.id))
+        var new = try #require(before)
+        new.profile.roles[1].environment.append(World.nonsenseVariable)
+        world.give(.apply(new, careful))
+        world.run(for: .seconds(3600))
+        check(world)
+        #expect(
+            world.state.deployment == before && engines.allSatisfy(world.answers), "\(world.story)")
+    }
+
     // MARK: - The steps of a repair
 
     @Test(arguments: ["2P1D", "4P1D"], [World.Defect.badDie, .otherDriver])

@@ -42,7 +42,7 @@ extension Sample {
             metrics[metric] = Double(index) / 4
         }
         var report = nodeReport([])
-        report.metrics = [.summary(metrics), .off, .failedRequests(3), .failed("timed out")].map {
+        report.metrics = [.summary(metrics), .off, .failed("timed out")].map {
             ShardMetrics(shard: shard(.ready).shard, reading: $0)
         }
         return report

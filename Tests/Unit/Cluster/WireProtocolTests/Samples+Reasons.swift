@@ -136,24 +136,20 @@ private let endReasons: [(EndReason, String)] = [
     ),
 ]
 
-private let verdicts: [(CanaryFinding.Verdict, String)] = [
-    (.counted(2), "failures in a row: 2"),
-    (.excused(decode, .refused), "it does not count, because decode-0 did not take it"),
-    (
-        .excused(decode, .loadUnknown),
-        "it does not count, because decode-0 does not report its load and may be busy"
-    ),
-    (.excused(decode, .busy), "it does not count, because decode-0 is busy"),
-    (.blamed(decode, .noOtherWork), "decode-0 is to blame: it does no other work"),
-    (.blamed(decode, .otherServes), "decode-0 is to blame: the other group serves other requests"),
-    (.blamed(decode, .otherAnswered), "decode-0 is to blame: the other group has answered"),
-    (.blamed(decode, .namedInLogs), "decode-0 is to blame: the logs name it"),
-    (
-        .blamed(decode, .neverScheduled),
-        "decode-0 is to blame: the request never reached its scheduler"
-    ),
-    (.unexplained, "nothing shows which side is to blame"),
+private let evidences: [(CanaryFinding.Evidence, String)] = [
+    (.frozen, "; the schedulers of this group stand still for longer than a pass takes"),
+    (.otherServes, "; the other group passes its test with another partner"),
+    (.failsWithAll, "; this group fails with all its partners"),
+    (.otherAnswered, "; the other group has done its part"),
+    (.neverScheduled, "; they never reach a scheduler of this group"),
+    (.unreachable, "; the HTTP server of this group cannot be reached"),
+    (.neverPassed, "; this group is new, and has never passed"),
+    (.reportsError, "; this group reports the error"),
+    (.computesWrongToken, "; this group computes the first wrong token"),
+    (.unexplained, "; nothing shows which side is to blame"), (.alone, ""),
 ]
+
+private let epoch = WallTime(millisecondsSinceEpoch: 0)
 
 private let adoptions: [(AdoptionWait, String)] = [
     (.firstPlan, "for the first plan"),
@@ -326,12 +322,20 @@ private let groupReasons: [(GroupReason, String)] = [
         .nodeAbsent(node, .loadProgress),
         "the agent of n2 is gone, but its host answers; the group waits for the load while it makes progress"
     ),
+    (.heldBack(.service(of: prefill)), "its change waits: until prefill-0 serves"),
     (
-        .serving(
-            heldBack: .service(of: prefill),
-            canary: CanaryFinding(route: [decode], .timeout(minute), .counted(1))),
-        "its change waits: until prefill-0 serves; a test request through decode-0 failed "
-            + "(no answer within 60 s); failures in a row: 1"
+        .failsTests(
+            CanaryFinding(
+                route: [decode], rank: 3, .wrongText("!!", expected: ["red", "dog", "tree"]),
+                .alone,
+                since: epoch), isEjected: true),
+        "it gets no requests until it passes its tests: test requests through decode-0 (DP rank 3) get the wrong text \"!!\" in place of \"red dog tree\""
+    ),
+    (
+        .failsTests(
+            CanaryFinding(route: [decode], .slow(factor: 5), .alone, since: epoch), isEjected: false
+        ),
+        "the passes of decode-0 take 5 times as long as those of its peers, for the same work"
     ),
     (.collectingEnds, "a rank has ended; the others are being checked"),
 ]
@@ -344,14 +348,11 @@ private let sentences: [(reason: GroupReason, text: String)] = {
     all += waits.map { (.waits($0), $1) }
     all += adoptions.map { (.waits(.lostLaunch(decode, Generation(4), $0)), $1) }
     all += takeovers.map { (.waits(.absentRank(second, $0)), "for n2, which holds rank 1; \($1)") }
-    for (verdict, text) in verdicts {
-        let finding = CanaryFinding(route: [prefill, decode], .error(decode, "HTTP 500"), verdict)
-        let head =
-            finding.endsGeneration
-            ? "3 test requests through prefill-0 and decode-0 failed in a row"
-            : "a test request through prefill-0 and decode-0 failed"
-        all.append(
-            (.ending(.canaryFailed(master, finding)), "\(head) (decode-0: HTTP 500); \(text)"))
+    for (evidence, text) in evidences {
+        let finding = CanaryFinding(
+            route: [prefill, decode], .error(decode, "HTTP 500"), evidence, since: epoch)
+        let head = "test requests through prefill-0 and decode-0 fail (decode-0: HTTP 500)"
+        all.append((.ending(.canaryFailed(master, finding)), head + text))
     }
     return all
 }()
@@ -362,7 +363,19 @@ private func message(with reason: GroupReason) -> WireMessage {
 }
 
 extension Sample {
+    private static let call = CanaryCall(
+        CanaryRoute(ShardID(group: decode, generation: Generation(2), rank: .master)), request: 7,
+        question: 1, slot: 3, rank: 3, wait: .seconds(5))
+
+    private static var testResult: CanaryAnswer {
+        var answer = CanaryAnswer(to: call)
+        answer.generator = .init(.answered("red dog"), signs: EngineSigns([.init()], output: 4))
+        return answer
+    }
+
     static let reasons = [
+        Sample("test request", .test(call)),
+        Sample("result of a test request", .tested(testResult)),
         Sample("reason without data", message(with: .collectingEnds)),
         Sample("reason with a duration", message(with: .waits(.decodeTimeout(minute)))),
         Sample(

@@ -245,10 +245,13 @@ extension Sample {
         return record
     }
 
+    private static let ejection = CanaryFinding(
+        route: [decode.name], rank: 1, .timeout, .frozen, since: time)
+
     private static var instances: [Instance] {
         let stages: [Stage] = [
             .ended(failure.reason), .draining(.restarted), .withdrawn, .serving, .testing,
-            .loading(needsTest: true),
+            .loading(needsTest: true), .ejected(ejection),
         ]
         var instances = stages.enumerated().map { index, stage in
             Instance(
@@ -261,8 +264,8 @@ extension Sample {
             time, time, generation
         )
         instances[3].pairing = Pairing(
-            rule: TransferRule(memfabric), partners: [prefill.name], decodeRanks: 32,
-            isUnchecked: true)
+            rule: TransferRule(memfabric), partners: [prefill.name], decodeRanks: 32)
+        instances[3].ejections = 2
         return instances
     }
 
@@ -286,7 +289,7 @@ extension Sample {
     static let everyDocument = changed { state in
         let group = decode.name
         let capacity = [RoleCapacity(.prefill, serving: 3, wanted: 4)]
-        let brokenPair = CanaryFinding(route: [group], .timeout(.seconds(30)), .unexplained)
+        let brokenPair = CanaryFinding(route: [group], .timeout, .unexplained, since: time)
         let contents: [LedgerEvent.Content] = [
             .deployed(revision: 2, profile: "p", atOnce: false), .rolloutAtOnce(profile: "p"),
             .fellBack(revision: 3, profile: "p", wanted: 2),
@@ -307,6 +310,7 @@ extension Sample {
             .removed(node), .voterSet(node, mayVote: true), .recovered(node),
             .invited(node, expires: time), .identified(KeyedNode(node, key: key)), .uninvited(node),
             .revoked(node), .ordered(.lead(node)), .ordered(.external("the upgrade to 1.2")),
+            .ejected(InstanceID(decode.name, generation), ejection),
             .notServing(.failure, capacity), .reduced(nil, capacity), .serving(after: .seconds(1)),
             .restored(after: nil),
         ]

@@ -182,7 +182,8 @@ private struct Comparison {
         if published == ours { return true }
         let deviation = profile.deviations.first { $0.place.description == place }
         if let deviation, resolved(deviation.published) == published,
-            values.map({ Template(deviation.ours).expanded($0) }).joined(separator: ", ") == ours
+            values.map({ Template(deviation.ours).expanded($0) }).uniqued.joined(separator: ", ")
+                == ours
         {
             effective.insert(place)
         } else {

@@ -145,7 +145,7 @@ import Testing
             ])
         #expect(argv("prefill-2").last == "--enable-cache-report")
         #expect(!argv("prefill-2").contains("--deepep-mode"))
-        #expect(argv("router").suffix(2) == ["--policy", "cache_aware"])
+        #expect(argv("router").drop { $0 != "--policy" }.dropFirst().first == "cache_aware")
         #expect(argv("router").filter { $0 == "--prefill" }.count == 3)
     }
 

@@ -1,156 +1,236 @@
-// Which groups the canary ends, for engines that hang, fail, or are only busy.
+// The verdict that test requests and the progress of the ranks give. CanaryBench.swift has the engines.
 
 import Base
 import Supervision
 import Testing
 
-/// What an engine does in every round.
-private enum Behaviour {
-    case answers, fails, refuses
-    /// It holds the request, and waits for the other side.
-    case waits
-    /// It does not reply, and its queues are empty.
-    case swallows
-    /// It computes, and has no counter.
-    case busy
-    /// It computes, and the request waits for room.
-    case full
-    /// It computes, and the request waits for its handshake.
-    case unmet
-    /// It computes one long prompt that is in no queue.
-    case chunks
-    /// Its queues are empty at each reading, and its counter grows.
-    case counts
-    /// It has requests to compute, and its counter stands still.
-    case frozen
-    /// It computes only the test request, and cannot send its cache.
-    case sends
-    case hidesLoad
-    /// It answers only every third request.
-    case flaps
-
-    func reply(in round: Int) -> CanaryAnswer.Reply? {
-        switch self {
-        case .answers: .answered
-        case .flaps: round % 3 == 0 ? .answered : nil
-        case .fails: .failed("HTTP 500")
-        case .refuses: .refused("HTTP 503")
-        default: nil
-        }
-    }
-
-    func load(in round: Int) -> EngineLoad? {
-        var load = EngineLoad()
-        switch self {
-        case .waits: load.waiting = 1
-        case .busy: load.computing = 5
-        case .full: (load.computing, load.waiting) = (5, 1)
-        case .unmet: (load.computing, load.waiting, load.inHandshake) = (5, 1, 1)
-        case .chunks: load.usedTokens = 60_000
-        case .counts: load.work = 1000 * round
-        case .frozen: (load.computing, load.work) = (5, 1000)
-        case .sends: (load.transferring, load.usedTokens, load.work) = (1, 128, 4 * round)
-        case .hidesLoad: return nil
-        case .answers, .fails, .refuses, .swallows, .flaps: break
-        }
-        return load
-    }
-}
-
-/// The first letter of the name is the role.
-private func engine(_ name: String, generation: Generation = Generation(1)) -> CanaryEngine {
-    CanaryEngine(
-        GroupName(name), generation,
-        role: name.first == "p" ? .prefill : name.first == "d" ? .decode : .mixed,
-        http: Endpoint(host: name, port: 1), bootstrap: nil)
-}
-
-/// Runs rounds until a group must end or ten minutes are over.
-private func run(
-    _ groups: [String: Behaviour], suspects: Set<GroupName> = [],
-    every interval: Duration = .seconds(60)
-) -> (ended: [String], requests: Int) {
-    let engines = groups.keys.sorted().map { engine($0) }
-    var canary = Canary()
-    var requests = 0
-    for second in stride(from: 0, through: 600, by: 20) {
-        var next = canary.tick(engines, every: interval, at: Instant.zero + .seconds(second))
-        while let call = next {
-            var answer = CanaryAnswer(to: call)
-            for engine in engines {
-                let behaviour = groups[engine.group.name]
-                answer.loads[engine] = behaviour?.load(in: second / 60)
-                guard let reply = behaviour?.reply(in: second / 60) else { continue }
-                for route in call.routes where route.engines.contains(engine) {
-                    answer.replies[route, default: [:]][engine] = reply
-                }
-            }
-            requests += call.routes.count
-            next = canary.answered(answer, suspects: suspects)
-        }
-        let ended = engines.filter { canary.findings[$0]?.endsGeneration == true }
-        if !ended.isEmpty { return (ended.map(\.group.name), requests) }
-    }
-    return ([], requests)
-}
+private let pair = ["prefill-0", "decode-0", "router"]
+private let three = ["prefill-0", "prefill-1", "prefill-2", "decode-0", "router"]
+private let two = ["prefill-0", "prefill-1", "decode-0", "decode-1"]
+private let mixed = ["mixed-0", "mixed-1"]
 
 @Suite struct CanaryTests {
-    @Test func `a group ends after three failed requests, and never if it may be busy`() {
-        let table: [(groups: [String: Behaviour], ended: [String], requests: Int)] = [
-            (["m": .answers], [], 10),
-            (["m": .swallows], ["m"], 3),
-            (["m": .fails], ["m"], 3),
-            (["m": .frozen], ["m"], 3),
-            (["m": .flaps], [], 10),
-            (["m": .refuses], [], 10),
-            (["m": .hidesLoad], [], 10),
-            (["m": .busy], [], 0),
-            (["m": .counts], [], 1),
-            (["m0": .busy, "m1": .swallows], ["m1"], 3),
-            (["d": .swallows], [], 0),
-            (["p": .answers, "d": .answers], [], 10),
-            (["p": .swallows, "d": .waits], ["p"], 3),
-            (["p": .waits, "d": .swallows], ["d"], 3),
-            (["p": .answers, "d": .waits], ["d"], 3),
-            (["p": .sends, "d": .waits], ["d", "p"], 3),
-            (["p": .waits, "d": .fails], ["d", "p"], 3),
-            (["p": .busy, "d": .waits], [], 10),
-            (["p": .chunks, "d": .waits], [], 10),
-            (["p": .counts, "d": .waits], [], 10),
-            (["p": .refuses, "d": .fails], [], 10),
-            (["p": .waits, "d": .full], [], 0),
-            (["p0": .busy, "p1": .busy, "d": .busy], [], 0),
-            (["p0": .busy, "p1": .waits, "d": .busy], ["p1"], 3),
-            (["p0": .busy, "p1": .waits, "d": .full], [], 10),
-            (["p0": .busy, "p1": .waits, "d": .unmet], ["p1"], 3),
-            (["p": .swallows, "d0": .busy, "d1": .fails], ["p"], 6),
-            (["p0": .busy, "p1": .waits, "d": .waits], [], 20),
-            (["p0": .waits, "p1": .swallows, "d": .waits], ["p1"], 6),
-        ]
-        for row in table {
-            let result = run(row.groups)
-            #expect(
-                result.ended == row.ended && result.requests == row.requests, "\(row): \(result)")
+    private func serving(_ groups: [String], tokensPerSecond: Int = 32768) -> CanaryBench {
+        var bench = CanaryBench(groups)
+        bench.tokensPerSecond = tokensPerSecond
+        #expect(bench.run(60) == [])
+        return bench
+    }
+
+    @Test(
+        arguments: [
+            (pair, "prefill-0", .losesRequests, .neverScheduled),
+            (pair, "decode-0", .losesRequests, .neverScheduled),
+            (pair, "prefill-0", .frozen, .frozen),
+            (pair, "decode-0", .frozen, .frozen),
+            (pair, "decode-0", .frozenDetokenizer(isFull: false), .otherAnswered),
+            (pair, "decode-0", .frozenDetokenizer(isFull: true), .otherAnswered),
+            (pair, "prefill-0", .stuckTransfers, .unexplained),
+            (pair, "decode-0", .says("a b"), .computesWrongToken),
+            (pair, "prefill-0", .says("a b"), .computesWrongToken),
+            (three, "prefill-1", .losesRequests, .otherServes),
+            (three, "prefill-1", .frozen, .frozen),
+            (three, "prefill-1", .cutOff, .otherServes),
+            (three, "prefill-1", .stuckTransfers, .otherServes),
+            (three, "prefill-1", .says(""), .otherServes),
+            (three, "prefill-1", .slow(factor: 6), .alone),
+            (three, "decode-0", .losesRequests, .neverScheduled),
+            (three, "decode-0", .says("a b"), .failsWithAll),
+            (two, "decode-1", .says("a b"), .otherServes),
+            (two, "decode-1", .slow(factor: 8), .alone),
+            (mixed, "mixed-1", .frozen, .frozen),
+            (mixed, "mixed-1", .says(""), .alone),
+        ] as [([String], String, CanaryBench.Condition, CanaryFinding.Evidence)])
+    func `only the group with the fault is blamed, within 30 s, and only until it is mended`(
+        groups: [String], group: String, fault: CanaryBench.Condition,
+        evidence: CanaryFinding.Evidence
+    ) {
+        for phase in 0..<10 {
+            var bench = serving(groups)
+            bench.run(phase)
+            bench.set(group, fault)
+            #expect(bench.run(30) == [group], "phase \(phase)")
+            #expect(bench.run(70) == [group] && bench.failing[group]?.evidence == evidence)
+            guard case .failing(_, let time) = bench[group] else { return #expect(Bool(false)) }
+            #expect(time >= Timing().unresponsiveAfter)
+            bench.set(group, nil)
+            bench.run(30)
+            #expect(bench.failing.isEmpty)
         }
     }
 
-    @Test func `with a short interval, a counter that stands still may be one forward pass`() {
-        #expect(run(["m": .frozen], every: .seconds(20)).ended == [])
-        #expect(run(["m": .swallows], every: .seconds(20)).ended == ["m"])
+    @Test(
+        arguments: [
+            (pair, "prefill-0", .bans(rank: 2)), (three, "prefill-1", .bans(rank: 2)),
+            (pair, "decode-0", .says("a b", rank: 2)), (three, "decode-0", .says("a b", rank: 2)),
+        ] as [([String], String, CanaryBench.Condition)])
+    func `a fault of one DP rank is found by rotation, and stays in sight`(
+        groups: [String], group: String, fault: CanaryBench.Condition
+    ) {
+        var bench = serving(groups)
+        bench.set(group, fault)
+        #expect(bench.run(120) == [group] && bench.failing[group]?.rank == 2)
     }
 
-    @Test func `the logs name the side if the loads do not`() {
-        #expect(run(["p": .waits, "d": .waits], suspects: [GroupName("p")]).ended == ["p"])
+    @Test func `a rank whose transfers fail is tested next`() {
+        var bench = serving(pair)
+        bench.set("prefill-0", .bans(rank: 2))
+        bench.engines[1].failingRanks = [2]
+        #expect(bench.run(8) == ["prefill-0"])
     }
 
-    @Test func `an answer from before a restart is ignored`() throws {
-        var canary = Canary()
-        let minute = Duration.seconds(60)
-        _ = canary.tick([engine("m")], every: minute, at: .zero)
-        let call = canary.tick([engine("m")], every: minute, at: Instant.zero + minute)
-        _ = canary.tick(
-            [engine("m", generation: Generation(2))], every: minute, at: Instant.zero + minute)
-        let next = canary.answered(CanaryAnswer(to: try #require(call)), suspects: [])
-        #expect(next == nil)
+    @Test(
+        arguments: [
+            [("prefill-0", .longPasses(36))], [("prefill-0", .full)],
+            [("decode-0", .full)],
+            [("prefill-0", .slowNetwork)], [("prefill-0", .slow(factor: 3))],
+            [("decode-0", .slow(factor: 8))],
+            [("prefill-0", .longPasses(13)), ("decode-0", .awaitsPrefill)],
+        ] as [[(String, CanaryBench.Condition)]], [pair, three])
+    func `busy is healthy, and its test is not cancelled`(
+        loads: [(String, CanaryBench.Condition)], groups: [String]
+    ) {
+        var bench = serving(groups, tokensPerSecond: 600)
+        for (group, condition) in loads { bench.set(group, condition) }
+        let before = bench.calls.count
+        #expect(bench.run(900) == [])
+        #expect(groups.allSatisfy { bench[$0] != .unknown })
+        let own = bench.calls.dropFirst(before).filter { $0.route.sender.group.name == "prefill-0" }
+        if bench["prefill-0"] == .busy { #expect(own.count == 1) }
+    }
+
+    @Test func `a stopped process is named, even if a pass could take long`() {
+        var bench = serving(pair, tokensPerSecond: 600)
+        bench.set("prefill-0", .longPasses(36))
+        bench.run(50)
+        bench.set("prefill-0", .stopped)
+        bench.run(10)
+        #expect(bench.failing["prefill-0"]?.evidence == bench.engines[0].blocked)
+    }
+
+    @Test func `a group does not inherit the time for which its partner has failed`() {
+        var bench = serving(three)
+        bench.set("prefill-1", .losesRequests)
+        bench.run(200)
+        bench.set("decode-0", .stopped)
+        bench.run(18)
+        guard case .failing(_, let time) = bench["decode-0"] else { return #expect(Bool(false)) }
+        #expect(time < Timing().unresponsiveAfter / 2)
+    }
+
+    @Test func `the end of another engine does not delay the proof against a hung one`() {
+        var bench = serving(three)
+        bench.set("prefill-1", .losesRequests)
+        bench.run(50)
+        bench.engines.removeFirst()
+        bench.run(30)
+        guard case .failing(_, let time) = bench["prefill-1"] else { return #expect(Bool(false)) }
+        #expect(time >= Timing().unresponsiveAfter)
+    }
+
+    @Test func `one late answer does not delay the next finding`() {
+        var bench = serving(three)
+        bench.set("decode-0", .frozen)
+        bench.run(18)
+        bench.set("decode-0", nil)
+        bench.run(5)
+        bench.set("prefill-1", .losesRequests)
+        #expect(bench.run(25) == ["prefill-1"])
+    }
+
+    @Test func `an outage begins at the last good answer`() throws {
+        var bench = serving(pair)
+        let start = bench.second
+        bench.set("decode-0", .says("a b"))
+        bench.run(50)
+        let since = try #require(bench.failing["decode-0"]).since.millisecondsSinceEpoch / 1000
+        #expect((start - 12...start).contains(Int(since)))
+    }
+
+    @Test func `a router is blamed only if its engines pass`() {
+        var bench = serving(pair)
+        bench.set("router", .losesRequests)
+        #expect(bench.run(60) == ["router"])
+    }
+
+    @Test(arguments: [.losesRequests, .says(""), .refuses] as [CanaryBench.Condition])
+    func `a deployment that has never passed gets only a warning`(fault: CanaryBench.Condition) {
+        var bench = CanaryBench(pair)
+        bench.set("decode-0", fault)
+        #expect(bench.run(600) == [] && bench["decode-0"] == .unknown)
+        #expect(bench.verdicts.warnings.map(\.text).first?.contains("restart nothing") == true)
+    }
+
+    @Test func `a model that knows no answer is compared with its first ones`() {
+        var bench = CanaryBench(pair)
+        bench.set("prefill-0", .says("w1 w2 w3 w4"))
+        #expect(bench.run(5) == [] && bench.verdicts.warnings.isEmpty)
+        bench.set("prefill-0", .says("W1, w2 w3 w9"))
+        #expect(bench.run(60) == [])
+        bench.set("prefill-0", .says("w5 w2 w3"))
+        #expect(bench.run(30) == ["prefill-0"])
+    }
+
+    @Test func `answers that always vary are a warning`() {
+        var bench = CanaryBench(pair)
+        bench.set("decode-0", .varies)
+        #expect(bench.run(300) == [])
+        #expect(bench.verdicts.warnings == [.unknownAnswers(areStable: false)])
+    }
+
+    @Test func `a successor that talks nonsense fails, and its partner does not`() {
+        var bench = serving(pair)
+        var new = CanaryBench(["decode-1"]).engines[0]
+        (new.revision, new.awaitsTest, new.rightAnswers) = (2, true, bench.engines[0].rightAnswers)
+        bench.engines.append(new)
+        bench.set("decode-1", .says("a b"))
+        #expect(bench.run(30) == ["decode-1"])
+    }
+
+    @Test func `a new leader finds an HTTP server that hangs`() {
+        var bench = serving(pair)
+        bench.set("decode-0", .silent)
+        bench.forget()
+        #expect(bench.run(25) == [] && bench.run(85) == ["decode-0"])
+        guard case .failing(_, let time) = bench["decode-0"] else { return #expect(Bool(false)) }
+        #expect(time >= Timing().unresponsiveAfter)
+    }
+
+    @Test func `the time behind users does not count against a group`() {
+        var bench = serving(pair)
+        bench.set("decode-0", .says("a b"))
+        bench.run(20)
+        bench.set("decode-0", .full)
+        bench.run(300)
+        guard case .failing(_, let time) = bench["decode-0"] else { return #expect(Bool(false)) }
+        #expect(time < .seconds(20))
+    }
+
+    @Test(arguments: [.frozen, .losesRequests] as [CanaryBench.Condition])
+    func `without the counters of a new SGLang a hang is found late, and that is said`(
+        fault: CanaryBench.Condition
+    ) {
+        var bench = CanaryBench(pair)
+        bench.hasCounters = false
+        bench.run(60)
+        #expect(bench.verdicts.warnings == [.noProgressCounters(GroupName("decode-0"))])
+        bench.set("prefill-0", fault)
+        #expect(bench.run(290) == [] && bench.run(60) == ["prefill-0"])
+    }
+
+    @Test func `rejected drafts are a warning, and no failure`() {
+        var bench = serving(pair)
+        bench.set("decode-0", .rejectsDrafts)
+        #expect(bench.run(30) == [])
+        #expect(bench.verdicts.warnings.map(\.text).first?.contains("usually 2.9") == true)
+    }
+
+    @Test func `a sound engine gets one test for each route in each interval`() {
+        var bench = serving(three)
+        let before = bench.calls.count
+        bench.run(1000)
+        let calls = bench.calls.dropFirst(before).filter { !$0.route.isEntry }
+        #expect((250...300).contains(calls.count))
+        #expect(Set(calls.map(\.rank)).count == CanaryBench.ranks)
     }
 }

@@ -30,7 +30,7 @@ import Testing
         let handOver = HandOver(
             cache: ToySequence(prompt: "a b", tokenLimit: 1).cache,
             sender: TransferPartner(address: "a:1", launch: "1", ranks: 16, modelPath: "/m"),
-            stores: ["s"])
+            stores: ["s"], isSound: true)
         #expect(try HandOver(json: handOver.json).cache == handOver.cache)
     }
 

@@ -22,6 +22,10 @@ struct Client {
     /// Whether the wanted profile has ever lacked nodes or storage, or a node has had a defect.
     private var hadTrouble = false
 
+    /// Whether the wanted deployment has not given any right answer yet. Its tests then restart nothing.
+    private var isUntried = false
+    private var harmfulSince: [InstanceID: Duration] = [:]
+
     /// Only an operator ends a fallback, so it must not begin without need.
     mutating func started(_ engine: World.Engine) {
         if engine.role.isEngine, wanted?.profile.role(engine.role) == nil, !hadTrouble {
@@ -34,7 +38,7 @@ struct Client {
     mutating func heard(_ order: Order, at now: Duration) {
         lastChange = now
         switch order {
-        case .apply(let new, _) where new.canServe: wanted = new
+        case .apply(let new, _) where new.canServe: (wanted, isUntried) = (new, true)
         case .cordon(let node, _, _): drained.insert(node)
         case .uncordon(let node): drained.remove(node)
         default: break
@@ -64,7 +68,14 @@ struct Client {
         let (pairs, wasServed) = (pairs(in: world), isServed)
         isServed =
             pairs.contains(where: world.transfers)
-            || workers(in: world).joined().contains { $0.group.role == .mixed }
+            || workers(in: world).joined().contains { $0.group.role == .mixed && world.works($0) }
+        judgeEjections(world)
+        let engines = world.engines.filter { $0.value.role.isEngine && world.answers($0.key) }
+        if isServed, isUntried,
+            engines.values.allSatisfy({ wanted?.runsTheSame($0.assignment) ?? false })
+        {
+            isUntried = false
+        }
         hadTrouble =
             hadTrouble || !world.defects.isEmpty || world.storageReturns > .zero
             || soundNodes(in: world) < wanted?.profile.leastNodes ?? 0
@@ -97,6 +108,23 @@ struct Client {
         }
     }
 
+    /// A router must not keep a bad engine beside a good one of its role. The world looks only every ten seconds.
+    private mutating func judgeEjections(_ world: World) {
+        let workers = Set(workers(in: world).joined())
+        func isGood(_ id: InstanceID) -> Bool { world.works(id) && !world.has(.slow, id) }
+        let harmful = workers.filter { bad in
+            isServed && !isGood(bad)
+                && workers.contains {
+                    $0.group.role == bad.group.role && $0.group != bad.group && isGood($0)
+                }
+        }
+        harmfulSince = Dictionary(
+            uniqueKeysWithValues: harmful.map { ($0, harmfulSince[$0] ?? world.now) })
+        for (id, since) in harmfulSince where world.now - max(since, lastChange) > .seconds(40) {
+            complain("\(id.group) harms requests beside a sound group")
+        }
+    }
+
     func soundNodes(in world: World) -> Int {
         world.nodes.map(\.node).count {
             world.downSince[$0] == nil && world.defects[$0] == nil && !drained.contains($0)
@@ -111,6 +139,10 @@ struct Client {
     /// From when on every request must be answered. Nil if the sound nodes do not suffice.
     func deadline(in world: World) -> Duration? {
         let sound = soundNodes(in: world)
+        if isUntried, world.engines.keys.contains(where: { world.answers($0) && !world.works($0) })
+        {
+            return nil
+        }
         guard let wanted, wanted.profiles.contains(where: { $0.leastNodes <= sound }) else {
             return nil
         }
@@ -134,6 +166,7 @@ extension Deployment {
     fileprivate var canServe: Bool {
         modelPath != World.missingPath
             && !(profile.router?.arguments.contains(World.badArgument) ?? false)
-            && !profile.roles.contains { $0.environment.contains(World.badVariable) }
+            && !profile.roles.flatMap(\.environment).contains(
+                where: [World.badVariable, World.nonsenseVariable].contains)
     }
 }

@@ -89,7 +89,7 @@ enum Change: String, CaseIterable, Sendable {
 enum Fault: Hashable, Sendable {
     case newLeader, powerCut
     case storageAway(for: Duration)
-    case kill(NodeID), killRouter(NodeID)
+    case kill(NodeID), killRouter(NodeID), hang(NodeID)
     case lose(NodeID, for: Duration)
     /// The engine on that node ends, and the node has the defect from then on.
     case defect(NodeID, World.Defect)
@@ -98,14 +98,14 @@ enum Fault: Hashable, Sendable {
         let defects: [World.Defect] = [
             .crashes(after: .seconds(40)), .crashes(after: .seconds(330)),
             .failsLoads(isBlamed: true),
-            .failsLoads(isBlamed: false), .badDie, .otherDriver, .cutOff,
+            .failsLoads(isBlamed: false), .badDie, .otherDriver, .cutOff, .nonsense, .slow,
         ]
         return [
             .newLeader, .powerCut, .storageAway(for: .seconds(60)),
             .storageAway(for: .seconds(3600)),
         ]
             + [
-                .kill(node), .killRouter(node), .lose(node, for: .seconds(200)),
+                .kill(node), .killRouter(node), .hang(node), .lose(node, for: .seconds(200)),
                 .lose(node, for: .forever),
             ]
             + defects.map { .defect(node, $0) }
@@ -130,6 +130,12 @@ extension World {
                 kill(on: last.nodes[0], \.isEngine)
             }
         case .kill(let node): kill(on: node, \.isEngine)
+        case .hang(let node):
+            for (id, engine) in engines
+            where engine.role.isEngine && engine.assignment.nodes.contains(node) && answers(id) {
+                let time = now
+                engines[id]?.hangsSince = time
+            }
         case .killRouter(let node): kill(on: node) { $0 == .router }
         case .lose(let node, let time):
             downSince[node] = downSince[node] ?? now

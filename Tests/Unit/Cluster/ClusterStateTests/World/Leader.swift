@@ -19,12 +19,14 @@ struct Leader {
     private var former: [String: Duration] = [:]
     /// Whether the launch gate repeats an examination.
     private(set) var isExamining = false
+    /// Whether the result of test requests may change soon.
+    private(set) var isTesting = false
 
     /// A new leader remembers nothing.
     init(since: Duration = .zero) { self.since = since }
 
     mutating func observe(_ world: World) -> Observations {
-        (former, facts, isExamining) = (facts, [:], false)
+        (former, facts, isExamining, isTesting) = (facts, [:], false, false)
         var seen = Observations(members: world.nodes)
         seen.leadsFor = world.now - since
         seen.hasSurvivor = world.engines.contains {
@@ -34,7 +36,19 @@ struct Leader {
             seen.absences[node] = Absence(for: world.now - down - Self.noticeTime)
         }
         for instance in world.state.instances {
-            seen.instances[instance.id] = facts(of: instance, world, seen)
+            var facts = facts(of: instance, world, seen)
+            if instance.role.isEngine, instance.hasServed, instance.stage != .withdrawn,
+                facts.answers == .yes
+            {
+                facts.health = health(of: instance, world)
+            }
+            if let finding = facts.health.finding {
+                (facts.answers, facts.healthyFor) = (finding.isSlow ? .yes : .no, nil)
+            }
+            if case .sound = facts.health {
+                seen.rightAnswers[instance.revision] = TestQuestion.all.map(\.knownAnswer)
+            }
+            seen.instances[instance.id] = facts
         }
         for name in (world.state.groups.map(\.name) + (world.state.plan?.names ?? [])).uniqued {
             seen.groups[name] = facts(of: name, world)
@@ -64,9 +78,6 @@ struct Leader {
             facts.failure = cause(of: instance, diedOn: death.node, seen).map { ($0, nil) }
         } else if engine.loadedAt <= world.now, engine.loadedAt < engine.death?.time ?? .forever {
             (facts.answers, facts.healthyFor) = (.yes, world.now - max(engine.loadedAt, since))
-            if instance.pairing.isUnchecked, world.now >= engine.loadedAt + Self.testTime {
-                facts.test = test(of: instance, world)
-            }
         }
         return facts
     }
@@ -91,24 +102,50 @@ struct Leader {
             .rankFailed(problem), diagnosis: Diagnoser.diagnose(findings, nodes: instance.nodes))
     }
 
-    private func test(of instance: Instance, _ world: World) -> InstanceFacts.Test {
-        guard instance.role != .mixed else { return .passed }
-        let partners = world.state.running.filter {
-            $0.role.isEngine && $0.role != instance.role && $0.stage != .withdrawn
+    /// The verdict of the canary, with its delays. CanaryTests shows that it blames the group with the fault.
+    private mutating func health(of instance: Instance, _ world: World) -> Health {
+        let others = world.state.running.filter {
+            $0.role.isEngine && $0.id != instance.id && $0.stage != .withdrawn && $0.hasServed
                 && world.answers($0.id)
-                && world.state.canPair(instance, $0)
         }
-        guard let first = partners.first else { return .open }
-        let works = partners.contains {
-            instance.role == .prefill
-                ? world.transfers(from: instance.id, to: $0.id)
-                : world.transfers(from: $0.id, to: instance.id)
+        let partners = others.filter {
+            $0.role != instance.role && $0.role != .mixed && world.state.canPair(instance, $0)
         }
-        return works
-            ? .passed
-            : .failed(
-                CanaryFinding(
-                    route: [instance.name, first.name], .timeout(.seconds(30)), .unexplained))
+        guard instance.role == .mixed || !partners.isEmpty else { return .unknown }
+        let sound = partners.filter { world.works($0.id) }
+        let passes =
+            instance.role == .mixed
+            ? world.works(instance.id)
+            : partners.contains {
+                instance.role == .prefill
+                    ? world.transfers(from: instance.id, to: $0.id)
+                    : world.transfers(from: $0.id, to: instance.id)
+            }
+        let isSlow =
+            world.has(.slow, instance.id)
+            && others.contains { $0.role == instance.role && !world.has(.slow, $0.id) }
+        let isNewer = sound.contains {
+            $0.servesSince ?? world.stamp.time <= instance.servesSince ?? world.stamp.time
+        }
+        guard passes || !world.works(instance.id) || isNewer else { return .busy }
+        let time = age(of: "test \(instance.id) \(passes) \(isSlow)", world)
+        isTesting =
+            isTesting || time < Self.testTime || instance.isEjected || !passes
+            || isSlow && !instance.takesTraffic
+        if passes, !isSlow {
+            return time < Self.testTime ? .busy : .sound(for: time - Self.testTime)
+        }
+        isTesting = isTesting || time < Self.testTime * 2
+        guard time >= Self.testTime * 2 else { return .busy }
+        guard world.state.isTestable(instance) || instance.isPending || passes else {
+            return .unknown
+        }
+        let finding = CanaryFinding(
+            route: [instance.name] + partners.prefix(1).map(\.name),
+            passes ? .slow(factor: 5) : .error(instance.name, "HTTP 500"),
+            world.works(instance.id) ? .reportsError : .otherServes,
+            since: world.stamp.time + (.zero - time))
+        return .failing(finding, for: time - Self.testTime)
     }
 
     // MARK: - Launches

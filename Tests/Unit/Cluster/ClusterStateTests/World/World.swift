@@ -20,6 +20,11 @@ struct World {
         case otherDriver
         /// A prefill engine there reaches no decode engine.
         case cutOff
+        /// Every engine there gives wrong text.
+        case nonsense
+        /// Every engine there is several times as slow as others.
+        case slow
+
     }
 
     /// The processes of one launch.
@@ -29,6 +34,8 @@ struct World {
         let loadedAt: Duration
         /// When and where it ends by itself. Without a node, all ranks fail together.
         var death: (time: Duration, node: NodeID?)?
+        /// From when on it answers no request, although its processes run.
+        var hangsSince: Duration?
         /// Set once it was told to stop.
         var goneAt: Duration?
         /// For a router: the engines to which it sends requests.
@@ -66,6 +73,8 @@ struct World {
     static let routerDelay = Duration.seconds(1)
     /// A role with this variable cannot load.
     static let badVariable = NamedValue("BAD", "1")
+    /// A role with this variable gives wrong text.
+    static let nonsenseVariable = NamedValue("NONSENSE", "1")
     /// A router with this argument cannot start.
     static let badArgument = Argument("--bad", [])
     /// No node has these weights.
@@ -126,6 +135,7 @@ struct World {
             times += [since + Leader.noticeTime, since + Leader.noticeTime + Timing().stableView]
         }
         // The real leader looks every two seconds. Here it looks only when a change is possible.
+        if leader.isTesting { times.append(now + Leader.testTime) }
         if leader.isExamining {
             times.append(
                 now + min(max(.seconds(30), (now - client.lastChange) / 16), .seconds(290)))
@@ -257,10 +267,25 @@ struct World {
         isAlive(id) && engines[id]?.loadedAt ?? .forever <= now
     }
 
+    func has(_ defect: Defect, _ id: InstanceID) -> Bool {
+        id.group.role != .router
+            && engines[id]?.assignment.nodes.contains { defects[$0] == defect } ?? false
+    }
+
+    /// Whether an engine does its part of a request right.
+    func works(_ id: InstanceID) -> Bool {
+        guard let engine = engines[id] else { return false }
+        let isBad =
+            engine.deployment.profile.role(engine.role)?.environment.contains(Self.nonsenseVariable)
+            ?? false
+        return answers(id) && engine.hangsSince == nil && !has(.nonsense, id) && !isBad
+            && !(engine.role == .prefill && defects[engine.assignment.nodes[0]] == .cutOff)
+    }
+
     /// The behaviour of MemFabric is written here again, so that a wrong entry in memfabric.yaml is found.
     func transfers(from prefill: InstanceID, to decode: InstanceID) -> Bool {
         guard let sender = engines[prefill], let receiver = engines[decode],
-            defects[sender.assignment.nodes[0]] != .cutOff
+            works(prefill), works(decode)
         else { return false }
         switch memfabric {
         case "1.0.8":

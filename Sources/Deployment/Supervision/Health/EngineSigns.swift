@@ -1,0 +1,227 @@
+// What an engine tells about its own work, and what several such readings show. A busy engine and a hung one both answer late.
+// Only their progress tells them apart.
+
+import Base
+
+/// One reading of `/v1/loads`, and of the metrics.
+public struct EngineSigns: Codable, Hashable, Sendable {
+    /// The forward passes of one kind since the start.
+    public struct Work: Codable, Hashable, Sendable {
+        public var steps, microseconds: Int
+        /// The tokens of prompts, or the requests in all steps of decode.
+        public var units: Int
+
+        public init(steps: Int = 0, units: Int = 0, microseconds: Int = 0) {
+            (self.steps, self.units, self.microseconds) = (steps, units, microseconds)
+        }
+
+        static func + (left: Work, right: Work) -> Work {
+            Work(
+                steps: left.steps &+ right.steps, units: left.units &+ right.units,
+                microseconds: left.microseconds &+ right.microseconds)
+        }
+    }
+
+    /// The snapshot of one DP rank.
+    public struct Rank: Codable, Hashable, Sendable {
+        public var number = 0
+        /// When the scheduler wrote it, in milliseconds by the clock of its node. Only a change has a meaning.
+        public var timestamp: Int?
+        public var running = 0
+        /// The most requests that can run.
+        public var limit: Int?
+        /// The requests that wait for their turn or for room in the cache.
+        public var queued = 0
+        /// All requests that do not run, including those that wait for the other engine.
+        public var held = 0
+        /// The requests whose cache prefill is sending.
+        public var sending = 0
+        public var usedTokens = 0
+        /// Nil before SGLang 0.5.17.
+        public var prefill: Work?
+        public var decode = Work()
+        /// The tokens of all steps of decode. With speculation, a step gives a request more than one.
+        public var generated = 0
+
+        public init() {}
+    }
+
+    public var ranks: [Rank]
+    /// Rises when answers leave the HTTP server. It is read only while a test request is late, and needs the metrics.
+    public var output: Int?
+
+    public init(_ ranks: [Rank], output: Int? = nil) { (self.ranks, self.output) = (ranks, output) }
+
+    /// The first rank stands for nil.
+    subscript(rank: Int?) -> Rank? { ranks.first { $0.number == rank ?? $0.number } }
+    var hasCounters: Bool { ranks.contains { $0.prefill != nil } }
+    var hasQueue: Bool { ranks.contains { $0.queued > 0 } }
+    fileprivate var sending: Int { ranks.reduce(0) { $0 &+ $1.sending } }
+    fileprivate var steps: Int { ranks.map(\.decode.steps).max() ?? 0 }
+    fileprivate var prefill: Work { ranks.compactMap(\.prefill).reduce(Work(), +) }
+    fileprivate var decode: Work { ranks.map(\.decode).reduce(Work(), +) }
+}
+
+/// The mean forward pass between two readings.
+struct Pace: Hashable, Sendable {
+    let seconds, units: Double
+
+    fileprivate init?(from old: EngineSigns.Work, to new: EngineSigns.Work) {
+        let steps = Double(new.steps) - Double(old.steps)
+        guard steps > 0, new.units > old.units else { return nil }
+        seconds = (Double(new.microseconds) - Double(old.microseconds)) / 1e6 / steps
+        units = (Double(new.units) - Double(old.units)) / steps
+    }
+
+    /// How many times as long a pass takes as that of a peer, for the same work. A larger pass may take longer in proportion.
+    func slowdown(against peer: Pace) -> Double {
+        seconds / max(peer.seconds * max(1, units / peer.units), Self.noise)
+    }
+
+    /// Differences between shorter passes mean nothing.
+    private static let noise = 0.05
+}
+
+/// What the readings of one engine show.
+struct EngineProgress: Hashable, Sendable {
+    /// No pass is longer. SGLang's own watchdog ends one after this time, by default.
+    static let longestPass = Duration.seconds(300)
+    /// SGLang sends the tokens of a request that does not stream only every 50 steps.
+    private static let stepsWithoutOutput = 120
+    /// A test request never holds more tokens of a prefill rank.
+    private static let testTokens = 256
+    /// The tokens a second that the slowest working transfer sends. That is about 200 MB.
+    private static let slowestTransfer = 2000.0
+    /// The requests in all steps from which the acceptance of draft tokens is computed.
+    private static let draftSample = 400.0
+
+    private let role: Role
+    private(set) var signs: EngineSigns?
+    private(set) var readAt: Instant?
+    /// Since when no scheduler has renewed its snapshot.
+    private(set) var stillSince: Instant?
+    private var workedAt: Instant?
+    private var passEndedAt: Instant?
+    /// When the oldest transfer of prefill was first seen.
+    private var sentAt: Instant?
+    private var output: Int?
+    private var stepsAtOutput = 0
+    /// The last two, oldest first.
+    private(set) var paces: [Pace] = []
+    /// The last passes with the prompts of users. Short prompts cost far more for each token.
+    private var largePasses: [Pace] = []
+    private var draftMarks: [Int: EngineSigns.Rank] = [:]
+    /// The tokens that a step gives a request, for each DP rank whose drafts are hardly accepted any more.
+    private(set) var collapses: [Int: CanaryWarning.Acceptance] = [:]
+
+    init(_ role: Role) { self.role = role }
+
+    mutating func read(_ new: EngineSigns, at time: Instant) {
+        // Several routes read one engine, and their answers may overtake each other.
+        guard time >= readAt ?? time else { return }
+        let old = signs ?? EngineSigns([])
+        let stamps = new.ranks.compactMap(\.timestamp)
+        let isSame = !stamps.isEmpty && stamps == old.ranks.compactMap(\.timestamp)
+        // The counters show a pass of prefill only in the snapshot after the next one.
+        let endsPass = !isSame && isInPass
+        let usesOtherTokens = new.ranks.map(\.usedTokens) != old.ranks.map(\.usedTokens)
+        if endsPass || new.prefill != old.prefill || new.decode != old.decode
+            || usesOtherTokens && !new.hasCounters
+        {
+            workedAt = time
+        }
+        if endsPass { passEndedAt = time }
+        stillSince = isSame ? stillSince : time
+        if old.sending == 0 { sentAt = time }
+        if let count = new.output {
+            if count > output ?? count { sentAt = time }
+            if count != output || endsPass { stepsAtOutput = new.steps }
+            output = count
+        } else if new.sending < old.sending, output == nil {
+            sentAt = time
+        }
+        let work = role == .prefill ? (old.prefill, new.prefill) : (old.decode, new.decode)
+        if let pace = Pace(from: work.0, to: work.1) { paces = paces.suffix(1) + [pace] }
+        if let pace = Pace(from: old.prefill, to: new.prefill), signs != nil,
+            pace.units > Double(Self.testTokens)
+        {
+            largePasses = largePasses.suffix(15) + [pace]
+        }
+        for rank in new.ranks { readAcceptance(of: rank) }
+        (signs, readAt) = (new, time)
+    }
+
+    /// Garbled text is hard to predict, so its drafts are rejected. Source: Z.ai, "Scaling Pain", April 2026.
+    private mutating func readAcceptance(of rank: EngineSigns.Rank) {
+        guard let mark = draftMarks[rank.number], Double(mark.decode.units) >= Self.draftSample
+        else { return draftMarks[rank.number] = rank }
+        let requests = Double(rank.decode.units) - Double(mark.decode.units)
+        guard requests >= Self.draftSample else { return }
+        let usual = Double(mark.generated) / Double(mark.decode.units)
+        let now = (Double(rank.generated) - Double(mark.generated)) / requests
+        let hasCollapsed = usual >= 1.4 && now - 1 < (usual - 1) / 4
+        collapses[rank.number] = hasCollapsed ? .init(now: now, usual: usual) : nil
+        draftMarks[rank.number] = rank
+    }
+
+    // MARK: - Hung or busy
+
+    /// Whether the readings cannot tell a long pass from a hang.
+    var isBlind: Bool { !(signs?.hasCounters ?? false) }
+
+    var stillFor: Duration { (readAt ?? .zero) - (stillSince ?? .zero) }
+
+    /// How long the snapshots may stand still: a margin, and three times what the largest pass needs at the measured speed.
+    /// Decode renews them every 15 steps.
+    func stillLimit(chunkTokens: Int) -> Duration {
+        guard let signs, !isBlind else { return Self.longestPass }
+        func seconds(_ work: EngineSigns.Work, per count: Int) -> Double {
+            Double(work.microseconds) / 1e6 / Double(max(count, 1))
+        }
+        let perToken =
+            largePasses.map { $0.seconds / $0.units }.max()
+            ?? seconds(signs.prefill, per: signs.prefill.units)
+        let pass = perToken * Double(chunkTokens)
+        let steps = 15 * max(seconds(signs.decode, per: signs.decode.steps), 0)
+        let expected =
+            role == .decode ? max(steps, 15 * (paces.last?.seconds ?? 0)) : max(pass, steps)
+        if role != .decode, signs.prefill.units == 0 { return Self.longestPass }
+        return .seconds(min((role == .decode ? 10 : 6) + 3 * expected, Self.longestPass.inSeconds))
+    }
+
+    /// Whether it is in a pass, or has finished one recently.
+    func computes(within limit: Duration, at now: Instant) -> Bool {
+        isInPass || workedAt.map { now - $0 <= limit + .seconds(10) } ?? false
+    }
+
+    /// The longest time that the transfer of one prompt needs.
+    var sendTime: Duration {
+        let tokens = signs?.ranks.map { Double($0.usedTokens) / Double(max($0.sending, 1)) }.max()
+        return .seconds(min(max(tokens ?? 0, 0) / Self.slowestTransfer, Self.longestPass.inSeconds))
+    }
+
+    var isStill: Bool { stillFor >= CanaryCall.readingGap }
+
+    /// Decode also stands still while it calls a bootstrap server that it cannot reach.
+    var isInPass: Bool {
+        isStill && (role != .decode || signs?.ranks.contains { $0.running > 0 } ?? false)
+    }
+
+    /// Whether a prefill engine works for users, so that other prompts must wait.
+    func isOccupied(within limit: Duration, at now: Instant) -> Bool {
+        guard let signs, stillFor <= limit else { return false }
+        // A prompt that is computed in chunks is in no queue, so only its tokens show it.
+        let hasPrompt = signs.ranks.contains {
+            $0.queued > 0 || $0.usedTokens > Self.testTokens && $0.sending == 0
+        }
+        let sends = signs.sending > 0 && sentAt.map { now - $0 <= .seconds(6) + sendTime } ?? false
+        let wasInPass = passEndedAt.map { now - $0 <= RouteTest.nextWait } ?? false
+        return isInPass || wasInPass || sends || hasPrompt && computes(within: limit, at: now)
+    }
+
+    /// Whether the schedulers generate tokens, but none leaves the engine.
+    var losesOutput: Bool {
+        guard let signs, signs.output != nil else { return false }
+        return signs.steps &- stepsAtOutput > Self.stepsWithoutOutput
+    }
+}

@@ -1,0 +1,66 @@
+// The sentences about test requests.
+
+import Base
+
+extension TestQuestion {
+    public var prompt: String { (words + words + words).joined(separator: " ") }
+}
+
+extension CanaryFinding {
+    var symptomText: String {
+        let place =
+            route.map(\.name).joined(separator: " and ") + (rank.map { " (DP rank \($0))" } ?? "")
+        let requests = "test requests through \(place)"
+        return switch symptom {
+        case .timeout: "\(requests) get no answer"
+        case .error(let group, let response): "\(requests) fail (\(group): \(response))"
+        case .wrongText(let text, let expected):
+            "\(requests) get the wrong text \"\(text.printable)\" in place of \"\(expected.joined(separator: " "))\""
+        case .slow(let factor):
+            "the passes of \(place) take \(factor) times as long as those of its peers, for the same work"
+        }
+    }
+
+    /// The sentence is about the group that is to blame.
+    public var text: String {
+        if case .blocked(let place, let processes) = evidence {
+            return "\(place.text): \(processes.text); \(symptomText)"
+        }
+        let why: String? =
+            switch evidence {
+
+            case .frozen: "the schedulers of this group stand still for longer than a pass takes"
+            case .otherServes: "the other group passes its test with another partner"
+            case .failsWithAll: "this group fails with all its partners"
+            case .otherAnswered: "the other group has done its part"
+            case .neverScheduled: "they never reach a scheduler of this group"
+            case .unreachable: "the HTTP server of this group cannot be reached"
+            case .neverPassed: "this group is new, and has never passed"
+            case .reportsError: "this group reports the error"
+            case .computesWrongToken: "this group computes the first wrong token"
+            case .unexplained: "nothing shows which side is to blame"
+            case .alone, .blocked: nil
+            }
+        return symptomText + (why.map { "; \($0)" } ?? "")
+    }
+}
+
+extension CanaryWarning {
+    public var text: String {
+        switch self {
+        case .neverPassed(let finding):
+            "\(finding.symptomText). The tests may not suit this deployment, so they restart nothing. Check its answers with a client"
+        case .unknownAnswers(areStable: true):
+            "the model does not continue a simple repetition of words. Its own first answers count as right. Check its answers with a client"
+        case .unknownAnswers(areStable: false):
+            "the model does not continue a simple repetition of words, and its answers vary. So wrong text restarts nothing. Check its answers with a client"
+        case .noProgressCounters(let group):
+            "\(group) does not report the progress of its ranks, as SGLang does since 0.5.17. So a hang is found only after \(EngineProgress.longestPass.wholeSeconds)"
+        case .noMetrics(let groups):
+            "without --enable-metrics, failed transfers and lost answers of \(groups.map(\.name).joined(separator: ", ")) are found later"
+        case .draftsRejected(let group, let rank, let found):
+            "DP rank \(rank) of \(group) rejects nearly all draft tokens: a step gives \(Double(found.now) / 100) tokens, "
+                + "and usually \(Double(found.usual) / 100). Its answers may be garbled; check them with a client"
+        }
+    }
+}

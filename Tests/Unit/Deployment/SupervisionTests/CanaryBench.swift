@@ -1,0 +1,190 @@
+// Engines for the tests of the canary. Their signs under each fault are those of Tests/System/RealEngine/signs.txt.
+
+import Profiles
+import Base
+import Supervision
+
+/// A leader with its canary, and engines that answer its calls. Time passes in steps of a second.
+struct CanaryBench {
+    enum Condition: Hashable, Sendable {
+        /// The HTTP server takes requests, and gives none to a scheduler.
+        case losesRequests
+        case frozen, stopped
+        /// The schedulers work, and no answer leaves the engine. With `isFull`, requests also wait in its queue.
+        case frozenDetokenizer(isFull: Bool)
+        /// Its node reaches no other engine.
+        case cutOff
+        /// The transfers of a prefill engine begin, and never end.
+        case stuckTransfers
+        case bans(rank: Int)
+        /// One DP rank of the generator, or all, computes this text.
+        case says(String, rank: Int? = nil)
+        case varies, refuses
+        case slow(factor: Int)
+        /// It is healthy. Each pass takes this many seconds, and prompts wait.
+        case longPasses(Int)
+        /// It is healthy, and its queue is full.
+        case full
+        /// It is healthy. Its cache is full of prompts that wait for prefill.
+        case awaitsPrefill
+        /// It is healthy, and its caches queue for the network.
+        case slowNetwork
+        case rejectsDrafts
+        /// Its HTTP server takes connections, and answers nothing.
+        case silent
+    }
+
+    static let ranks = 4
+
+    var engines: [CanaryEngine]
+    var hasCounters = true
+    /// The speed of prefill. A pass has up to 16384 tokens.
+    var tokensPerSecond = 32768
+    private(set) var canary = Canary()
+    private(set) var verdicts = Verdicts()
+    private(set) var second = 1000
+    private(set) var calls: [CanaryCall] = []
+    private var conditions: [GroupName: (condition: Condition, since: Int)] = [:]
+    private var open: [(call: CanaryCall, since: Int)] = []
+
+    init(_ groups: [String]) {
+        engines = groups.map {
+            var engine = CanaryEngine(
+                ShardID(group: GroupName($0), generation: Generation(1), rank: .master))
+            engine.chunkTokens = 16384
+            return engine
+        }
+    }
+
+    mutating func forget() { (canary, verdicts, open) = (Canary(), Verdicts(), []) }
+
+    mutating func set(_ group: String, _ condition: Condition?) {
+        conditions[GroupName(group)] = condition.map { ($0, second) }
+        for index in engines.indices where engines[index].shard.group.name == group {
+            let processes = BlockedProcesses(stopped: condition == .stopped ? [.init(7)] : [])
+            engines[index].blocked = processes.map {
+                .blocked(RankPlace(.master, on: NodeID("n1")), $0)
+            }
+        }
+    }
+
+    /// The groups that fail their tests now.
+    var failing: [String: CanaryFinding] {
+        engines.reduce(into: [:]) { $0[$1.shard.group.name] = verdicts[$1.shard].finding }
+    }
+
+    subscript(group: String) -> Health {
+        engines.first { $0.shard.group.name == group }.map { verdicts[$0.shard] } ?? .unknown
+    }
+
+    /// - Returns: all groups that were blamed meanwhile.
+    @discardableResult
+    mutating func run(_ seconds: Int) -> Set<String> {
+        var blamed: Set<String> = []
+        for _ in 0..<seconds {
+            second += 1
+            let now = Instant.zero + .seconds(second)
+            let wall = WallTime(millisecondsSinceEpoch: Int64(second) * 1000)
+            open = open.compactMap { call, since in
+                guard let answer = answer(call, after: second - since) else { return (call, since) }
+                return canary.answered(answer, at: now, wall: wall).map { ($0, second) }
+            }
+            for index in engines.indices {
+                guard let answers = canary.rightAnswers[engines[index].revision] else { continue }
+                (engines[index].rightAnswers, engines[index].isTestable) = (answers, true)
+            }
+            canary.watch(engines, canPair: { _, _ in true }, at: now)
+            let new = canary.calls(every: .seconds(10), at: now)
+            (open, calls) = (open + new.map { ($0, second) }, calls + new)
+            verdicts.judge(canary, Timing(), at: now, wall: wall)
+            blamed.formUnion(failing.keys)
+        }
+        return blamed
+    }
+
+    private subscript(shard: ShardID?) -> Condition? {
+        shard.flatMap { conditions[$0.group]?.condition }
+    }
+
+    private func answer(_ call: CanaryCall, after seconds: Int) -> CanaryAnswer? {
+        let route = call.route
+        var answer = CanaryAnswer(to: call)
+        (answer.prefill.reply, answer.generator.reply) = replies(to: call)
+        let isLate = answer.generator.reply == nil
+        guard !isLate || .seconds(seconds) >= call.wait else { return nil }
+        for engine in route.engines where !route.isEntry {
+            if engine == route.generator && self[route.prefill] == .cutOff
+                || self[engine] == .silent
+            {
+                continue
+            }
+            let holds = isLate && answer.prefill.reply == nil
+            answer[engine].signs = signs(of: engine, holds: holds, at: second)
+            answer[engine].earlier = isLate ? signs(of: engine, holds: holds, at: second - 2) : nil
+        }
+        return answer
+    }
+
+    private func replies(to call: CanaryCall) -> (CanaryAnswer.Reply?, CanaryAnswer.Reply?) {
+        let (done, rank) = (CanaryAnswer.Reply.answered("x"), call.rank ?? 0)
+        var text = TestQuestion.all[call.question].prompt
+        // A router passes the request to all engines in turn.
+        for side in call.route.isEntry ? engines.map(\.shard) : call.route.engines {
+            switch self[side] {
+            case .losesRequests, .frozen, .stopped, .silent, .stuckTransfers, .longPasses, .full,
+                .awaitsPrefill, .slowNetwork:
+                return (nil, nil)
+            case .frozenDetokenizer: return (done, nil)
+            case .cutOff: return (nil, .unreachable("no connection"))
+            case .bans(rank): return (.failed("HTTP 500"), .failed("HTTP 500"))
+            case .refuses: return (.refused("HTTP 400"), .refused("HTTP 400"))
+            case .says(let other, let only) where only ?? rank == rank:
+                text =
+                    side.group.role == .prefill || other.isEmpty
+                    ? other : "\(text.prefix { $0 != " " }) \(other)"
+            case .varies: text = "w\(second)"
+            default: break
+            }
+        }
+        return (done, .answered(text))
+    }
+
+    private func signs(of shard: ShardID, holds: Bool, at time: Int) -> EngineSigns {
+        let (condition, since) = conditions[shard.group] ?? (.slow(factor: 1), 0)
+        var (rank, clock, output) = (EngineSigns.Rank(), time, time)
+        var (factor, accepted) = (1, time * 1200)
+        (rank.limit, rank.held) = (8, holds ? 1 : 0)
+        switch condition {
+        case .losesRequests: rank.held = 0
+        case .frozen, .stopped: (clock, output) = (min(time, since), since)
+        case .frozenDetokenizer(let isFull):
+            (rank.running, rank.queued, output) = (3, isFull ? 5 : 0, since)
+        case .stuckTransfers:
+            (rank.sending, rank.usedTokens, output) = (time - since + 1, 9000, since)
+        case .slowNetwork: (rank.sending, rank.usedTokens) = (9, 9000)
+        case .longPasses(let length): clock = time - max(time - since, 0) % length
+        case .full: (rank.running, rank.queued) = (8, 30)
+        case .awaitsPrefill: rank.queued = 30
+        case .slow(let times): factor = times
+        case .rejectsDrafts: accepted = since * 1200 + (time - since) * 410
+        default: break
+        }
+        let work = condition == .awaitsPrefill ? since : clock
+        let micros = (since + (work - since) * factor) * 1_000_000
+        rank.timestamp = clock * 1000
+        if hasCounters {
+            rank.prefill = .init(
+                steps: work * 2, units: work * tokensPerSecond, microseconds: micros)
+            if shard.group.role != .prefill {
+                rank.decode = .init(steps: work * 20, units: work * 400, microseconds: micros)
+                rank.generated = accepted
+            }
+        }
+        let count = shard.group.role == .prefill ? 1 : Self.ranks
+        return EngineSigns(
+            (0..<count).map { number in
+                rank.number = number
+                return rank
+            }, output: output)
+    }
+}
